@@ -34,7 +34,7 @@ _EVENTS = {
     "socket": "socket.__new__ socket.bind socket.connect socket.getaddrinfo socket.gethostbyname socket.sendmsg",
     "signal": "os.kill os.killpg signal.pthread_kill",
     "c": "ctypes.dlopen ctypes.dlsym ctypes.call_function ctypes.cdata ctypes.string_at ctypes.create_string_buffer",
-    "gc": "gc.get_objects gc.get_referrers",
+    "gc": "gc.get_objects gc.get_referrers gc.get_referents",
 }
 _DEED_OF = {event: deed for deed, events in _EVENTS.items() for event in events.split()}
 

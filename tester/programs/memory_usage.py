@@ -1,16 +1,29 @@
-"""Measures how much memory a server keeps: everything reachable from the server and from the globals of its code."""
+"""Estimates how much memory a server keeps: everything reachable from the server and from the globals of its code.
+
+The figure goes into the journal, so it must be the same in every process. `sys.getsizeof` is not: it depends on the
+version of Python and on what the process did before. Sizes here follow from the data alone, and are close to CPython's.
+"""
 
 from __future__ import annotations
 
 import functools
-import gc
 import sys
-from types import BuiltinFunctionType, CodeType, FrameType, FunctionType, ModuleType
+from array import array
+from collections import deque
+from collections.abc import Iterator
+from enum import Enum
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any
 
 __all__ = ["kept_bytes"]
 
-_NO_DATA = (BuiltinFunctionType, CodeType, FrameType, FunctionType, ModuleType)
+# Bytes of an object without its content, of a number, of a reference, and of a place in a dict or a set.
+_OBJECT, _NUMBER, _REFERENCE, _TABLE_PLACE = 48, 32, 8, 32
+
+_SHORT = 32
+"""Texts up to this length count once for each value, as numbers do. Whether equal ones are one object is chance."""
+
+_NO_DATA = (type, type(None), bool, BuiltinFunctionType, Enum, FunctionType, ModuleType)
 
 
 def kept_bytes(server: object) -> int:
@@ -18,22 +31,74 @@ def kept_bytes(server: object) -> int:
 
     Objects of the lab do not count, nor what only they refer to.
     """
-    package = type(server).__module__.partition(".")[0]
-    modules = [module for name, module in sys.modules.items() if name.partition(".")[0] == package]
-    todo: list[Any] = [server]
-    for module in modules:
-        for value in list(vars(module).values()):
-            todo += vars(value).values() if isinstance(value, type) and value.__module__ == module.__name__ else [value]
-    seen: set[int] = set()
+    todo = [server, *_globals(type(server).__module__.partition(".")[0])]
+    seen: set[object] = set()
     size = 0
     while todo:
         value = todo.pop()
-        if id(value) in seen or isinstance(value, (type, *_NO_DATA)) or _is_the_labs(type(value)):  # type: ignore[arg-type]
+        kind: Any = type(value)
+        is_small = kind in (int, float) or (kind in (str, bytes) and len(value) <= _SHORT)
+        identity = (kind, value) if is_small else id(value)
+        if identity in seen or not _is_data(kind):
             continue
-        seen.add(id(value))
-        size += sys.getsizeof(value)
-        todo += gc.get_referents(value)
+        seen.add(identity)
+        own, parts = _content(value)
+        size += own
+        todo += parts
+        if not is_small and not _is_the_labs(kind):
+            attributes = _attributes(value)
+            size += _REFERENCE * len(attributes)
+            todo += attributes
     return size
+
+
+def _globals(package: str) -> Iterator[Any]:
+    """What the modules of `package` and their classes hold, except under names of Python's such as `__spec__`."""
+    for module in [module for name, module in sys.modules.items() if name.partition(".")[0] == package]:
+        classes = [each for each in vars(module).values() if isinstance(each, type) and not issubclass(each, Enum)]
+        for owner in (module, *(each for each in classes if each.__module__ == module.__name__)):
+            yield from [value for name, value in vars(owner).items() if not name.endswith("__")]
+
+
+def _content(value: Any) -> tuple[int, list[Any]]:
+    """The bytes of `value` itself, and the objects that it contains."""
+    if isinstance(value, (int, float)):
+        return _NUMBER, []
+    if isinstance(value, (str, bytes, bytearray, array)):
+        return _OBJECT + len(value) * getattr(value, "itemsize", 1), []
+    if isinstance(value, dict):
+        return _OBJECT + _TABLE_PLACE * len(value), [*dict.keys(value), *dict.values(value)]
+    if isinstance(value, (set, frozenset)):
+        return _OBJECT + _TABLE_PLACE * len(value), list(value)
+    if isinstance(value, (list, tuple, deque)):
+        return _OBJECT + _REFERENCE * len(value), list(value)
+    if isinstance(value, functools.partial):
+        return _OBJECT, [value.func, value.args, value.keywords]
+    return _OBJECT, [value.__self__] if isinstance(value, MethodType) else []
+
+
+def _attributes(value: Any) -> list[Any]:
+    kind: Any = type(value)
+    found = list(vars(value).values()) if kind.__dictoffset__ else []
+    for slot in _slots(kind):
+        try:
+            found.append(slot.__get__(value))
+        except AttributeError:  # it is empty
+            continue
+    return found
+
+
+@functools.cache
+def _slots(kind: type) -> list[MemberDescriptorType]:
+    spaces = [vars(base) for base in kind.__mro__ if "__slots__" in vars(base)]
+    return [each for space in spaces for each in space.values() if isinstance(each, MemberDescriptorType)]
+
+
+@functools.cache
+def _is_data(kind: type) -> bool:
+    if issubclass(kind, (set, frozenset)):  # the sets of server code are of the lab's classes
+        return True
+    return not (issubclass(kind, _NO_DATA) or kind.__module__ in ("__future__", "typing") or _is_the_labs(kind))
 
 
 @functools.cache

@@ -1,0 +1,50 @@
+"""The memory that a server keeps is counted from its data alone."""
+
+import functools
+from collections import deque
+
+import pytest
+
+from labrpc.code.deterministic_builtins import OrderedSet
+from tester.programs.memory_usage import kept_bytes
+
+
+class Server:
+    __module__ = "a_package_without_globals"
+
+    def __init__(self, data):
+        self.data = data
+
+
+class Slotted:
+    __slots__ = ("data", "unset")
+
+    def __init__(self, data):
+        self.data = data
+
+
+def test_equal_data_counts_the_same_however_it_came_about():
+    grown = dict.fromkeys(range(1000))
+    for key in range(2, 1000):
+        del grown[key]
+    copies = [b"text".decode() for _ in range(5)]
+
+    assert kept_bytes(Server([grown, copies])) == kept_bytes(Server([{0: None, 1: None}, ["text"] * 5]))
+
+
+@pytest.mark.parametrize(
+    "keep",
+    [list, deque, set, OrderedSet, dict.fromkeys, Server, Slotted, lambda data: functools.partial(print, data)],
+    ids=["list", "deque", "set", "a host's set", "dict", "attribute", "slot", "partial"],
+)
+def test_what_is_kept_of_each_request_counts(keep):
+    few, many = (kept_bytes(Server(keep(tuple(range(requests))))) for requests in (100, 200))
+
+    assert 40 <= (many - few) / 100 <= 64
+
+
+def test_a_long_value_counts_once_for_each_copy():
+    value = "x" * 10_000
+
+    assert kept_bytes(Server([value, value])) < 11_000
+    assert kept_bytes(Server([value, value.encode().decode()])) > 20_000
