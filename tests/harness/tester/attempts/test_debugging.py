@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 
 import pexpect
+import psutil
 import pytest
 
 from labrpc import context
@@ -96,20 +97,29 @@ def test_who_quits_ends_the_session_and_has_no_failing_run(session, stopping, ty
     assert session.kept == []
 
 
+def press_ctrl_c(child):
+    """Presses it once the prompt waits for a key. Python's readline overlooks a signal that comes while it is busy."""
+    process = psutil.Process(child.pid)
+    while process.status() not in (psutil.STATUS_SLEEPING, psutil.STATUS_ZOMBIE):
+        os.sched_yield()
+    child.sendcontrol("c")
+
+
 def test_ctrl_c_drops_a_command_and_a_second_one_quits(session, stopping):
     child = session.on_terminal(INITIAL, "--runs=3", "--seed=2", f"--solution={stopping}")
     child.expect(PROMPT)
     child.send("p self.m")
-    child.sendcontrol("c")
+    child.expect("p self.m")
+    press_ctrl_c(child)
     child.expect(PROMPT)
     child.sendline("p 'I am', self.me")
     child.expect(r"\('I am', \d\)")
     child.expect(PROMPT)
     child.sendline("c")
     child.expect(PROMPT)
-    child.sendcontrol("c")
+    press_ctrl_c(child)
     child.expect(PROMPT)
-    child.sendcontrol("c")
+    press_ctrl_c(child)
     child.expect("Quitting debugger")
     child.expect(pexpect.EOF)
     child.close()
