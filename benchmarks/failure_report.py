@@ -38,7 +38,7 @@ class UnwrittenJournal(Journal):
     """Passes events to its listeners, but does not keep them."""
 
     def append(self, event: Any) -> None:
-        for listener in self.listeners:
+        for listener in (*self._subscribers[type(event)], *self.listeners):
             listener(event)
 
 

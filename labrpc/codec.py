@@ -14,8 +14,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import functools
-import operator
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar
 
 import msgspec
@@ -63,17 +62,12 @@ class CodecError(UsageError):
 class WireType:
     """What the codec knows of one registered class."""
 
-    __slots__ = ("as_map", "cls", "fields", "getters", "is_enum", "name", "takes_positions", "values")
+    __slots__ = ("as_map", "cls", "columns", "fields", "is_enum", "name", "plain_fields", "takes_positions")
 
     def __init__(self, cls: type, name: str, fields: tuple[str, ...]) -> None:
         self.cls, self.name, self.fields = cls, name, fields
         self.is_enum = issubclass(cls, enum.Enum)
-        self.values: Callable[[Any], tuple[Any, ...]] = (
-            operator.attrgetter(*fields) if len(fields) > 1 else lambda value: tuple(getattr(value, f) for f in fields)
-        )
-        """All fields of an instance, in order."""
-        self.getters = tuple(map(operator.attrgetter, fields))
-        """For each field, what returns it of an instance."""
+        self.plain_fields, self.columns = _readers(fields)
         self.as_map = _map_type(fields)
         """Takes the fields' values. Returns what is encoded as the map from field to value."""
         code = getattr(getattr(cls, "__init__", None), "__code__", None)
@@ -88,6 +82,19 @@ def _map_type(fields: tuple[str, ...]) -> Callable[..., msgspec.Struct]:
     Entries are most of what is encoded.
     """
     return msgspec.defstruct("Map", fields)
+
+
+@functools.cache
+def _readers(fields: tuple[str, ...]) -> tuple[Callable[[Any, int, bool], Any], Callable[[Any], list[list[Any]]]]:
+    """Two functions for messages with these `fields`, written out as `dataclass` writes out a constructor.
+
+    The first takes the arguments of `_plain`, and returns the map of the message's fields. The second takes a list of
+    messages, and returns a list for each field. A loop over the fields takes twice as long.
+    """
+    plain = "".join(f"v if type(v := m.{name}) in native else plain(v, levels, in_columns), " for name in fields)
+    columns = "".join(f"[m.{name} for m in messages], " for name in fields)
+    names = {"native": _MOSTLY_NATIVE, "plain": _plain, "as_map": _map_type(fields)}
+    return eval(f"lambda m, levels, in_columns: as_map({plain})", names), eval(f"lambda messages: [{columns}]", names)
 
 
 class Registry:
@@ -113,7 +120,7 @@ class Registry:
             name, fields = self.decoder.decode(data)
             if self.takes_strangers and name not in self.types:
                 return Record(name, fields)
-            cls = self._known(name)
+            cls = self.types.get(name) or self._known(name)
             try:
                 return cls(**fields)
             except RecursionError:
@@ -158,19 +165,16 @@ class Registry:
 class Record:
     """A message decoded without its class: the name of its type, and its fields as attributes."""
 
-    __slots__ = ("__dict__", "type_name")
+    __slots__ = ("__dict__", "fields", "type_name")
 
     def __init__(self, type_name: str, fields: dict[str, Any]) -> None:
         self.type_name = type_name
-        self.__dict__ = fields
+        self.__dict__ = self.fields = fields
 
-    @property
-    def fields(self) -> dict[str, Any]:
-        return self.__dict__
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Record, (self.type_name, dict(self.fields))  # a copy's `fields` must be its `__dict__` too
 
     def __getattr__(self, name: str) -> Any:
-        if name.startswith("__"):  # `copy` asks before there is a type's name
-            raise AttributeError(name)
         raise AttributeError(f"message {self.type_name} has no field {name}")
 
     def __eq__(self, other: object) -> bool:
@@ -251,7 +255,8 @@ def decode(data: bytes) -> Any:
     Raises:
         CodecError: `data` is damaged, or holds a message type that is not registered here.
     """
-    return _decode(data, _registry().decoder)
+    host = context.here()
+    return _decode(data, (_process_registry if host is None else host.registry).decoder)
 
 
 def decode_record(data: bytes) -> Any:
@@ -286,22 +291,28 @@ def _plain(value: Any, levels: int, in_columns: bool) -> Any:
         raise _TooDeep
     levels -= 1
     if kind is list:
-        return _plain_list(value, levels, in_columns)
+        return _plain_list(value, levels, in_columns) if value else value
+    if kind is tuple:
+        return Ext(_TUPLE, _encoder.encode(_plain_items(value, levels, in_columns)))
     wire = getattr(kind, "__wire__", None)
     if wire is not None and wire.cls is kind:
         if wire.is_enum:
-            return Ext(_ENUM, _encoder.encode([wire.name, value.name]))
-        values = wire.values(value)
-        plain = values
-        if not _MOSTLY_NATIVE.issuperset(map(type, values)):
-            plain = [item if type(item) in _MOSTLY_NATIVE else _plain(item, levels, in_columns) for item in values]
+            return Ext(_ENUM, _encoder.encode((wire.name, value._name_)))
         try:
-            return Ext(_MESSAGE, _encoder.encode((wire.name, wire.as_map(*plain))))
+            return Ext(_MESSAGE, _encoder.encode((wire.name, wire.plain_fields(value, levels, in_columns))))
         except OverflowError:  # an int is too big
-            plain = [_plain(item, levels, in_columns) for item in values]
+            plain = _plain_items(map(value.__getattribute__, wire.fields), levels, in_columns)
             return Ext(_MESSAGE, _encoder.encode((wire.name, wire.as_map(*plain))))
-    if kind is tuple:
-        return Ext(_TUPLE, _encoder.encode([_plain(item, levels, in_columns) for item in value]))
+    return _plain_map(value, levels, in_columns)
+
+
+def _plain_items(values: Iterable[Any], levels: int, in_columns: bool) -> list[Any]:
+    return [item if type(item) is int and _LOW <= item < _HIGH else _plain(item, levels, in_columns) for item in values]
+
+
+def _plain_map(value: Any, levels: int, in_columns: bool) -> Any:
+    """`_plain` of a dict or of a record. Its items may be `levels` containers deep."""
+    kind = type(value)
     if kind is Record:
         fields = {name: _plain(item, levels, in_columns) for name, item in value.fields.items()}
         return Ext(_MESSAGE, _encoder.encode([value.type_name, fields]))
@@ -324,11 +335,11 @@ def _plain_list(values: Sequence[Any], levels: int, in_columns: bool) -> Any:
         (kind,) = kinds
         wire = getattr(kind, "__wire__", None)
         if wire is not None and wire.cls is kind and wire.fields and not wire.is_enum:
-            return _in_columns(wire.name, wire.as_map, [list(map(get, values)) for get in wire.getters], levels)
+            return _in_columns(wire.name, wire.as_map, wire.columns(values), levels)
         if kind is Record and (fields := _common_fields(values)):
             columns = [[record.fields[name] for record in values] for name in fields]
             return _in_columns(values[0].type_name, _map_type(fields), columns, levels)
-    return [_plain(item, levels, in_columns) for item in values]
+    return _plain_items(values, levels, in_columns)
 
 
 def _in_columns(name: str, as_map: Callable[..., Any], columns: list[list[Any]], levels: int) -> Ext:
@@ -419,9 +430,9 @@ def _checked_columns(content: Any) -> tuple[str, dict[str, Sequence[Any]]]:
         ValueError: they are not lists of one length, or there are none.
     """
     name, columns = content
-    if type(columns) is not dict or not all(type(column) is list for column in columns.values()):
+    if type(columns) is not dict or not {list}.issuperset(map(type, columns.values())):
         raise ValueError("messages of one class travel as a list for each field")
-    if len({len(column) for column in columns.values()}) != 1:
+    if len(set(map(len, columns.values()))) != 1:
         raise ValueError(f"messages {name} have columns of different lengths")
     return name, columns
 

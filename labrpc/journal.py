@@ -1,6 +1,6 @@
 """The journal: every event of a run, typed and in order. Timelines, invariants, hashes and shrinking read nothing else.
 
-    journal.append(Sent(...)) --> listeners (the judge), running hash, chunks in memory --past 64 MB--> a temporary file
+    journal.append(Sent(...)) --> listeners (the judge), running hash, chunks in memory --past 16 MB--> a temporary file
 
 Two runs are the same run if their journals' hashes are equal. What servers print or annotate, and the texts of
 diagnoses, are in the journal but not in the hash: they may hold addresses and paths.
@@ -18,8 +18,8 @@ import contextlib
 import hashlib
 import re
 import tempfile
-from collections.abc import Callable, Iterator
-from typing import IO, Any, Final, cast
+from collections.abc import Callable, Iterable, Iterator
+from typing import IO, Any, Final, cast, get_args
 
 import msgspec
 
@@ -192,6 +192,7 @@ Event = (
 UNHASHED = (Printed, Annotated, AnnotationEnded, Reported)
 """Events that the hash leaves out. Two runs that differ only in these are the same run."""
 
+_UNHASHED = frozenset(UNHASHED)
 _SPILL_BYTES = 16 << 20
 _HASH_CHUNKS = 4096
 _BLOCK_BYTES = 1 << 18
@@ -217,6 +218,7 @@ class Journal:
     def __init__(self, *, spill_bytes: int = _SPILL_BYTES) -> None:
         self.listeners: list[Callable[[Any], None]] = []
         """Called with each event as it is appended."""
+        self._subscribers: dict[type, list[Callable[[Any], None]]] = {kind: [] for kind in get_args(Event)}
         self._spill_bytes = spill_bytes
         self._chunks: list[bytes] = []
         self._chunk_bytes = 0
@@ -232,18 +234,26 @@ class Journal:
     def __len__(self) -> int:
         return self._count
 
+    def subscribe(self, listener: Callable[[Any], None], kinds: Iterable[type]) -> None:
+        """Has `listener` called with each event of these `kinds` as it is appended, before the `listeners`."""
+        for kind in kinds:
+            self._subscribers[kind].append(listener)
+
     def append(self, event: Any) -> None:
+        kind = type(event)
         data = _encoder.encode(event)
         self._count += 1
         self._chunks.append(data)
         self._chunk_bytes += len(data)
-        if not isinstance(event, UNHASHED):
+        if kind not in _UNHASHED:
             pending = self._unhashed_yet
             pending.append(data)
             if len(pending) >= _HASH_CHUNKS:
                 self._absorb()
         if self._chunk_bytes > self._spill_bytes:
             self._spill()
+        for listener in self._subscribers[kind]:
+            listener(event)
         for listener in self.listeners:
             listener(event)
 

@@ -79,8 +79,8 @@ class RaftCluster(Cluster):
         self._log_rules = LogInvariants(self.coordinator, probe, servers)
         self._timers = ElectionTimers(self.coordinator)
         answers = AnswerRules(self.coordinator, probe)
-        rules = self.rules, self._log_rules, self._timers, answers, self.applied
-        self.journal.listeners += [each.observe for each in rules]
+        for rules in self.rules, self._log_rules, self._timers, answers, self.applied:
+            self.journal.subscribe(rules.observe, rules.observes)
         self.start_all()
 
     def close(self) -> None:

@@ -15,7 +15,7 @@ time.
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
@@ -95,7 +95,7 @@ class Host(HostBase, Scheduler):
             wake = self.run(limit)
         finally:
             context.current = None
-        return Step(effects, self.now, wake)
+        return tuple.__new__(Step, (effects, self.now, wake))  # in half the time of Step(…)
 
     def collect(self) -> None:
         """No-op: the coordinator collects garbage in this process."""
@@ -258,6 +258,8 @@ class Host(HostBase, Scheduler):
     def monotonic_ns(self) -> int:
         """The host's own monotonic clock: virtual time with the skew and drift that the test has set."""
         clock = self.clock()
+        if not self._drift_ppm:
+            return clock + self._offset_ns
         return clock + self._offset_ns + (clock - self._drift_since) * self._drift_ppm // 1_000_000
 
     def deadline(self, seconds: float) -> int:
@@ -270,7 +272,7 @@ class Host(HostBase, Scheduler):
             ns += 1
         if self._drift_ppm:
             ns = ns * 1_000_000 // (1_000_000 + self._drift_ppm)
-        return self.clock() + max(ns, 0)
+        return self.clock() + (ns if ns > 0 else 0)
 
     # -------------------------------------------------------------- diagnosis
 
@@ -305,12 +307,12 @@ class Host(HostBase, Scheduler):
             number = thread.meetings if at_lock else thread.cpu_steps
             ledger.record(stream, number, length, at=self.clock(), detail=where)
 
-    def on_turn(self, thread: GreenThread, overtaken: Sequence[GreenThread]) -> None:
+    def on_turn(self, thread: GreenThread, overtaken: int) -> None:
         ledger = self.streams.ledger
         if ledger is not None:
-            names = [diagnosis.thread_name(each) for each in (thread, *overtaken)]
+            names = [diagnosis.thread_name(each) for each in (thread, *list(self.ready)[-overtaken:])]
             stream = turn_of(self.streams, thread)
-            ledger.record(stream, thread.turns, len(overtaken), at=self.clock(), detail="\n".join(names))
+            ledger.record(stream, thread.turns, overtaken, at=self.clock(), detail="\n".join(names))
 
     def on_spin(self, thread: GreenThread) -> None:
         seconds = thread.cpu_steps * STEP_NS / 1e9

@@ -20,7 +20,7 @@ from __future__ import annotations
 
 import heapq
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from greenlet import getcurrent, greenlet
@@ -94,6 +94,13 @@ class Scheduler:
         streams: the host's random streams, of which the scheduler draws from `stall/…`.
         stalls: how often and for how long threads are stalled.
     """
+
+    # A host has so many attributes that Python keeps them in a dict, which is slower. These are read at every step.
+    __slots__ = (
+        "__dict__", "_budget", "_gap_steps", "_hub", "_idle", "_make_ready", "_order", "_pins", "_priorities",
+        "_quantum_steps", "_stale_timers", "_timer_count", "_timers", "current", "ended", "interrupted", "left", "now",
+        "ready", "threads",
+    )  # fmt: skip
 
     def __init__(self, streams: Streams, stalls: StallPlan) -> None:
         self.now = 0
@@ -272,22 +279,30 @@ class Scheduler:
         Returns the virtual time at which the host must run again; None if only a message can wake it.
         """
         self._hub = getcurrent()
-        self._quantum_steps = max(1, limit_ns // STEP_NS)
-        self._arm()
+        self._quantum_steps = limit_ns // STEP_NS or 1
+        self.left = self._budget = 0
         ready = self.ready
         while True:
-            self._settle()
-            if self._timers:
+            timers = self._timers
+            if timers and timers[0][0] <= self.now:
                 self._fire()
             if not ready or self._quantum_steps <= 0 or self.interrupted:
                 break
             self.current = thread = ready.popleft()
             self._arm()
             thread.greenlet.switch()
+            if self.left != self._budget:
+                self._settle()
         self.current = None
         if ready:
             return self.now
-        return self._next_timer()
+        while timers:
+            due, number, thread = timers[0]
+            if thread.timer == number:
+                return due
+            heapq.heappop(timers)  # a stale timer must not wake the host
+            self._stale_timers -= 1
+        return None
 
     def spawn(self, name: str, function: Callable[..., object], *args: Any) -> GreenThread:
         """Starts a thread that runs `function(*args)`. It is ready at once."""
@@ -403,10 +418,12 @@ class Scheduler:
         assert self._order is not None
         ready = self.ready
         thread.turns += 1
-        count = self._order.overtaken(thread, ready)
+        count = self._order.overtaken(thread, ready) if ready else 0
         if count:
-            self.on_turn(thread, list(ready)[-count:])
-        ready.insert(len(ready) - count, thread)
+            self.on_turn(thread, count)
+            ready.insert(-count, thread)
+        else:
+            ready.append(thread)
         running = self.current
         if running is not None and thread.priority > running.priority and getcurrent() is running.greenlet:
             self._settle()
@@ -424,16 +441,6 @@ class Scheduler:
             thread.parked = False
             thread.woken = False
             self._make_ready(thread)
-
-    def _next_timer(self) -> int | None:
-        timers = self._timers
-        while timers:
-            due, number, thread = timers[0]
-            if thread.timer == number:
-                return due
-            heapq.heappop(timers)  # a stale timer must not wake the host
-            self._stale_timers -= 1
-        return None
 
     def end(self) -> None:
         """Ends every thread where it stands. Must be called once, from outside the host's threads."""
@@ -474,8 +481,8 @@ class Scheduler:
     def on_stall(self, thread: GreenThread, length: int, *, at_lock: bool = False) -> None:
         """Called when the running thread is about to stall for `length` ns. With `at_lock`, `may_stall` stalls it."""
 
-    def on_turn(self, thread: GreenThread, overtaken: Sequence[GreenThread]) -> None:
-        """Called when `thread` became ready and overtook `overtaken`, which were ready before it."""
+    def on_turn(self, thread: GreenThread, overtaken: int) -> None:
+        """Called when `thread` becomes ready, and is about to overtake the last `overtaken` of the ready threads."""
 
     def on_spin(self, thread: GreenThread) -> None:
         """Called when `thread` has used `SPIN_LIMIT_NS` of CPU time without blocking."""

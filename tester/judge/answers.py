@@ -54,6 +54,8 @@ class AnswerRules:
         self._votes: dict[tuple[str, str, int], _Vote] = {}
         """(voter, candidate, term) -> the vote that it gave."""
 
+    observes = Sent, Delivered, Faulted, Dropped
+
     def observe(self, event: Any) -> None:
         """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
         kind = type(event)

@@ -14,9 +14,12 @@ from labrpc.codec import CodecError, Record, decode_record, encode
 from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
 from labrpc.journal import Applied, Booted, Stopped
-from tester.judge.payload_decoding import value_of
+from tester.judge.payload_decoding import message_body, value_of
 
 __all__ = ["AppliedLogs"]
+
+_SMALL = 256
+"""Bytes of a command up to which it is kept decoded too."""
 
 
 class AppliedLogs:
@@ -38,7 +41,8 @@ class AppliedLogs:
         """The highest index that any server has applied as a command."""
         self._agreed: dict[int, tuple[bytes, str]] = {}
         """index -> (encoded command, the server that applied it first)."""
-
+        self._checked: dict[int, Any] = {}
+        """index -> the agreed command, if it is small. Equal messages decode to one object, which is checked once."""
         self.moments: dict[int, int] = {}
         """index -> when a server first applied it as a command, in ns."""
         self.void: list[str] = []
@@ -64,11 +68,13 @@ class AppliedLogs:
         """The highest index that the server has applied since its last start."""
         return self._last.get(server, 0)
 
+    observes = Applied, Booted, Stopped
+
     def observe(self, event: Any) -> None:
         """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
         kind = type(event)
         if kind is Applied:
-            message = value_of(event.payload)
+            message = message_body(event.payload) or value_of(event.payload)
             fields = message.fields if isinstance(message, Record) else {}
             if fields.get("snapshot_valid") and type(fields.get("snapshot_index")) is int:
                 self._on_snapshot(event.host, fields["snapshot_index"], fields.get("snapshot"))
@@ -132,6 +138,8 @@ class AppliedLogs:
         return list(commands)
 
     def _agree(self, server: str, index: int, command: Any) -> None:
+        if self._checked.get(index, self) is command:
+            return
         try:
             data = encode(command)
         except CodecError as error:
@@ -143,6 +151,8 @@ class AppliedLogs:
                 f"server {server} applied {_short(command)} at index {index}, where server {first} had applied "
                 f"{_short(decode_record(known))} (§5.4.3, State Machine Safety)"
             )
+        elif len(data) <= _SMALL:
+            self._checked[index] = command
 
     def _violation(self, text: str) -> None:
         self._coordinator.fail(InvariantViolation(f"{text} at {self._coordinator.now / 1e9:.3f} s"))

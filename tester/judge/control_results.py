@@ -49,11 +49,7 @@ def checked(host: str, control: str, value: Any) -> Any:
 
 def _fits(value: Any, shape: Any) -> bool:
     if isinstance(shape[0], tuple):
-        return (
-            isinstance(value, tuple | list)
-            and len(value) == len(shape)
-            and all(_fits(each, types) for each, types in zip(value, shape, strict=True))
-        )
+        return isinstance(value, (tuple, list)) and len(value) == len(shape) and all(map(_fits, value, shape))
     return object in shape or (type(value) in shape and (type(value) is not int or -_LARGEST < value < _LARGEST))
 
 

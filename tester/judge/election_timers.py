@@ -9,7 +9,9 @@ must have begun anew. A server that never stands is named when a test misses a l
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, NamedTuple
+from typing import Any
+
+from msgspec import Struct
 
 from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
@@ -31,13 +33,13 @@ _VOTE = "Raft.request_vote"
 _FROM_LEADERS = {"Raft.append_entries", "Raft.install_snapshot"}
 
 
-class _Request(NamedTuple):
+class _Request(Struct, gc=False):
     term: int
     arrived: int
     """In ns; -1 while it is under way."""
 
 
-class _Restart(NamedTuple):
+class _Restart(Struct, gc=False):
     """A moment at which a server's timer began anew, at the earliest."""
 
     incarnation: int
@@ -75,6 +77,8 @@ class ElectionTimers:
         self._paper_only = True
         """False once servers have used messages of their own. One may ask a server to stand at once."""
 
+    observes = Sent, Delivered, Dropped, Booted, Faulted
+
     def observe(self, event: Any) -> None:
         """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
         kind = type(event)
@@ -88,7 +92,7 @@ class ElectionTimers:
         elif kind is Delivered:
             request = self._requests.get(event.message)
             if request is not None and request.arrived < 0:
-                self._requests[event.message] = _Request(request.term, event.at)
+                request.arrived = event.at
         elif kind is Dropped:
             self._requests.pop(event.message, None)
         elif kind is Booted:

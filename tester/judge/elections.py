@@ -64,6 +64,8 @@ class RaftInvariants:
         self._knows_all_votes = True
         """False once a server has used messages other than the paper's: they may carry votes too."""
 
+    observes = Sent, Delivered, Dropped
+
     def observe(self, event: Any) -> None:
         """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
         kind = type(event)

@@ -61,7 +61,7 @@ class _Leadership:
         position = first - self._sent_from
         if not 0 <= position <= len(self._sent):
             return 0
-        return sum(takewhile(bool, map(is_, entries, islice(self._sent, position, None))))
+        return sum(takewhile(bool, map(is_, entries, self._sent[position : position + len(entries)])))
 
     def term_at(self, index: int) -> int:
         """The term of the entry that the leader last sent at `index`; 0 if that is not known."""
@@ -133,6 +133,8 @@ class LogInvariants:
         self._compacted: dict[str, int] = {}
         """server -> the index up to which it may have discarded its log: it has applied it, or was sent a snapshot."""
 
+    observes = Sent, Delivered, Applied, Dropped
+
     def observe(self, event: Any) -> None:
         """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
         if not self._judging:
@@ -140,10 +142,10 @@ class LogInvariants:
         kind = type(event)
         if kind is Sent:
             body = message_body(event.payload) if event.method.startswith("Raft.") else None
-            if body is not None and type(body.fields.get("term")) is int:
-                self._in_flight[event.message] = (event.target, body.term)
-                if not event.reply_to:
-                    self._heard[event.source] = max(body.term, self._heard.get(event.source, 0))
+            if body is not None and type(term := body.fields.get("term")) is int:
+                self._in_flight[event.message] = (event.target, term)
+                if not event.reply_to and term > self._heard.get(event.source, 0):
+                    self._heard[event.source] = term
                 if event.method == "Raft.append_entries":
                     (self._on_reply if event.reply_to else self._on_append)(event, body)
                 elif event.method == "Raft.install_snapshot":
@@ -152,7 +154,8 @@ class LogInvariants:
                     self._on_vote_message(event, body)
         elif kind is Delivered:
             target, term = self._in_flight.pop(event.message, ("", 0))
-            self._heard[target] = max(term, self._heard.get(target, 0))
+            if term > self._heard.get(target, 0):
+                self._heard[target] = term
             answered = self._replies.pop(event.message, 0)
             if answered:
                 self._requests.pop(answered, None)
@@ -179,8 +182,8 @@ class LogInvariants:
 
     def _on_append(self, event: Sent, body: Record) -> None:
         fields = body.fields
-        prev_index, prev_term, entries = (fields.get(f) for f in ("prev_log_index", "prev_log_term", "entries"))
-        if type(prev_index) is not int or type(prev_term) is not int or not isinstance(entries, list | tuple):
+        prev_index, prev_term, entries = map(fields.get, ("prev_log_index", "prev_log_term", "entries"))
+        if type(prev_index) is not int or type(prev_term) is not int or not isinstance(entries, (list, tuple)):
             self._cannot_judge(event)
             return
         leadership = self._terms.get(body.term)
@@ -624,5 +627,7 @@ def _is_plain(reply: Record, index: int) -> bool:
 
     0, -1 and what is empty say nothing: they stand in fields that are for refusals.
     """
-    own = (value for name, value in reply.fields.items() if name not in ("term", "success"))
-    return all(not value or (type(value) is int and value in (-1, index)) for value in own)
+    for name, value in reply.fields.items():
+        if value and name not in ("term", "success") and not (type(value) is int and value in (-1, index)):
+            return False
+    return True

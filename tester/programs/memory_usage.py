@@ -95,7 +95,7 @@ def _slots(kind: type) -> list[MemberDescriptorType]:
 
 
 @functools.cache
-def _is_data(kind: type) -> bool:
+def _is_data(kind: Any) -> bool:
     if issubclass(kind, (set, frozenset)):  # the sets of server code are of the lab's classes
         return True
     return not (issubclass(kind, _NO_DATA) or kind.__module__ in ("__future__", "typing") or _is_the_labs(kind))

@@ -178,11 +178,10 @@ class Lock(_OwnedLock):
     def _is_owned(self) -> bool:
         return self.owner is not None  # as in CPython, the owner may be any thread
 
-    def _release_save(self) -> None:
-        self.release()
+    _release_save = release
 
     def _acquire_restore(self, saved: None) -> None:
-        self._acquire_held(True, -1)
+        Lock.__enter__(self)
 
 
 class RLock(_OwnedLock):
@@ -371,7 +370,8 @@ class Condition(HostObject):
         """
         if not self._is_owned():
             raise self._refusal("cannot notify on un-acquired lock")
-        notify(self._lab_host, self._waiters, n)
+        if self._waiters:
+            notify(self._lab_host, self._waiters, n)
 
     def notify_all(self) -> None:
         """Wakes all threads that wait."""

@@ -32,6 +32,9 @@ TIMEOUT_MAX = 9223372036.0
 TIMER_SLACK_NS = 50_000
 """The shortest timed wait, which is Linux's default timer slack. It lets time advance in a loop of tiny sleeps."""
 
+_WELL_ABOVE_SLACK_S = 4 * TIMER_SLACK_NS / 1e9
+"""A wait that is longer than the slack on the fastest clock too, which runs at twice the speed."""
+
 POLL_STEPS = 5
 """The CPU time, in step points, of a wait with timeout 0.
 
@@ -94,6 +97,8 @@ def deadline_after(host: Kernel, seconds: float) -> int:
     """
     if seconds > TIMEOUT_MAX:
         raise OverflowError("timeout value is too large")
+    if seconds > _WELL_ABOVE_SLACK_S:
+        return host.deadline(seconds)
     return max(host.deadline(seconds), host.clock() + TIMER_SLACK_NS)
 
 
