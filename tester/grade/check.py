@@ -14,8 +14,9 @@ from labrpc.errors import UsageError
 from tester.attempts.interrupts import STOPPED, stops_on_sigterm
 from tester.attempts.worker_count import worker_count
 from tester.grade import grading_options
-from tester.grade.course_rules import FILE, load_course
+from tester.grade.course_rules import FILE, Course, load_course
 from tester.grade.current_score import score
+from tester.grade.github_report import GitHubReport
 from tester.grade.grades_database import Store
 from tester.grade.job_plan import check_runs, jobs_of
 from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Submission
@@ -46,12 +47,15 @@ def check(
     course_file: Path | None,
     workers: int | None,
     wall_limit_s: float,
+    all_runs: bool = False,
+    github: bool = False,
 ) -> int:
     """Grades `folder`, part by part; returns the exit code: 0 if no points are lost, else 1.
 
     Raises:
         UsageError: there is nothing to grade, or an argument is invalid.
     """
+    report = GitHubReport() if github else None
     if not folder.is_dir():
         raise UsageError(f"there is no folder {folder}")
     submission = take_folder(folder)
@@ -63,6 +67,7 @@ def check(
     if runs is None and course_file is None:
         runs = _RUNS if known is None else known.most
     course = load_course(course_file, parts=parts, runs=runs)
+    course = course.with_all_runs() if all_runs else course
     source = known or PublicSeeds(range(1, max(rule.runs for rule in course.tests) + 1))
     check_runs(course, source)
     workers = workers or worker_count()
@@ -80,26 +85,40 @@ def check(
         missing = store.missing()
         times = RunTimes(RUN_TIMES, "graded", workers, folder)
         announce(err, missing, workers, times)
+        is_stopped = False
         with LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=wall_limit_s)) as pool:
             for part in course.parts:
                 try:
-                    _do(err, store, pool, submission, [job for job in missing if job.part == part], times)
+                    _do(err, store, pool, course, submission, [job for job in missing if job.part == part], times)
                     _show_part(out, score(submission, store, course), part, folder)
                 except KeyboardInterrupt:
                     _show_part(out, score(submission, store, course), part, folder)
                     err.print("stopped")
-                    return STOPPED
+                    is_stopped = True
+                    break
         found = score(submission, store, course)
+    if report is not None:
+        report.write(found)
+    if is_stopped:
+        return STOPPED
     return 0 if all(test.points == test.of for test in found.tests) else 1
 
 
 def _do(
-    err: Console, store: Store, pool: LocalPool, submission: Submission, jobs: Sequence[Job], times: RunTimes
+    err: Console,
+    store: Store,
+    pool: LocalPool,
+    course: Course,
+    submission: Submission,
+    jobs: Sequence[Job],
+    times: RunTimes,
 ) -> None:
     names = {submission.digest: [submission.name]}
     try:
         with GradingProgress(err, names, jobs, workers=pool.size, times=times) as progress:
-            do_jobs(store, jobs, pool, progress.outcome, progress.doubt)
+            do_jobs(
+                store, jobs, pool, progress.outcome, progress.doubt, rules=course.tests, on_needless=progress.needless
+            )
     finally:
         times.save()
 
@@ -111,7 +130,7 @@ def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) ->
     if all(test.absent for test in part.tests):
         out.print(Text(f"  {part.tests[0].sentence}", style="red"), soft_wrap=True)
         return
-    firsts = [_first(test) for test in part.tests]
+    firsts = [_first(test) for test in part.tests if test.counted or not test.never_starts]
     verdicts = {first.verdict for first in firsts if first is not None}
     if (
         len(part.tests) > 1 and None not in firsts and len(verdicts) == 1
@@ -129,9 +148,9 @@ def _first(test: TestScore) -> Outcome | None:
 
 def _show(out: Console, test: TestScore, folder: Path) -> None:
     rule = test.rule
-    passed = test.sentence if test.points is None or test.absent else f"{len(test.passed)} of {rule.runs} runs passed"
+    passed = test.sentence if test.lost or test.absent else f"{len(test.passed)} of {rule.runs} runs passed"
     points = "" if test.points is None else f", {shown(test.points)} of {shown(test.of)} points"
-    style = "green" if len(test.passed) == rule.runs else "red"
+    style = "green" if test.passed and not (test.failed or test.unresolved) else "red"
     out.print(Text(f"  {rule.test}: {passed}{points}", style=style), soft_wrap=True)
     first = _first(test)
     if first is not None:

@@ -8,9 +8,10 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-__all__ = ["PARTS", "names", "register"]
+__all__ = ["ALL_RUNS", "PARTS", "names", "register"]
 
 PARTS = typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in course.toml, or all")
+ALL_RUNS = typer.Option("--all-runs", help="Go on when the points of a test are certain, to see how often it passes.")
 
 
 def register(app: typer.Typer) -> None:
@@ -53,6 +54,8 @@ def check_command(
         ),
     ] = None,
     wall_limit: Annotated[float, typer.Option(min=1, help="The most seconds of real time for a run.")] = 600.0,
+    all_runs: Annotated[bool, ALL_RUNS] = False,
+    github: Annotated[bool, typer.Option("--github", help="Also report the points to GitHub Actions.")] = False,
 ) -> None:
     """Grade your own work as your instructor will, but under public seeds.
 
@@ -74,5 +77,7 @@ def check_command(
         course_file=course,
         workers=workers,
         wall_limit_s=wall_limit,
+        all_runs=all_runs,
+        github=github,
     )
     raise typer.Exit(code)

@@ -47,6 +47,7 @@ class TestRule:
             is the share of passing runs; `threshold`: it earns its points if that share is at least `threshold`.
         threshold: in (0, 1]; only used by the policy `threshold`.
         visibility: one of `VISIBILITIES`.
+        all_runs: whether runs are made and shown even if they cannot change the points.
     """
 
     __test__ = False
@@ -58,6 +59,7 @@ class TestRule:
     policy: str = "all"
     threshold: float = 1.0
     visibility: str = "visible"
+    all_runs: bool = True
 
     @property
     def worth(self) -> Decimal:
@@ -72,6 +74,17 @@ class TestRule:
         runs = "every run passes" if self.policy == "all" else f"at least {self.threshold * 100:.4g} % of its runs pass"
         return f"earns its points if {runs}"
 
+    def is_decided(self, passed: int, failed: int) -> bool:
+        """Whether the other runs cannot change which share of its points the test earns."""
+        if self.policy == "fraction":
+            return passed + failed >= self.runs
+        return passed >= self._needed or self.runs - failed < self._needed
+
+    @property
+    def _needed(self) -> int:
+        """How many runs must pass, under a policy that gives all points or none."""
+        return self.runs if self.policy == "all" else math.ceil(_exact(self.threshold) * self.runs)
+
     def earned(self, passed: int) -> Fraction:
         """The exact points for `passed` passing runs.
 
@@ -80,10 +93,9 @@ class TestRule:
         """
         if not 0 <= passed <= self.runs:
             raise UsageError(f"{passed} runs of {self.test} passed, but there are only {self.runs}")
-        points, share = _exact(self.points), Fraction(passed, self.runs)
         if self.policy == "fraction":
-            return points * share
-        return points if share >= (1 if self.policy == "all" else _exact(self.threshold)) else Fraction(0)
+            return _exact(self.points) * Fraction(passed, self.runs)
+        return _exact(self.points) if passed >= self._needed else Fraction(0)
 
 
 @dataclass(frozen=True)
@@ -168,6 +180,10 @@ class Course:
         """This course without some of its tests."""
         return replace(self, tests=tuple(rule for rule in self.tests if rule.test not in tests))
 
+    def with_all_runs(self) -> Course:
+        """This course, in which runs go on when the points of their test are certain."""
+        return replace(self, tests=tuple(replace(rule, all_runs=True) for rule in self.tests))
+
     def changed_since(self, earlier: Mapping[str, Any]) -> list[str]:
         """The parts whose rules differ from those of an earlier course, in the form of `as_json`."""
         now = self.as_json()
@@ -189,7 +205,8 @@ class Course:
 
 
 def _rules_of(course: Mapping[str, Any], part: str) -> list[Any]:
-    rules = [rule for rule in course.get("tests", ()) if rule["part"] == part]
+    """The rules that points depend on."""
+    rules = [{**rule, "all_runs": None} for rule in course.get("tests", ()) if rule["part"] == part]
     return [*rules, course.get("late_of", {}).get(part, course["late"])] if rules else []
 
 
@@ -255,6 +272,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
                 policy=of_test.policy,
                 threshold=of_test.checked_threshold(),
                 visibility=of_test.visibility,
+                all_runs=False,
             )
             if part in chosen:
                 found.append(rule)

@@ -138,7 +138,6 @@ class GradingProgress(RunProgress):
         """One job is done."""
         digest = outcome.job.digest
         names = ", ".join(self._names[digest])
-        self._left[digest] -= 1
         self._runs[digest] += 1
         self._failed[digest] += outcome.status is not Status.PASSED
         self._test_times.ended(outcome.job.test, outcome.wall_s)
@@ -148,9 +147,19 @@ class GradingProgress(RunProgress):
         if outcome.status is Status.HARNESS:
             text = f"{names}, {outcome.job.test}, seed {outcome.job.seed}: {outcome.verdict}"
             self._err.print(Text(text, style="yellow"), soft_wrap=True)
+        self._one_less(digest)
+
+    def needless(self, job: Job) -> None:
+        """A job is left out, since it cannot change the points."""
+        self._test_times.skipped(job.test)
+        self.skip(1)
+        self._one_less(job.digest)
+
+    def _one_less(self, digest: str) -> None:
+        self._left[digest] -= 1
         if self._left[digest] == 0:
             failed = f"{self._failed[digest]} failed" if self._failed[digest] else "all passed"
-            self.solution_ended(names, f"{self._runs[digest]} runs, {failed}")
+            self.solution_ended(", ".join(self._names[digest]), f"{self._runs[digest]} runs, {failed}")
 
     def doubt(self, job: Job) -> None:
         """A job will be tried again."""

@@ -93,7 +93,7 @@ def doubtful(taken: Sequence[Taken]) -> list[str]:
     """Warnings about folders and archives that were taken for a class, but may be one student's work."""
     among: dict[str, list[str]] = {}
     for each in taken:
-        if not each.owners:
+        if not each.owners and Path(each.among).name != "submissions":
             among.setdefault(each.among, []).append(each.original)
     hint = "if it is one student's work, grade the folder that contains it"
     return [

@@ -5,22 +5,36 @@
 
 A result is doubtful if its worker was lost, if the harness failed, or if the machine may have influenced the verdict: a
 server's process was killed or hung, or the run exceeded its wall limit. The second result counts. With one worker a job
-is repeated at once, so that a grading with a time limit knows as much as possible when it is stopped.
+is repeated at once, so that a grading with a time limit knows as much as possible when it is stopped. With more, the
+other runs of its test wait for the second result, which may make them needless (see `tester.grade.needed_runs`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
+from tester.grade.course_rules import TestRule
 from tester.grade.grades_database import Store
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status
+from tester.grade.needed_runs import NeededRuns
 from tester.grade.worker_messages import Answer
 from tester.grade.worker_pool import Lost, Pool, Task
 
-__all__ = ["do_jobs", "outcome_of"]
+__all__ = ["do_jobs", "needed_jobs", "outcome_of"]
 
 BUSY = 0.25
 """Minimum CPU share at which a second time-out counts against the submission."""
+
+
+def needed_jobs(store: Store, rules: Sequence[TestRule]) -> list[Job]:
+    """The jobs of `store.missing()` that may still count under these `rules`."""
+    missing = store.missing()
+    needed = _needed_runs(store, missing, rules)
+    return [job for job in missing if job in needed[job.digest]]
+
+
+def _needed_runs(store: Store, jobs: Iterable[Job], rules: Sequence[TestRule]) -> dict[str, NeededRuns]:
+    return {digest: NeededRuns(rules, store.outcomes(digest)) for digest in {job.digest for job in jobs}}
 
 
 def do_jobs(
@@ -29,6 +43,9 @@ def do_jobs(
     pool: Pool,
     on_outcome: Callable[[Outcome], None],
     on_doubt: Callable[[Job], None],
+    *,
+    rules: Sequence[TestRule] = (),
+    on_needless: Callable[[Job], None] = lambda job: None,
 ) -> None:
     """Runs `jobs` and stores their outcomes.
 
@@ -36,7 +53,11 @@ def do_jobs(
         jobs: some or all of `store.missing()`.
         on_outcome: called with each outcome after it is stored.
         on_doubt: called with each job that will be repeated.
+        rules: say when a test has had enough runs. All jobs of a test without a rule are done.
+        on_needless: called with each job that is left out for that reason.
     """
+    needed = _needed_runs(store, jobs, rules)
+    may_end_early = {rule.test for rule in rules if not rule.all_runs}
     files = {submission.digest: submission.files for submission in store.submissions()}
     doubtful: dict[Job, Answer | Lost] = {}
     confirmed: set[tuple[str, str]] = set()
@@ -44,6 +65,7 @@ def do_jobs(
 
     def keep(outcome: Outcome) -> None:
         store.add(outcome)
+        needed[outcome.job.digest].add(outcome)
         on_outcome(outcome)
 
     def is_confirmed(job: Job, result: Answer | Lost) -> bool:
@@ -55,30 +77,43 @@ def do_jobs(
             confirmed.add((job.digest, job.test))
         keep(outcome)
 
-    def in_turn() -> Iterator[Job]:
+    def in_turn(todo: Iterable[Job], waiting: list[Job]) -> Iterator[Job]:
         repeated: set[Job] = set()
-        for job in jobs:
-            yield job
-            if pool.size == 1:
-                again = doubtful.keys() - repeated
-                repeated |= again
-                yield from sorted(again)
+        for job in todo:
+            if job not in needed[job.digest]:
+                on_needless(job)
+            elif job.test in may_end_early and any((job.digest, job.test) == (it.digest, it.test) for it in doubtful):
+                waiting.append(job)
+            else:
+                yield job
+                if pool.size == 1:
+                    again = doubtful.keys() - repeated
+                    repeated |= again
+                    yield from sorted(again)
 
-    for job, result in pool.run(_tasks(store, in_turn(), files)):
-        if job in doubtful:
-            del doubtful[job]
-            keep_second(job, result)
-        elif not is_doubtful(result) or is_confirmed(job, result):
-            keep(outcome_of(job, result))
-        else:
-            doubtful[job] = result
-            on_doubt(job)
-    for job, first in sorted(doubtful.items(), key=lambda each: each[0]):
-        if is_confirmed(job, first):
+    def repeat_alone(job: Job, first: Answer | Lost) -> None:
+        if job not in needed[job.digest]:
+            on_needless(job)
+        elif is_confirmed(job, first):
             keep(outcome_of(job, first))
-            continue
-        for _, second in pool.run(_tasks(store, [job], files)):
-            keep_second(job, second)
+        else:
+            for _, second in pool.run(_tasks(store, [job], files)):
+                keep_second(job, second)
+
+    while jobs:
+        waiting: list[Job] = []
+        for job, result in pool.run(_tasks(store, in_turn(jobs, waiting), files)):
+            if job in doubtful:
+                del doubtful[job]
+                keep_second(job, result)
+            elif not is_doubtful(result) or is_confirmed(job, result):
+                keep(outcome_of(job, result))
+            else:
+                doubtful[job] = result
+                on_doubt(job)
+        for job in sorted(doubtful):
+            repeat_alone(job, doubtful.pop(job))
+        jobs = waiting
 
 
 def _tasks(store: Store, jobs: Iterable[Job], files: Mapping[str, Mapping[str, bytes]]) -> Iterator[Task]:

@@ -3,8 +3,8 @@
     Outcomes of a test --score_test--> TestScore --score_submission--> SubmissionScore: parts, deduction, total
 
 Each test's points are rounded to hundredths, so every total is the sum of the points that are shown. A run does not
-count if it was not made, or if the harness failed in it. Its test is then unresolved and the points are pending: there
-are bounds for them that hold for every possible result of the missing runs.
+count if it was not made, or if the harness failed in it. If such runs could change the points, the test is unresolved
+and its points are pending: there are bounds for them that hold for every possible result of these runs.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from types import MappingProxyType
 from labrpc.errors import UsageError
 from tester.grade.course_rules import LateRule, TestRule
 from tester.grade.jobs_and_outcomes import Outcome, Status, Submission
+from tester.grade.needed_runs import NeededRuns
 
 __all__ = [
     "Late",
@@ -64,6 +65,7 @@ class TestScore:
         missing: the number of runs that were not made.
         absent: why the submission has no code for the test; "" if it has.
         lowest, highest: bounds of the points; equal if `points` is known.
+        never_starts: whether the missing runs were given up, since the servers do not start.
     """
 
     __test__ = False  # tells pytest that this class is not a test
@@ -76,6 +78,7 @@ class TestScore:
     lowest: Decimal
     highest: Decimal
     absent: str = ""
+    never_starts: bool = False
 
     @property
     def counted(self) -> int:
@@ -90,7 +93,12 @@ class TestScore:
     @property
     def unresolved(self) -> bool:
         """Whether the points are pending, since some runs do not count."""
-        return not self.absent and self.counted < self.rule.runs
+        return not (self.absent or self.never_starts or self.rule.is_decided(len(self.passed), len(self.failed)))
+
+    @property
+    def ended_early(self) -> bool:
+        """Whether the points are final though not all runs count."""
+        return bool(self.lost) and not self.unresolved
 
     @property
     def points(self) -> Decimal | None:
@@ -109,14 +117,16 @@ class TestScore:
 
     @property
     def interval(self) -> tuple[float, float] | None:
-        """The interval for the share of seeds that pass; None if no run counts."""
-        return wilson(len(self.passed), self.counted) if self.counted else None
+        """The interval for the share of seeds that pass; None if no run counts, or the results have ended the runs."""
+        return wilson(len(self.passed), self.counted) if self.counted and not self.ended_early else None
 
     @property
     def sentence(self) -> str:
         """How often the test passes, and which runs are unresolved."""
         if self.absent:
             return f"not run: {self.absent}"
+        if self.ended_early:
+            return self._why_final()
         parts = []
         if self.interval is not None:
             low, high = self.interval
@@ -124,6 +134,13 @@ class TestScore:
         if self.unresolved:
             parts.append(f"unresolved: {self._open()}; {self._pending()}")
         return "; ".join(parts)
+
+    def _why_final(self) -> str:
+        if not self.counted:
+            return "not run, since the code cannot be imported; final"
+        others = "the other run" if self.lost == 1 else f"the other {self.lost} runs"
+        why = "the servers do not start" if self.never_starts else f"{others} cannot change the points"
+        return f"passes {len(self.passed)} of {self.counted}; final: {why}"
 
     def _open(self) -> str:
         runs = self.rule.runs
@@ -143,11 +160,14 @@ class TestScore:
         return f"points pending: {shown(self.lowest)} to {shown(self.highest)}"
 
 
-def score_test(rule: TestRule, outcomes: Iterable[Outcome], *, absent: str = "") -> TestScore:
+def score_test(
+    rule: TestRule, outcomes: Iterable[Outcome], *, absent: str = "", never_starts: bool = False
+) -> TestScore:
     """Scores a test by the outcomes of one submission; outcomes of other tests are ignored.
 
     Args:
         absent: why the submission has no code for the test; then the test gets no points.
+        never_starts: whether the runs that are missing count as failed.
     """
     runs = {
         outcome.job.run: outcome
@@ -161,7 +181,16 @@ def score_test(rule: TestRule, outcomes: Iterable[Outcome], *, absent: str = "")
         by_status[outcome.status].append(outcome)
     passed, failed, broken = (tuple(by_status[status]) for status in (Status.PASSED, Status.FAILED, Status.HARNESS))
     lowest, highest = _rounded(rule.earned(len(passed))), _rounded(rule.earned(rule.runs - len(failed)))
-    return TestScore(rule, passed, failed, broken, rule.runs - len(runs), lowest, highest)
+    return TestScore(
+        rule,
+        passed,
+        failed,
+        broken,
+        rule.runs - len(runs),
+        lowest,
+        lowest if never_starts else highest,
+        never_starts=never_starts,
+    )
 
 
 @dataclass(frozen=True)
@@ -322,10 +351,12 @@ def score_submission(
         late: part -> its late deduction.
         absent: part -> why the submission has no code for it.
     """
-    known = list(outcomes)
+    needed = NeededRuns(rules, outcomes)
     parts: dict[str, list[TestScore]] = {}
     for rule in rules:
-        score = score_test(rule, known, absent=absent.get(rule.part, ""))
+        score = score_test(
+            rule, needed.counted(rule), absent=absent.get(rule.part, ""), never_starts=needed.never_starts(rule)
+        )
         parts.setdefault(rule.part, []).append(score)
     return SubmissionScore(
         tuple(PartScore(part, tuple(tests), submission, late(part)) for part, tests in parts.items())

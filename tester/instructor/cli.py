@@ -6,7 +6,7 @@ import typer
 
 from tester.instructor import demo_command, plant_command
 from tester.instructor.gallery import gallery_command
-from tester.instructor.grading import grade_command, gradebook_command, gradescope_command
+from tester.instructor.grading import classroom_command, grade_command, gradebook_command, gradescope_command
 from tester.instructor.matrix import false_alarms_command, mutants_command
 from tester.instructor.release import new_command, release_command
 
@@ -22,6 +22,7 @@ _IN_ORDER = (
     grade_command,
     gradebook_command,
     gradescope_command,
+    classroom_command,
 )
 """As `tester --help` lists them."""
 

@@ -58,6 +58,11 @@ class TimeLeft:
         self._spent[test] = self._spent.get(test, 0.0) + seconds
         self._end = self._estimate()
 
+    def skipped(self, test: str) -> None:
+        """A run of `test` will not be made."""
+        self._left[test] -= 1
+        self._end = self._estimate()
+
     def _estimate(self) -> float | None:
         """When the last run will end, by the clock."""
         earlier = sum(self._known[test] * count for test, count in self._ended.items() if test in self._known)

@@ -12,6 +12,7 @@ from tester.failures.likeness import pattern
 from tester.grade.jobs_and_outcomes import Refusal
 from tester.grade.scores import SubmissionScore, TestScore, percent, shown
 from tester.instructor.grading.html_elements import Column, anchor, badge, code, link, render, table
+from tester.instructor.grading.results_json import why_no_points
 from tester.instructor.grading.safe_text import Markup, join, plain, tag
 from tester.instructor.grading.similar_failures import verdict_of
 from tester.instructor.grading.svg_charts import bar, histogram
@@ -122,7 +123,7 @@ def _parts(scores: Sequence[SubmissionScore]) -> list[Markup]:
     return (
         [
             table(
-                "Pass rates by part, over all runs that count. Mean points do not include pending points.",
+                "Mean pass rates of each part's tests. Mean points do not include pending points.",
                 columns,
                 rows,
                 stacked=True,
@@ -147,9 +148,9 @@ class _ClassTest:
 
     @property
     def rate(self) -> float:
-        """The share of all its runs that passed; 1 if none counts."""
-        counted = sum(score.counted for _, score in self.scores)
-        return sum(len(score.passed) for _, score in self.scores) / counted if counted else 1.0
+        """The mean share of its runs that passed; 1 if none counts."""
+        share = _share([score for _, score in self.scores])
+        return 1.0 if share is None else share
 
     def count(self, wanted: Callable[[TestScore], bool]) -> int:
         return sum(wanted(score) for _, score in self.scores)
@@ -190,9 +191,9 @@ def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = []
     for test in _class_tests(scores):
         counts = [
-            test.count(lambda score: not score.failed and not score.unresolved),
+            test.count(lambda score: bool(score.passed) and not score.failed and not score.unresolved),
             test.count(lambda score: score.flaky),
-            test.count(lambda score: bool(score.failed) and not score.passed),
+            test.count(lambda score: bool(score.failed or score.never_starts) and not score.passed),
             test.count(lambda score: score.unresolved),
         ]
         name = join([f"{test.part} ", code(test.test)])
@@ -287,7 +288,7 @@ def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) ->
     for score in scores:
         cells = [badge("pending", "doubt") if part.unresolved else shown(part.points) for part in score.parts]
         late = f"−{shown(score.deduction)}" if score.deduction else ""
-        remarks = [*map(plain, (*score.notes, *([score.refused] if score.refused else [])))]
+        remarks = [*map(plain, filter(None, (why_no_points(score), *score.notes, score.refused)))]
         rows[score.name] = [
             _to(score), _total(score), *cells, late, join(remarks, "; ")
         ]  # fmt: skip
@@ -315,13 +316,19 @@ def _total(score: SubmissionScore) -> Markup:
     return join([badge(f"{shown(low)}–{shown(high)}", "doubt")])
 
 
-def _rate(tests: Sequence[TestScore]) -> Iterator[str]:
-    """A bar and its text, for the share of runs that passed among those that count."""
-    counted, passed = sum(test.counted for test in tests), sum(len(test.passed) for test in tests)
-    if not counted:
-        yield from ("", "no run")
-    else:
-        yield from (bar(passed / counted), f"{percent(passed / counted)} %")
+def _share(tests: Sequence[TestScore]) -> float | None:
+    """The mean share of runs that passed; None if no run counts.
+
+    Each test weighs the same, however many runs it had: one that fails has fewer.
+    """
+    shares = [len(test.passed) / max(test.counted, 1) for test in tests if test.counted or test.never_starts]
+    return statistics.fmean(shares) if shares else None
+
+
+def _rate(tests: Sequence[TestScore]) -> tuple[str, str]:
+    """A bar and its text, for the mean share of runs that passed."""
+    share = _share(tests)
+    return ("", "no run") if share is None else (bar(share), f"{percent(share)} %")
 
 
 def _to(whose: SubmissionScore | Refusal, fragment: str = "") -> Markup:

@@ -24,7 +24,7 @@ from tester.grade.job_plan import check_runs, jobs_of
 from tester.grade.jobs_and_outcomes import Refusal, Submission
 from tester.grade.progress import GradingProgress, announce
 from tester.grade.read_submissions import Taken, doubtful, passed_over, take_all
-from tester.grade.run_jobs import do_jobs
+from tester.grade.run_jobs import do_jobs, needed_jobs
 from tester.grade.scores import SubmissionScore, shown
 from tester.grade.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
 from tester.grade.worker_pool import Limits, LocalPool, Pool
@@ -64,6 +64,7 @@ class Request:
     as_json: bool = False
     only: bool = False
     names: Path | None = None
+    all_runs: bool = False
 
 
 def grade(out: Console, err: Console, request: Request) -> int:
@@ -77,6 +78,7 @@ def grade(out: Console, err: Console, request: Request) -> int:
     if runs is None and request.course is None:
         runs = seeds.most
     course = load_course(request.course, parts=request.parts, runs=runs)
+    course = course.with_all_runs() if request.all_runs else course
     check_runs(course, seeds)
     if request.submitted is not None and request.late_by_commit:
         raise UsageError("--submitted and --late-by-commit both say how late a submission is; use only one of them")
@@ -104,7 +106,7 @@ def grade(out: Console, err: Console, request: Request) -> int:
             )
             changed = course.changed_since(earlier)
             _tell_of_earlier(err, store, course, {each.result.name for each in taken}, changed)
-            _do(err, store, request, submissions)
+            _do(err, store, course, request, submissions)
         except KeyboardInterrupt:
             err.print(Text("stopped; the results are kept, and the same command continues from there"), soft_wrap=True)
             return STOPPED
@@ -246,10 +248,11 @@ def _tell_of_earlier(
         err.print(Text(f"earlier results are kept for part {', '.join(parts)}"), soft_wrap=True)
 
 
-def _do(err: Console, store: Store, request: Request, submissions: Iterable[Submission]) -> None:
-    missing, count = store.missing(), store.count()
+def _do(err: Console, store: Store, course: Course, request: Request, submissions: Iterable[Submission]) -> None:
+    missing, count = needed_jobs(store, course.tests), store.count()
     if len(missing) < count:
-        err.print(Text(f"{count - len(missing)} of {count} runs are already known"), soft_wrap=True)
+        needless = ", or not needed" if len(missing) < len(store.missing()) else ""
+        err.print(Text(f"{count - len(missing)} of {count} runs are already known{needless}"), soft_wrap=True)
     if not missing:
         return
     names: dict[str, list[str]] = {}
@@ -260,7 +263,15 @@ def _do(err: Console, store: Store, request: Request, submissions: Iterable[Subm
         announce(err, missing, pool.size, times)
         try:
             with GradingProgress(err, names, missing, workers=pool.size, times=times) as progress:
-                do_jobs(store, missing, pool, progress.outcome, progress.doubt)
+                do_jobs(
+                    store,
+                    missing,
+                    pool,
+                    progress.outcome,
+                    progress.doubt,
+                    rules=course.tests,
+                    on_needless=progress.needless,
+                )
         finally:
             times.save()
 
@@ -298,7 +309,7 @@ def _show(
         err.print(
             Text(f"refused: {plain(refusal.original or refusal.name)}: {refusal.reason}", style="red"), soft_wrap=True
         )
-    lost = len(store.missing())
+    lost = len(needed_jobs(store, course.tests))
     if lost:
         text = (
             f"{lost} runs failed twice through no fault of the submissions; run the same command again to repeat them"

@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from tester.grade.check_command import PARTS, names
+from tester.grade.check_command import ALL_RUNS, PARTS, names
 
 __all__ = ["register"]
 
@@ -93,6 +93,7 @@ def grade_command(
     only: Annotated[
         bool, typer.Option("--only", help="Drop the other submissions that were graded for these parts before.")
     ] = False,
+    all_runs: Annotated[bool, ALL_RUNS] = False,
 ) -> None:
     """Grade submissions: run every test on each of them, under many seeds.
 
@@ -132,5 +133,6 @@ def grade_command(
         as_json=as_json,
         only=only,
         names=names_file,
+        all_runs=all_runs,
     )
     raise typer.Exit(grade(Console(highlight=False), Console(stderr=True, highlight=False), request))

@@ -99,7 +99,7 @@ def points(test: TestScore) -> Markup:
 def passes(test: TestScore) -> Markup:
     """How many runs passed, as a bar with the interval and as text."""
     if test.interval is None:
-        return Markup("–")
+        return tag("small", f"{len(test.passed)} of {test.counted}, final") if test.counted else Markup("–")
     low, high = test.interval
     said = f"{len(test.passed)} of {test.counted}, {percent(low)}–{percent(high)} %"
     return join([interval_bar(len(test.passed) / test.counted, low, high), tag("small", said)])

@@ -29,6 +29,7 @@ __all__ = [
     "points_sentence",
     "refusal_json",
     "submission_json",
+    "why_no_points",
 ]
 
 MOST_KINDS = 3
@@ -62,6 +63,7 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     """
     seen = score.without(_NOT_YET_SEEN)
     lines = [points_sentence(seen, score)]
+    lines += filter(None, [why_no_points(seen)])
     lines += late_sentences(seen)
     if seen.unresolved:
         lines.append(pending_sentence(seen))
@@ -125,6 +127,15 @@ def points_sentence(seen: SubmissionScore, score: SubmissionScore) -> str:
     return f"{shown(seen.total)} of {shown(seen.of)} points{which}"
 
 
+def why_no_points(score: SubmissionScore) -> str:
+    """A sentence with the commonest verdict, if tests have failed and none has earned a point; else ""."""
+    found = kinds(failure for test in score.tests for failure in test.failed)
+    if score.earned or not found:
+        return ""
+    which = "The runs failed like this" if len(found) == 1 else "The commonest failure"
+    return f"No test has earned points. {which}: {found[0].verdict}"
+
+
 def late_sentences(score: SubmissionScore) -> Iterator[str]:
     """A sentence for each late submission, with its deduction."""
     for late in score.lateness:
@@ -162,7 +173,7 @@ def _test_json(test: TestScore, number: str, reports: Mapping[Job, bytes]) -> di
         data["score"] = float(test.points)
     data["max_score"] = float(test.of)
     if not test.unresolved:
-        data["status"] = "failed" if test.failed or test.absent else "passed"
+        data["status"] = "failed" if test.failed or not test.passed else "passed"
     tags = [rule.part, *(["flaky"] if test.flaky else []), *(["unresolved"] if test.unresolved else [])]
     return {
         **data,

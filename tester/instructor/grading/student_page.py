@@ -8,7 +8,13 @@ from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal
 from tester.grade.scores import PartScore, SubmissionScore, TestScore, shown
 from tester.grade.worker import replay_command
 from tester.instructor.grading.html_elements import Column, anchor, badge, code, link, passes, points, render, table
-from tester.instructor.grading.results_json import MOST_KINDS, late_sentences, pending_sentence, points_sentence
+from tester.instructor.grading.results_json import (
+    MOST_KINDS,
+    late_sentences,
+    pending_sentence,
+    points_sentence,
+    why_no_points,
+)
 from tester.instructor.grading.safe_text import Markup, join, plain, plain_lines, tag
 from tester.instructor.grading.similar_failures import Kind, failing_alike, kinds
 from tester.instructor.grading.svg_charts import bar
@@ -24,7 +30,8 @@ _LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "hist
 _HOW_TO_READ = (
     "Every test runs under many seeds. A seed determines the whole run: messages, delays, faults, and the order of "
     "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise it is. "
-    "In a bar, the mark is the share of runs that passed, and the band is the interval.",
+    "In a bar, the mark is the share of runs that passed, and the band is the interval. Where the runs ended as soon "
+    "as the points were final, there is no interval.",
     "A replay command repeats a run exactly. Use it in the course's lab folder, with the submitted code in it. "
     "tester replay --help explains how to stop at an instant, or to debug a server with pdb.",
 )
@@ -51,7 +58,7 @@ def student_page(score: SubmissionScore, course: str, artefacts: Mapping[Job, Ma
     for part in seen.parts if seen.tests else ():
         body += [tag("h2", f"{part.part}: {PARTS.get(part.part, '')}"), _tests_table(part)]
     if failing:
-        body.append(tag("h2", "What failed"))
+        body.append(tag("h2", "What failed", id="failed"))
         for alike in failing_alike(failing):
             body += _failing_test(alike[0], artefacts) if len(alike) == 1 else _failing_alike(alike, artefacts)
     body.append(tag("footer", *(tag("p", text) for text in _HOW_TO_READ)))
@@ -69,7 +76,7 @@ def refusal_page(refusal: Refusal, course: str) -> bytes:
 
 def verdict_badge(test: TestScore) -> Markup:
     """The test's result in one or two words."""
-    if test.absent:
+    if test.absent or (test.never_starts and not test.counted):
         return badge("not run", "none")
     if test.unresolved:
         return badge("unresolved", "doubt")
@@ -88,6 +95,8 @@ def _head(name: str, course: str, seen: SubmissionScore, score: SubmissionScore)
 def _notes(score: SubmissionScore) -> Iterator[Markup]:
     if score.refused:
         yield tag("p", f"Not graded: {plain(score.refused)}", class_="note bad")
+    if why := why_no_points(score):
+        yield tag("p", why, " ", tag("a", "What failed", href="#failed"), class_="note bad")
     for late in late_sentences(score):
         yield tag("p", late, class_="note")
     if score.unresolved:
@@ -142,7 +151,7 @@ def _failing_test(test: TestScore, artefacts: Mapping[Job, Mapping[str, bytes]])
 
 def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
     """Tests that always fail in the same way are described once."""
-    yield tag("h3", f"{len(tests)} tests fail under every seed, all in the same way")
+    yield tag("h3", f"{len(tests)} tests fail in every run, all in the same way")
     names = [tag("span", f"{test.rule.part} ", code(test.rule.test), id=anchor(test)) for test in tests]
     yield tag("p", join(names, ", "))
     yield _kind(kinds(tests[0].failed)[0], artefacts)

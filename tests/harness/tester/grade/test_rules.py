@@ -75,8 +75,12 @@ def test_a_part_goes_before_the_course_and_a_test_before_its_part():
         'runs = 5\npolicy = "fraction"\n[part.2A]\nruns = 7\npolicy = "threshold"\nthreshold = 0.5\n'
         '[test.test_re_election]\npolicy = "all"\nvisibility = "hidden"\nruns = 2'
     )
-    assert rule(found, "test_initial_election") == TestRule("2A", "test_initial_election", 10, 7, "threshold", 0.5)
-    assert rule(found, "test_re_election") == TestRule("2A", "test_re_election", 10, 2, "all", 1.0, "hidden")
+    assert rule(found, "test_initial_election") == TestRule(
+        "2A", "test_initial_election", 10, 7, "threshold", 0.5, all_runs=False
+    )
+    assert rule(found, "test_re_election") == TestRule(
+        "2A", "test_re_election", 10, 2, "all", 1.0, "hidden", all_runs=False
+    )
     assert rule(found, "test_basic_agree").policy == "fraction"
 
 

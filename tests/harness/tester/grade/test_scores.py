@@ -105,10 +105,16 @@ def test_runs_that_the_harness_failed_count_for_nobody() -> None:
     )
 
 
-def test_runs_that_were_not_made_keep_points_pending() -> None:
+@pytest.mark.parametrize(
+    ("status", "end"),
+    [
+        (PASSED, "unresolved: 1 of 20 runs was not made; points pending: 0 to 10"),
+        (FAILED, "passes 0 of 19; final: the other run cannot change the points"),
+    ],
+)
+def test_runs_that_were_not_made_keep_points_pending_if_they_could_change_them(status: Status, end: str) -> None:
     rule = a_rule("2A", "test_x")
-    score = score_test(rule, outcomes("d", rule, [FAILED] * 19))
-    assert score.sentence.endswith("unresolved: 1 of 20 runs was not made; points pending: 0 in any case")
+    assert score_test(rule, outcomes("d", rule, [status] * 19)).sentence.endswith(end)
 
 
 def test_a_test_without_any_run_is_unresolved_and_has_no_interval() -> None:
@@ -141,7 +147,7 @@ def test_bounds_are_reached_whatever_open_runs_show(policy: str, known: list[Sta
 
     assert None not in ends
     assert {min(ends), max(ends)} == {score.lowest, score.highest}  # type: ignore[type-var]
-    assert score.unresolved == bool(open_runs)
+    assert score.unresolved == (len(ends) > 1)
 
 
 _COUNTS = st.integers(1, 30).flatmap(lambda runs: st.tuples(st.integers(0, runs), st.just(runs)))

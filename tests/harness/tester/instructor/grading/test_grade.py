@@ -91,7 +91,7 @@ def test_a_class_gets_its_points_and_one_and_two_workers_find_the_same(folder, s
 
 def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
     (folder / "bad.zip").write_bytes(b"PK\3\4 nonsense")
-    arguments = ("--parts", "2A", "--seeds", "seeds", "--out", "out", "-n", 2)
+    arguments = ("--parts", "2A", "--seeds", "seeds", "--out", "out", "-n", 2, "--all-runs")
     result = command_line("grade", students[2].path, "bad.zip", *arguments)
     assert result.exit_code == 1
     assert "2A of 30" in result.stdout
@@ -102,6 +102,35 @@ def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
     assert {fact[0].seed for fact in facts} == {11, 12, 13}
     failed = next(fact for fact in facts if fact[5])
     assert f"tester replay {failed[0].test} --seed {failed[0].seed}\n" in failed[5]["report.txt"].decode()
+
+
+@pytest.mark.parametrize(
+    ("code", "runs", "why"),
+    [
+        ("def f(:", 3, "SyntaxError"),
+        ("import numpy", 3, "may not import numpy"),
+        ("Raft.__init__ = lambda *_: 1 / 0", 9, "ZeroDivisionError"),
+        ("Raft.__init__ = lambda *_: time.sleep(100)", 9, "its constructor has not returned"),
+    ],
+    ids=["syntax", "import", "constructor raises", "constructor stays"],
+)
+def test_code_that_does_not_start_is_final_after_a_few_runs_and_is_told_why_first(folder, code, runs, why):
+    shutil.copytree(ROOT / "raft", folder / "ann" / "raft")
+    with (folder / "ann" / "raft" / "raft.py").open("a") as file:
+        print(code, file=file)
+    (folder / "course.toml").write_text('policy = "fraction"')
+    arguments = [Student(folder / "ann", "ann", "")], "--course", "course.toml", "--json"
+
+    first, again = (grade(*arguments, runs=20, workers=1) for _ in range(2))
+
+    assert (first.exit_code, again.exit_code) == (0, 0)
+    assert f"ann: {runs} runs, {runs} failed" in first.stderr
+    assert "60 of 60 runs are already known, or not needed" in again.stderr
+    result = json.loads(first.stdout)["submissions"]["ann"]
+    assert (result["score"], result["extra_data"]["raftlab"]["final"]) == (0, True)
+    assert why in result["output"].splitlines()[1]
+    page = (folder / "out" / "submissions" / "ann" / "report.html").read_text()
+    assert page.index(why) < page.index("<table")
 
 
 def test_the_secret_is_in_no_file_and_in_no_output(folder, students):

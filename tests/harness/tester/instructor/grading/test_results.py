@@ -278,7 +278,8 @@ def test_the_table_adds_up(tmp_path: Path) -> None:
             assert earned == pytest.approx(sum(float(row[part]) for part in ("2A", "2B", "4B")))
             assert float(row["total"]) == pytest.approx(earned - float(row["late deduction"]))
             assert float(row["total"]) == _results(tmp_path, name)["score"]
-    assert (rows["student-05"]["status"], rows["student-05"]["2A test_initial_election"]) == ("pending", "pending")
+    assert (rows["student-05"]["status"], rows["student-05"]["2B test_backup"]) == ("pending", "pending")
+    assert rows["student-05"]["2A test_initial_election"] == "0", "its lost runs cannot change that"
     assert (rows["student-05"]["total at least"], rows["student-05"]["total at most"]) == ("15.5", "16.5")
     assert rows["zz-broken"]["refused"].startswith("submission.zip is no archive")
 
@@ -526,7 +527,7 @@ def test_the_class_page_names_what_stands_out(tmp_path: Path) -> None:
     hardest = sections["hardest"]
     longest = "test_snapshot_unreliable_recover_concurrent_partition_linearizable"
     assert hardest.index(longest) < hardest.index("test_snapshot_rpc") < hardest.index("test_initial_election")
-    assert sections["unresolved"].count("student-05") == 4  # two rows, link and text
+    assert sections["unresolved"].count("student-05") == 2  # one row, link and text
     assert "for example: server 2 voted for 1" in sections["unresolved"]
     assert "central directory" in sections["refused"]
     assert "student-00" not in sections["flaky"]
@@ -548,7 +549,7 @@ def test_what_every_run_of_every_test_says_is_told_once(tmp_path: Path) -> None:
     write(_with_one_that_does_not_start(MadeUpStore()), COURSE, tmp_path)
     page = (tmp_path / "submissions" / "zoe" / "report.html").read_text(encoding="utf-8")
     assert page.count('class="failure"') == 1
-    assert "8 tests fail under every seed, all in the same way" in page
+    assert "8 tests fail in every run, all in the same way" in page
     assert len(list(tmp_path.glob("submissions/zoe/failures/*"))) == 2
 
 
