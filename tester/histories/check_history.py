@@ -1,44 +1,48 @@
 """The command `tester check-history`: checks whether a recorded history is linearizable.
 
-file or stdin --format--> history_file or jepsen --operations--> porcupine --> verdict, HTML page, or JSON
+file or stdin --> any_history --> verdict --> text, HTML page, or JSON
 """
 
 from __future__ import annotations
 
-import contextlib
-import itertools
 import json
-import re
 import sys
-import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 
 from rich.console import Console
 from rich.progress import BarColumn, DownloadColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.text import Text
 
 from labrpc.errors import HarnessError, UsageError
-from tester.histories.history_file import History, lines_of, read_history
-from tester.histories.jepsen import read_jepsen
+from labrpc.virtual.untrusted_child import harmless
+from tester.histories.any_history import FORMATS, read_any
+from tester.histories.history_file import History
+from tester.histories.jepsen import Reading
+from tester.histories.jepsen_events import Event
+from tester.histories.jepsen_notation import NOTATIONS
 from tester.histories.named_models import KNOWN_MODELS
+from tester.histories.verdict import Verdict, judge
 from tester.porcupine import (
     CheckResult,
+    Contradiction,
     HistoryError,
     LinearizationInfo,
     Model,
     ModelError,
-    check_operations_verbose,
+    Operation,
+    find_contradiction,
     visualize,
 )
+from tester.porcupine.explain import where
+from tester.porcupine.time_limit import TimeLimit
 
-__all__ = ["FORMATS", "check_history"]
+__all__ = ["check_history", "list_models"]
 
-FORMATS = ("auto", "jsonl", "edn")
-
-_BEGINS_AS_JSON = re.compile(r'\s*\{\s*["}]')
+_CONTRADICTION_S = 10.0
+_LONGEST_TEXT = 2_000
 _EXIT_CODES = {CheckResult.OK: 0, CheckResult.ILLEGAL: 1, CheckResult.UNKNOWN: 2}
 _STYLES = {CheckResult.OK: "bold green", CheckResult.ILLEGAL: "bold red", CheckResult.UNKNOWN: "bold yellow"}
 _HEADLINES = {
@@ -48,15 +52,27 @@ _HEADLINES = {
 
 
 @dataclass(frozen=True, slots=True)
-class _Checked:
-    """A history with the checker's verdict."""
+class _Evidence:
+    """Why a history is illegal; empty for any other, unless its page is wanted."""
 
-    model: Model
-    result: CheckResult
     info: LinearizationInfo
-    history: History
-    seconds: float
-    """How long the check took, without reading the file."""
+    contradiction: Contradiction | None
+
+    @property
+    def proofs(self) -> list[tuple[Operation, str]]:
+        """The operations of the contradiction, each with what it proves."""
+        found = self.contradiction
+        if found is None:
+            return []
+        operations = (self.info.partitions[found.partition][index] for index in found.operations)
+        return list(zip(operations, found.proofs, strict=True))
+
+
+def list_models(console: Console) -> None:
+    """Prints each model with operations that are legal one after the other, as Jepsen writes their completions."""
+    for name, known in KNOWN_MODELS.items():
+        console.print(Text.assemble((f"{name:16}", "bold"), known.title), soft_wrap=True)
+        console.print(Text(f"{'':18}{NOTATIONS[name].example}", style="cyan"), soft_wrap=True)
 
 
 def check_history(
@@ -69,6 +85,8 @@ def check_history(
     timeout: float,
     html: Path | None,
     as_json: bool,
+    initial: str | None,
+    reading: Reading,
 ) -> int:
     """Checks the history, and returns the exit code: 0 linearizable, 1 not linearizable, 2 undecided.
 
@@ -77,6 +95,7 @@ def check_history(
         progress_console: shows a progress bar while the file is read, if it is a terminal.
         timeout: seconds after which the check gives up; 0: it never does.
         html: where to write the history as an HTML page.
+        initial, reading: see `judge`.
 
     Raises:
         UsageError: the file cannot be read, or does not contain a history of the model.
@@ -84,144 +103,111 @@ def check_history(
     if file_format not in FORMATS:
         raise UsageError(f"no format {file_format!r}; there are {', '.join(FORMATS)}")
     if model_name is not None and model_name not in KNOWN_MODELS:
-        raise UsageError(f"no model {model_name!r}; there are {', '.join(KNOWN_MODELS)}")
+        raise UsageError(f"no model {model_name!r}; there are {', '.join(KNOWN_MODELS)}: see --model list")
     if not timeout >= 0:
         raise UsageError(f"timeout {timeout} is negative; give seconds, or 0 for no limit")
-    history = _read(file, model_name, file_format, progress_console)
-    with progress_console.status(f"checking {len(history.operations):,} operations"):  # seen on a terminal only
-        checked = _check("stdin" if file == "-" else file, history, timeout)
-    if html is not None:
-        _write_page(checked, html)
-    if as_json:
-        print(json.dumps(_as_json(checked, html), ensure_ascii=console.options.ascii_only), file=console.file)
-    else:
-        _print(console, checked, timeout, html)
-    return _EXIT_CODES[checked.result]
-
-
-def _read(file: str, model_name: str | None, file_format: str, console: Console) -> History:
+    if not file:
+        raise UsageError("name the file with the history, or - for stdin")
     name = "stdin" if file == "-" else file
     try:
-        with contextlib.ExitStack() as stack:
-            source: BinaryIO
-            if file == "-":
-                source = sys.stdin.buffer
-            else:
-                source = stack.enter_context(open(file, "rb"))
-                if console.is_terminal:
-                    progress = stack.enter_context(_progress(console))
-                    size = Path(file).stat().st_size
-                    source = progress.wrap_file(source, total=size, description=f"reading {name}")
-            return _history(lines_of(source), model_name, file_format)
+        recorded = _read(file, model_name, file_format, progress_console)
+        with progress_console.status("checking"):  # seen on a terminal only
+            limit = TimeLimit(timeout or None)
+            verdict = judge(recorded, model_name, reading, initial, limit)
+            evidence = _evidence(verdict, limit, has_page=html is not None)
     except OSError as error:
         raise UsageError(f"cannot read {name}: {error.strerror or error}") from error
-    except UsageError as error:
-        raise UsageError(f"{name}: {error}") from error
-
-
-def _history(lines: Iterator[str], model_name: str | None, file_format: str) -> History:
-    begin: list[str] = []
-    while not begin or not begin[-1].strip():
-        line = next(lines, None)
-        if line is None:
-            raise UsageError("it is empty")
-        begin.append(line)
-    lines = itertools.chain(begin, lines)
-    if file_format == "auto":
-        file_format = "jsonl" if _BEGINS_AS_JSON.match(begin[-1]) else "edn"
-    if file_format == "jsonl":
-        history = read_history(lines, model_name=model_name)
-        if history.model_name is None:
-            raise UsageError(f"its first line names no model; name one with --model {'|'.join(KNOWN_MODELS)}")
-        return history
-    if model_name is None:
-        raise UsageError(f"Jepsen's histories name no model; name one with --model {'|'.join(KNOWN_MODELS)}")
-    operations, time_unit = read_jepsen(lines, KNOWN_MODELS[model_name])
-    if not operations:
-        raise UsageError("it contains no client's operation; is this a history of Jepsen's?")
-    return History(model_name, time_unit, operations)
-
-
-def _progress(console: Console) -> Progress:
-    columns = (TextColumn("{task.description}"), BarColumn(), DownloadColumn(), TimeElapsedColumn())
-    return Progress(*columns, console=console, transient=True)
-
-
-def _check(name: str, history: History, timeout: float) -> _Checked:
-    assert history.model_name is not None
-    model = KNOWN_MODELS[history.model_name].make()
-    start = time.perf_counter()
-    try:
-        result, info = check_operations_verbose(model, history.operations, timeout=timeout or None)
-    except HistoryError as error:
-        raise UsageError(f"{name}: {error}") from error
+    except (UsageError, HistoryError) as error:
+        raise UsageError(f"{name}: {harmless(str(error), _LONGEST_TEXT)}") from error
     except ModelError as error:
-        raise HarnessError(f"model {history.model_name}: {error}") from error
-    return _Checked(model, result, info, history, time.perf_counter() - start)
+        raise HarnessError(f"{name}: {error}") from error
+    if html is not None:
+        _write_page(verdict, evidence, html)
+    if as_json:
+        print(json.dumps(_as_json(verdict, evidence, html), ensure_ascii=console.options.ascii_only), file=console.file)
+    else:
+        for text, style in _lines(verdict, evidence, timeout, html):
+            console.print(Text(harmless(text, _LONGEST_TEXT), style=style), soft_wrap=True)
+    return _EXIT_CODES[verdict.result]
 
 
-def _write_page(checked: _Checked, path: Path) -> None:
+def _read(file: str, model_name: str | None, file_format: str, console: Console) -> History | list[Event]:
+    if file == "-":
+        return read_any(sys.stdin.buffer, model_name, file_format)
+    with open(file, "rb") as source:
+        if not console.is_terminal:
+            return read_any(source, model_name, file_format)
+        columns = (TextColumn("{task.description}", markup=False), BarColumn(), DownloadColumn(), TimeElapsedColumn())
+        with Progress(*columns, console=console, transient=True) as progress:
+            watched = progress.wrap_file(source, total=Path(file).stat().st_size, description=f"reading {file}")
+            return read_any(watched, model_name, file_format)
+
+
+def _evidence(verdict: Verdict, limit: TimeLimit, *, has_page: bool) -> _Evidence:
+    info = verdict.check.info() if has_page or verdict.result is CheckResult.ILLEGAL else LinearizationInfo([])
+    return _Evidence(info, find_contradiction(verdict.model, info, timeout=limit.at_most(_CONTRADICTION_S)))
+
+
+def _write_page(verdict: Verdict, evidence: _Evidence, path: Path) -> None:
+    unit = verdict.history.time_unit
     try:
-        visualize(checked.model, checked.info, path, time_unit=checked.history.time_unit)
+        visualize(verdict.model, evidence.info, path, time_unit=unit, contradiction=evidence.contradiction)
     except OSError as error:
         raise UsageError(f"cannot write {path}: {error.strerror or error}") from error
 
 
-def _print(console: Console, checked: _Checked, timeout: float, html: Path | None) -> None:
-    headline = _HEADLINES.get(
-        checked.result,
-        f"UNKNOWN: no verdict within {timeout:g} s; give it longer with --timeout, or 0 for no limit",
-    )
-    console.print(Text(headline, style=_STYLES[checked.result]), soft_wrap=True)
-    if checked.info.explanation is not None:
-        console.print(Text(checked.info.explanation), soft_wrap=True)
-    operations, clients, keys = _counts(checked)
+def _lines(verdict: Verdict, evidence: _Evidence, timeout: float, html: Path | None) -> Iterator[tuple[str, str]]:
+    """(text, style) of each line that is printed."""
+    unknown = f"UNKNOWN: no verdict within {timeout:g} s; give it longer with --timeout, or 0 for no limit"
+    yield _HEADLINES.get(verdict.result, unknown), _STYLES[verdict.result]
+    if evidence.contradiction is not None:
+        yield evidence.contradiction.headline, ""
+        for operation, proof in evidence.proofs:
+            yield f"  {where(operation, verdict.model.describe_operation)}: {proof}", ""
+    elif evidence.info.explanation is not None:
+        yield evidence.info.explanation, ""
+    for note in verdict.notes:
+        yield note, "yellow"
+    operations, clients, keys = _counts(verdict.history)
     on_keys = f" on {_count(keys, 'key')}" if keys else ""
-    console.print(
-        Text(
-            f"{_count(operations, 'operation')} of {_count(clients, 'client')}{on_keys}, "
-            f"checked as {checked.history.model_name} in {checked.seconds:.2f} s",
-            style="dim",
-        ),
-        soft_wrap=True,
-    )
+    counts = f"{_count(operations, 'operation')} of {_count(clients, 'client')}{on_keys}"
+    yield f"{counts}, checked as {verdict.history.model_name} in {verdict.seconds:.2f} s", "dim"
     if html is not None:
-        console.print(Text(f"The history as a page: {html}"), soft_wrap=True)
-    elif checked.result is CheckResult.ILLEGAL:
-        console.print(Text("To look at it, add: --html history.html"), soft_wrap=True)
+        yield f"The history as a page: {html}", ""
+    elif verdict.result is CheckResult.ILLEGAL:
+        yield "To look at it, add: --html history.html", ""
 
 
-def _as_json(checked: _Checked, html: Path | None) -> dict[str, Any]:
-    operations, clients, keys = _counts(checked)
+def _as_json(verdict: Verdict, evidence: _Evidence, html: Path | None) -> dict[str, Any]:
+    operations, clients, keys = _counts(verdict.history)
+    info, model = evidence.info, verdict.model
     return {
-        "verdict": checked.result.value,
-        "explanation": checked.info.explanation,
-        "culprit": _culprit(checked),
-        "model": checked.history.model_name,
+        "verdict": verdict.result.value,
+        "explanation": info.explanation,
+        "culprit": info.culprit and _described(model, info.partitions[info.culprit[0]][info.culprit[1]]),
+        "contradiction": [{**_described(model, operation), "proves": proof} for operation, proof in evidence.proofs],
+        "notes": verdict.notes,
+        "model": verdict.history.model_name,
         "operations": operations,
         "clients": clients,
         "keys": keys,
-        "seconds": round(checked.seconds, 6),
+        "seconds": round(verdict.seconds, 6),
         "html": None if html is None else str(html),
     }
 
 
-def _culprit(checked: _Checked) -> dict[str, Any] | None:
-    if checked.info.culprit is None:
-        return None
-    partition, index = checked.info.culprit
-    operation = checked.info.partitions[partition][index]
+def _described(model: Model, operation: Operation) -> dict[str, Any]:
     return {
         "client": operation.client_id,
         "call": operation.call_time,
         "return": operation.return_time,
-        "description": checked.model.describe_operation(operation.input, operation.output),
+        "description": model.describe_operation(operation.input, operation.output),
     }
 
 
-def _counts(checked: _Checked) -> tuple[int, int, int]:
-    """(number of operations, of clients, of keys). Without keys, the store is a single register."""
-    operations = checked.history.operations
+def _counts(history: History) -> tuple[int, int, int]:
+    """(number of operations, of clients, of keys). Without keys, the store is a single object."""
+    operations = history.operations
     keys = {operation.input.key for operation in operations} - {None}
     return len(operations), len({operation.client_id for operation in operations}), len(keys)
 

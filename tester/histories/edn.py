@@ -1,10 +1,10 @@
-"""Parses EDN, Clojure's data notation, line by line, as far as Jepsen's histories use it.
+"""Parses EDN, Clojure's data notation, line by line, and what Clojure prints beyond it, such as regular expressions.
 
     {:process 0, :type :ok, :f :cas, :value [0 4]}  ->  {Keyword("process"): 0, ..., Keyword("value"): (0, 4)}
 
-The parsers on PyPI read a whole text at once, and their errors name no line. This one holds only the form that it is
-reading, so a file may be larger than memory. Vectors, lists and sets become tuples. Tags, as in
-`#jepsen.history.Op{...}`, are skipped, but the tagged value is kept.
+The library edn_format reads a whole text at once, takes many times as long, and knows only EDN. This parser holds only
+the form that it is reading. Every form is hashable: vectors and lists become tuples, sets frozensets. `true` and
+`false` are symbols, since Python takes True for 1. The tag of a map, as in `#jepsen.history.Op{...}`, is dropped.
 """
 
 from __future__ import annotations
@@ -12,171 +12,251 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import Any, Final
+from decimal import Decimal
+from fractions import Fraction
+from typing import Any, ClassVar, Final, Self
+from weakref import WeakValueDictionary
 
 from labrpc.errors import UsageError
 
-__all__ = ["EdnError", "Keyword", "Symbol", "parse_forms", "read_forms"]
+__all__ = ["MOST_DIGITS", "EdnError", "Keyword", "Map", "Symbol", "Tagged", "integer", "read_forms", "text_of"]
+
+MOST_DIGITS: Final = 4300
+"""Of an integer. Python converts no longer ones."""
+
+_DEEPEST: Final = 100
+_MOST_ATOMS: Final = 10_000
 
 
 class EdnError(UsageError):
     """A text is not EDN. The message begins with the line."""
 
 
-@dataclass(frozen=True, slots=True)
-class Keyword:
-    """`:name`."""
-
-    name: str
-
-    def __str__(self) -> str:
-        return f":{self.name}"
-
-
-@dataclass(frozen=True, slots=True)
 class Symbol:
-    """A word without a colon."""
+    """A word without a colon, or a character with its backslash. Equal ones are one object, so they compare fast."""
 
+    _known: ClassVar[WeakValueDictionary[tuple[type, str], Any]] = WeakValueDictionary()
     name: str
 
-    def __str__(self) -> str:
+    def __new__(cls, name: str) -> Self:
+        made: Self = cls._known.setdefault((cls, name), super().__new__(cls))
+        made.name = name
+        return made
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.name,)
+
+    def __repr__(self) -> str:
         return self.name
 
 
+class Keyword(Symbol):
+    """`:name`."""
+
+    def __repr__(self) -> str:
+        return f":{self.name}"
+
+
+class Map(dict[Any, Any]):
+    """A map, which must not be changed."""
+
+    __slots__ = ()
+
+    def __hash__(self) -> int:  # type: ignore[override]
+        return hash(frozenset(self.items()))
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class Tagged:
+    """`#inst "2020-01-01"`, and any other tag before a form that is no map."""
+
+    tag: str
+    value: Any
+
+    def __repr__(self) -> str:
+        return f"{self.tag} {text_of(self.value)}"
+
+
+_WORD: Final = r"""[^\s,;"()\[\]{}\\]"""
+_IN_STRING: Final = r"""(?:[^"\\]++|\\.)*+"""
 _TOKEN: Final = re.compile(
-    r"""[\s,]+ | ;.*
-    | (?P<open> \#?\{ | [\[(] )
-    | (?P<close> [\])}] )
-    | (?P<string> "(?:[^"\\]|\\.)*" )
-    | (?P<tag> \#[A-Za-z][^\s,;"()\[\]{}]* )
-    | (?P<character> \\(?:[A-Za-z0-9]+|.) )
-    | (?P<atom> [^\s,;"()\[\]{}\\\#][^\s,;"()\[\]{}\\]* )
-    """,
-    re.VERBOSE,
+    rf"""[\s,]*+ ( [^\s,;"()\[\]{{}}\\\#] {_WORD}*+ | [()\[\]{{}}] | \#?"{_IN_STRING}"? | \#[{{_] | \#<[^>]*>+
+    | \#{_WORD}*+ | \\.\w*+ | ;.* | . | $ )""",
+    re.VERBOSE | re.DOTALL,
 )
+_STRING_END: Final = re.compile(f'{_IN_STRING}"', re.DOTALL)
 _CLOSES: Final = {"[": "]", "(": ")", "{": "}", "#{": "}"}
-_NAMES: Final = {"nil": None, "true": True, "false": False}
-_ESCAPES: Final = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "f": "\f", '"': '"', "\\": "\\"}
-_ESCAPE: Final = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(.))")
-_CHARACTERS: Final = {"newline": "\n", "space": " ", "tab": "\t", "return": "\r"}
+_ESCAPES: Final = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "f": "\f", '"': '"', "\\": "\\", "/": "/"}
+_ESCAPE: Final = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(.))", re.DOTALL)
+_CHARACTERS: Final = {"\n": "newline", " ": "space", "\t": "tab", "\r": "return"}
 _INTEGER: Final = re.compile(r"([+-]?[0-9]+)N?")
-_NUMBER: Final = re.compile(r"([+-]?[0-9]+(?:\.[0-9]*)?(?:[eE][+-]?[0-9]+)?)M?")
-_LONGEST_INTEGER: Final = 1000
+_RATIO: Final = re.compile(r"([+-]?[0-9]+)/([1-9][0-9]*)")
+_NUMBER: Final = re.compile(r"([+-]?[0-9]+(?:\.[0-9]*)?(?:[eE][+-]?[0-9]{1,9})?)(M?)")
+_NOTHING: Final = object()
 
 
-@dataclass(slots=True)
-class _Open:
-    """A collection that is not closed yet."""
-
-    bracket: str
-    line: int
-    items: list[Any]
-
-
-def read_forms(lines: Iterable[str], *, first_line: int = 1) -> Iterator[tuple[int, Any]]:
-    """Yields (number of the line on which the form ends, form). If one vector contains all forms, yields its items.
-
-    Raises:
-        EdnError: the text is not EDN. If a collection is never closed, the message names the line where it opens.
-    """
-    inside: list[_Open] = []
-    around: int | None = None  # where the vector around all forms opened
-    for number, line in enumerate(lines, first_line):
-        for kind, text in _tokens(line, number):
-            if kind == "open":
-                if text == "[" and not inside and around is None:
-                    around = number
-                else:
-                    inside.append(_Open(text, number, []))
-                continue
-            if kind == "close":
-                if not inside and around and text == "]":
-                    around = 0
-                    continue
-                value = _closed(inside, text, number)
-            else:
-                value = _atom(kind, text, number)
-            if inside:
-                inside[-1].items.append(value)
-            else:
-                yield number, value
-    if inside or around:
-        opened = inside[0] if inside else _Open("[", around or first_line, [])
-        raise EdnError(
-            f"line {opened.line}: the {opened.bracket} that opens here is never closed; is the file cut off?"
-        )
-
-
-def parse_forms(text: str, line: int) -> list[Any]:
-    """All forms in `text`, which is a single line.
+def read_forms(lines: Iterable[str], *, first_line: int = 1, unwrap: bool = True) -> Iterator[tuple[int, Any]]:
+    """Yields (number of the line on which the form ends, form).
 
     Args:
-        line: its number, for error messages.
+        unwrap: whether to yield the items of an outermost vector or list, in its place.
 
     Raises:
-        EdnError: the text is not EDN.
+        EdnError: the text is not EDN. If something is never closed, the message names the line where it opens.
     """
-    inside: list[_Open] = []
-    forms: list[Any] = []
-    for kind, token in _tokens(text, line):
-        if kind == "open":
-            inside.append(_Open(token, line, []))
+    atoms: dict[str, Any] = {}
+    outer: list[tuple[str, int, list[Any] | None]] = []
+    """For each bracket that is open, and each tag that waits for its form: its text, its line, and `items` before."""
+    items: list[Any] | None = None
+    """Of the innermost collection; None outside of all, and after a tag."""
+    for number, tokens in _tokens(lines, first_line):
+        for token in tokens:
+            value = atoms.get(token, _NOTHING)
+            if value is _NOTHING:
+                if token in _CLOSES or (token[:1] == "#" and token[1:2] not in "#\"'<"):
+                    if len(outer) > _DEEPEST:
+                        raise EdnError(f"line {number}: nested more than {_DEEPEST} deep")
+                    outer.append((token, number, items))
+                    items = None if token not in _CLOSES or (unwrap and len(outer) == 1 and token in "[(") else []
+                    continue
+                if not token or token[0] == ";":
+                    continue
+                if token in "])}":
+                    value, items = _closed(outer, items, token, number)
+                    if value is _NOTHING:
+                        continue
+                else:
+                    if len(atoms) > _MOST_ATOMS:
+                        atoms.clear()
+                    value = atoms[token] = _atom(token, number)
+            while items is None:
+                if not outer or outer[-1][0] in _CLOSES:
+                    yield number, value
+                    break
+                tag, _, items = outer.pop()
+                if tag == "#_":
+                    break
+                value = _tagged(tag, value)
+            else:
+                items.append(value)
+    if outer:
+        token, number, _ = outer[-1]
+        raise EdnError(f"line {number}: the {token} that opens here is never closed; is the file cut off?")
+
+
+def _tokens(lines: Iterable[str], first_line: int) -> Iterator[tuple[int, list[str]]]:
+    """The tokens of each line; some are empty. A string over several lines belongs to the last of them."""
+    numbered = enumerate(lines, first_line)
+    for number, line in numbered:
+        if not ('"' in line or "#" in line or ";" in line or "\\" in line or "(" in line or ")" in line):
+            spaced = line.replace("{", " { ").replace("}", " } ").replace("[", " [ ").replace("]", " ] ")
+            yield number, spaced.replace(",", " ").split()  # in a third of the time of the regular expression
             continue
-        value = _closed(inside, token, line) if kind == "close" else _atom(kind, token, line)
-        (inside[-1].items if inside else forms).append(value)
-    if inside:
-        raise EdnError(f"line {line}: a {inside[0].bracket} is never closed")
-    return forms
+        tokens = _TOKEN.findall(line)
+        while '"' in line and _is_open_string(tokens[-2]):
+            yield number, tokens[:-2]
+            number, line = _rest_of_string(tokens[-2], number, numbered)
+            tokens = _TOKEN.findall(line)
+        yield number, tokens
 
 
-def _tokens(text: str, line: int) -> Iterator[tuple[str, str]]:
-    at = 0
-    while at < len(text):
-        match = _TOKEN.match(text, at)
-        if match is None:
-            raise EdnError(f"line {line}: no EDN at column {at + 1}: {text[at : at + 30].rstrip()!r}")
-        at = match.end()
-        if match.lastgroup is not None and match.lastgroup != "tag":
-            yield match.lastgroup, match[0]
+def _is_open_string(token: str) -> bool:
+    return token.startswith(('"', '#"')) and not _STRING_END.match(token, token.index('"') + 1)
 
 
-def _closed(inside: list[_Open], bracket: str, line: int) -> Any:
-    if not inside:
+def _rest_of_string(beginning: str, first: int, numbered: Iterator[tuple[int, str]]) -> tuple[int, str]:
+    pieces = [beginning]
+    for number, line in numbered:
+        pieces.append(line)
+        if _STRING_END.match(line):
+            return number, "".join(pieces)
+    raise EdnError(f"line {first}: the string that opens here is never closed; is the file cut off?")
+
+
+def _closed(outer: list[Any], items: list[Any] | None, bracket: str, line: int) -> tuple[Any, list[Any] | None]:
+    """(the collection that `bracket` closes, the items of the one around it)."""
+    if not outer:
         raise EdnError(f"line {line}: a {bracket} closes what nothing opened")
-    opened = inside.pop()
-    if _CLOSES[opened.bracket] != bracket:
-        raise EdnError(f"line {line}: a {bracket} closes the {opened.bracket} of line {opened.line}")
-    if opened.bracket != "{":
-        return tuple(opened.items)
-    if len(opened.items) % 2:
-        raise EdnError(f"line {line}: a map with a key and no value: {opened.items[-1]}")
+    opened, first, around = outer.pop()
+    if _CLOSES.get(opened) != bracket:
+        raise EdnError(f"line {line}: a {bracket} closes the {opened} of line {first}")
+    if items is None:
+        return _NOTHING, around
+    if opened != "{":
+        return frozenset(items) if opened == "#{" else tuple(items), around
+    if len(items) % 2:
+        raise EdnError(f"line {line}: a map with a key and no value: {text_of(items[-1])}")
+    made = Map(zip(items[::2], items[1::2]))  # noqa: B905  # `strict` takes a tenth of a line's time
+    if 2 * len(made) < len(items) and all(type(key) is Keyword for key in made):
+        raise EdnError(f"line {line}: a map has a key twice")
+    return made, around
+
+
+def _tagged(tag: str, value: Any) -> Any:
+    if type(value) is not Map:
+        return Tagged(tag, value)
+    return Map({_within(tag[2:], key): each for key, each in value.items()}) if tag[1] == ":" else value
+
+
+def _within(namespace: str, key: Any) -> Any:
+    if not isinstance(key, Symbol):
+        return key
+    return type(key)(key.name.removeprefix("_/") if "/" in key.name else f"{namespace}/{key.name}")
+
+
+def integer(text: str) -> int:
+    """The integer with these digits.
+
+    Raises:
+        ValueError: they are more than `MOST_DIGITS`.
+    """
+    if len(text) > MOST_DIGITS and (digits := len(text.lstrip("+-"))) > MOST_DIGITS:
+        raise ValueError(f"an integer of {digits} digits; at most {MOST_DIGITS} are read")
+    return int(text)
+
+
+def _atom(text: str, line: int) -> Any:
     try:
-        return dict(zip(opened.items[::2], opened.items[1::2], strict=True))
-    except TypeError as error:
-        raise EdnError(f"line {line}: a map cannot be the key of a map here") from error
-
-
-def _atom(kind: str, text: str, line: int) -> Any:
-    if kind == "string":
-        return _ESCAPE.sub(lambda escape: _unescaped(escape, line), text[1:-1])
-    if kind == "character":
-        return _CHARACTERS.get(text[1:], text[1:])
-    if text in _NAMES:
-        return _NAMES[text]
+        if text.isdecimal():
+            return integer(text)
+        if text[0] == '"':
+            return _string(text[1:-1])
+        if match := _INTEGER.fullmatch(text):
+            return integer(match[1])
+        if match := _RATIO.fullmatch(text):
+            return Fraction(integer(match[1]), integer(match[2]))
+    except ValueError as error:
+        raise EdnError(f"line {line}: {error}") from None
     if text[0] == ":":
         return Keyword(text[1:])
-    if match := _INTEGER.fullmatch(text):
-        if len(text) > _LONGEST_INTEGER:
-            raise EdnError(f"line {line}: an integer of {len(text)} digits; at most {_LONGEST_INTEGER} are read")
-        return int(match[1])
     if match := _NUMBER.fullmatch(text):
-        return float(match[1])
-    return Symbol(text)
+        return Decimal(match[1]) if match[2] else float(match[1])
+    if (escape := _ESCAPE.fullmatch(text)) and escape[1]:
+        return Symbol("\\" + _CHARACTERS.get(_unescaped(escape), _unescaped(escape)))
+    return None if text == "nil" else Symbol(text)
 
 
-def _unescaped(escape: re.Match[str], line: int) -> str:
+def _string(text: str) -> str:
+    if "\\" not in text:
+        return text
+    units = _ESCAPE.sub(_unescaped, text).encode("utf-16", "surrogatepass")  # two escapes may be one character
+    return units.decode("utf-16", "surrogatepass")
+
+
+def _unescaped(escape: re.Match[str]) -> str:
     if escape[1]:
         return chr(int(escape[1], 16))
     if escape[2] not in _ESCAPES:
-        raise EdnError(f"line {line}: \\{escape[2]} is no escape of a string")
+        raise ValueError(f"\\{escape[2]} is no escape of a string")
     return _ESCAPES[escape[2]]
+
+
+def text_of(form: Any) -> str:
+    """A form written as EDN, for messages. A long one is cut."""
+    if isinstance(form, tuple):
+        text = f"[{' '.join(map(text_of, form[:30]))}]"
+    elif isinstance(form, dict):
+        text = f"{{{', '.join(f'{text_of(key)} {text_of(value)}' for key, value in form.items())}}}"
+    else:
+        text = "nil" if form is None else f'"{repr(form)[1:-1]}"' if isinstance(form, str) else str(form)
+    return text if len(text) <= 60 else f"{text[:57]}..."

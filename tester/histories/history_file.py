@@ -21,7 +21,8 @@ The operations may be in any order. Each has all of these fields:
     input       the request, an object
     output      the result, an object. It is {} if there was no result, and null if `return` is null.
 
-The text is UTF-8. Every line ends with \n, and none is longer than 64 MiB. Empty lines are ignored.
+The text is UTF-8. Every line ends with \n, and none is longer than 64 MiB. Empty lines are ignored. The same objects
+are also read from one JSON array.
 """
 
 from __future__ import annotations
@@ -31,13 +32,14 @@ import math
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import IO, Any, Final, NoReturn
+from typing import IO, Any, Final
 
 from labrpc.errors import UsageError
+from tester.histories.json_values import read_values
 from tester.histories.named_models import KNOWN_MODELS, KnownModel
 from tester.porcupine.model import Operation, Time
 
-__all__ = ["History", "lines_of", "load_history", "read_history", "save_history"]
+__all__ = ["History", "history_of", "lines_of", "load_history", "read_history", "save_history"]
 
 _FORMAT: Final = "raftlab-history"
 _VERSION: Final = 1
@@ -106,24 +108,32 @@ def read_history(lines: Iterable[str], *, model_name: str | None = None) -> Hist
     Raises:
         UsageError: the lines are not such a history. The message begins with the line's number.
     """
-    numbered = ((number, line) for number, line in enumerate(lines, 1) if line.strip())
-    number, line = next(numbered, (1, ""))
+    return history_of(read_values(lines), model_name)
+
+
+def history_of(values: Iterator[tuple[int, Any]], model_name: str | None) -> History:
+    """As `read_history`, from the JSON values of the file, each with the number of its line."""
+    number, value = next(values, (1, {}))
     try:
-        named, time_unit = _head(line)
+        named, time_unit = _head(_object(value))
         if named and model_name and named != model_name:
             raise ValueError(f"the history is of model {named}, not {model_name}; leave the model out, or rewrite this")
         name = named or model_name
         known = None if name is None else _known(name)
         operations = []
-        for number, line in numbered:  # noqa: B007 - the error message below uses the number
-            operations.append(_operation(known, _parsed(line)))
+        for number, value in values:  # noqa: B007 - the error message below uses the number
+            operations.append(_operation(known, _object(value)))
     except ValueError as error:
         raise UsageError(f"line {number}: {error}") from error
     return History(name, time_unit, operations)
 
 
-def lines_of(file: IO[bytes]) -> Iterator[str]:
+def lines_of(file: IO[bytes], *, strict: bool = True) -> Iterator[str]:
     """The lines of a file as text. It holds only one of them at a time.
+
+    Args:
+        strict: if False, bytes that are not UTF-8 are kept as surrogates, unless the file begins with one. Logs have
+            them in the errors of other programs.
 
     Raises:
         UsageError: a line is not UTF-8, or too long for a history. The message begins with the line's number.
@@ -134,9 +144,12 @@ def lines_of(file: IO[bytes]) -> Iterator[str]:
         if len(line) > _LONGEST_LINE:
             raise UsageError(f"line {number}: longer than {_LONGEST_LINE >> 20} MiB; a history has a line an operation")
         try:
-            yield line.decode("utf-8-sig" if number == 1 else "utf-8")
+            text = line.decode("utf-8-sig" if number == 1 else "utf-8")
         except UnicodeDecodeError as error:
-            raise UsageError(f"line {number}: byte {error.start + 1} is not UTF-8; is this a text file?") from error
+            if strict or (number, error.start) == (1, 0):
+                raise UsageError(f"line {number}: byte {error.start + 1} is not UTF-8; is this a text file?") from error
+            text = line.decode("utf-8", "surrogateescape")
+        yield text
 
 
 def _known(name: Any) -> KnownModel:
@@ -145,9 +158,8 @@ def _known(name: Any) -> KnownModel:
     return KNOWN_MODELS[name]
 
 
-def _head(line: str) -> tuple[str | None, str]:
+def _head(head: dict[str, Any]) -> tuple[str | None, str]:
     """The name of the model and the unit of time."""
-    head = _parsed(line) if line else {}
     if head.get("format") != _FORMAT:
         raise ValueError(
             f'a history begins with a line such as {{"format": "{_FORMAT}", "version": {_VERSION}, "model": "kv"}}'
@@ -165,20 +177,10 @@ def _head(line: str) -> tuple[str | None, str]:
     return name, time_unit
 
 
-def _parsed(line: str) -> dict[str, Any]:
-    try:
-        value = json.loads(line, parse_constant=_refuse_constant)
-    except json.JSONDecodeError as error:
-        raise ValueError(f"no JSON at column {error.colno}: {error.msg[:1].lower()}{error.msg[1:]}") from error
-    except RecursionError as error:
-        raise ValueError("JSON nested too deeply for an operation") from error
+def _object(value: Any) -> dict[str, Any]:
     if not isinstance(value, dict):
         raise ValueError(f"a JSON object is expected, not {type(value).__name__}")
     return value
-
-
-def _refuse_constant(name: str) -> NoReturn:
-    raise ValueError(f"{name} is not a JSON number")
 
 
 def _operation(known: KnownModel | None, fields: dict[str, Any]) -> Operation:
@@ -202,7 +204,7 @@ def _check_times(called: Time, returned: Time | None) -> None:
     for name, time in (("call", called), ("return", returned)):
         if name == "return" and time is None:
             continue
-        if isinstance(time, bool) or not isinstance(time, int | float) or not math.isfinite(time):
+        if isinstance(time, bool) or not isinstance(time, int | float) or not -math.inf < time < math.inf:
             raise ValueError(f"{name} {time!r} is not a finite number")
     if returned is not None and returned < called:
         raise ValueError(f"it returned at {returned}, before its call at {called}")

@@ -1,298 +1,280 @@
-"""Reads Jepsen's histories of registers and of stores of strings as operations for the checker.
-
-It reads two notations, both line by line. The first is EDN, either one map a line or one vector of maps:
-
-    {:process 0, :type :invoke, :f :cas, :value [0 4], :time 1201, :index 7}
-    {:process 0, :type :ok, :f :get, :key "x", :value "1"}
-
-The second is Jepsen's log. The part up to `jepsen.util - ` may be missing, and lines of other loggers are skipped:
-
-    INFO  jepsen.util - 0    :invoke  :cas    [0 4]
-    INFO  jepsen.util - 0    :info    :cas    :timed-out
-
-An operation's completion has one of these types:
+"""Makes operations of Jepsen's events: it pairs each call with its completion.
 
     :ok       The operation took effect, with this result.
-    :fail     It did not take effect, and is left out. There is one exception: `:fail :cas [0 4]`, with the same value
-              as the call and no :error, is a result. It says that the register did not hold 0.
-    :info     The outcome is unknown: the operation never returned and may take effect at any time. Its process makes no
-              more calls. A read with an unknown result proves nothing, and is left out.
+    :fail     It did not take effect, and is left out. That says nothing of why.
+    :info     The outcome is unknown: it may take effect at any later time. A read of which that is so is left out.
     (none)    As :info.
 
-The lines are in the order of the events. If every line has a :time in ns, and each time is later than the one before,
-these are the operations' times. Otherwise the events are numbered from 0, and the numbers are the times. Processes that
-are not numbers, such as :nemesis, are no clients.
+What a file leaves open is in `Reading`. Each such choice is returned with the operations, so that a verdict can say
+what it rests on.
 """
 
 from __future__ import annotations
 
-import itertools
-import re
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
-from typing import Any, Final
+import functools
+import math
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
+from operator import attrgetter
+from typing import Any, Final, NamedTuple
 
 from labrpc.errors import UsageError
-from tester.histories.edn import Keyword, parse_forms, read_forms
-from tester.histories.named_models import KnownModel
+from tester.histories.edn import Symbol, text_of
+from tester.histories.jepsen_events import Event
+from tester.histories.jepsen_notation import NOTATIONS, is_pair, pair
 from tester.porcupine.model import Operation
 
-__all__ = ["read_jepsen"]
+__all__ = ["Reading", "Understood", "fitting_models", "refuse_list_append", "understand"]
 
-_LOG_LINE: Final = re.compile(r".*\bjepsen\.util\s*[-:]\s+(?P<event>.*)")
-_OTHER_LOGGER: Final = re.compile(r"(.*\s)?(TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\s")
-_BARE_EVENT: Final = re.compile(r"(\d+|:[\w.-]+)\s+:(invoke|ok|fail|info)\b")
-
-_TYPES: Final = ("invoke", "ok", "fail", "info")
-_FUNCTIONS: Final = {
-    "register": ("read", "write"),
-    "cas-register": ("read", "write", "cas"),
-    "string-kv": ("get", "put", "append"),
-}
-"""Model's name -> its operations."""
-_KEYED: Final = ("get", "put", "append")
 _OBSERVERS: Final = ("read", "get")
+_FALSE: Final = Symbol("false")
 
 
 @dataclass(frozen=True, slots=True)
-class _Event:
-    line: int
-    process: int
-    type: str
-    function: str
-    value: Any
-    key: Any
-    time: Any
-    says_why: bool
-    """Whether the event has an :error, which tells why the operation failed or has an unknown outcome."""
+class Reading:
+    """What the user says of a history. None: its events decide.
+
+    Attributes:
+        keys: whether values are [key value].
+        by_time: whether `:time` orders the events, and not `:index` or the lines.
+        failed_cas_compared: whether a cas that fails without an `:error` found another value than it expected.
+        skip_nil_reads: whether a read of nil says nothing, as in Knossos.
+    """
+
+    keys: bool | None = None
+    by_time: bool | None = None
+    failed_cas_compared: bool = False
+    skip_nil_reads: bool = False
 
 
 @dataclass(slots=True)
-class _Call:
-    """An operation. `called` and `returned` are numbers of events."""
+class Understood:
+    """A history as it was read.
 
-    event: _Event
+    Attributes:
+        time_unit: "ns", or "" if the times are the numbers of the events.
+        notes: sentences about choices that any verdict rests on.
+        unused: a sentence about what was left out, and could make a legal history illegal; "" if nothing.
+        others: other readings that the file allows, each by its end of the sentence "It is linearizable if …".
+    """
+
+    operations: list[Operation] = field(default_factory=list)
+    time_unit: str = ""
+    notes: list[str] = field(default_factory=list)
+    unused: str = ""
+    others: dict[str, Reading] = field(default_factory=dict)
+
+
+class _Call(NamedTuple):
+    """A call and its completion, if it has one, with the numbers of these events."""
+
+    asked: Event
     called: int
-    input: Any
-    output: Any = None
-    returned: int | None = None
+    client: Any
+    answer: Event | None
+    returned: int
 
 
-def read_jepsen(lines: Iterable[str], model: KnownModel) -> tuple[list[Operation], str]:
-    """(the operations in the order of their calls, the unit of their times). The unit is "" for numbers of events.
+def understand(events: Sequence[Event], model_name: str, reading: Reading) -> Understood:
+    """The operations of `events`, in the order of their calls.
 
     Raises:
-        UsageError: a line is malformed, or the model does not have its operation. The message begins with the line's
-            number.
+        UsageError: an event does not fit the others, or the model. The message begins with its line's number.
     """
-    record = _Record(model)
-    for event in _events(lines):
-        record.add(event)
-    return record.operations(), record.time_unit
-
-
-class _Record:
-    """Builds the operations from one event after the other."""
-
-    def __init__(self, model: KnownModel) -> None:
-        self._model = model
-        self._calls: dict[int, _Call] = {}
-        """Number of the call's event -> the operation. Operations that did not take effect are removed again."""
-        self._pending: dict[int, _Call] = {}
-        """Process -> its operation that has not returned yet."""
-        self._retired: dict[int, int] = {}
-        """Process whose operation ended as :info -> the line that says so."""
-        self._events = 0
-        self._times: list[int] | None = []
-        """The time of each event; None once an event was not later than the one before it."""
-
-    def add(self, event: _Event) -> None:
-        if self._times is not None:
-            if isinstance(event.time, int) and (not self._times or self._times[-1] < event.time):
-                self._times.append(event.time)
-            else:
-                self._times = None
-        if event.type == "invoke":
-            self._invoke(event)
-        else:
-            self._complete(event)
-        self._events += 1
-
-    def _invoke(self, event: _Event) -> None:
-        if event.process in self._retired:
-            raise UsageError(
-                f"line {event.line}: process {event.process} calls again, though line "
-                f"{self._retired[event.process]} (:info) ended it; Jepsen gives its successor a new number"
-            )
-        if event.process in self._pending:
-            before = self._pending[event.process].event
-            raise UsageError(
-                f"line {event.line}: process {event.process} calls :{event.function}, but its :{before.function} of "
-                f"line {before.line} has not returned"
-            )
-        call = _Call(event, self._events, _input(self._model, event))
-        self._calls[call.called] = self._pending[event.process] = call
-
-    def _complete(self, event: _Event) -> None:
-        call = self._pending.pop(event.process, None)
-        if call is None:
-            raise UsageError(
-                f"line {event.line}: :{event.type} of process {event.process}, which has nothing pending; "
-                "is the beginning of the history missing?"
-            )
-        asked = call.event
-        if event.function != asked.function:
-            raise UsageError(
-                f"line {event.line}: :{event.type} of :{event.function}, but process {event.process} called "
-                f":{asked.function} on line {asked.line}"
-            )
-        compared = event.function == "cas" and event.value == asked.value and not event.says_why
-        if event.type == "ok" or (event.type == "fail" and compared):
-            call.returned = self._events
-            call.output = _output(self._model, call.input, event)
-        elif event.type == "info":
-            self._retired[event.process] = event.line
-        if event.type == "fail" and not compared:
-            del self._calls[call.called]
-
-    @property
-    def time_unit(self) -> str:
-        return "ns" if self._times else ""
-
-    def operations(self) -> list[Operation]:
-        times = self._times or range(self._events)
-        return [
-            Operation(
-                client_id=call.event.process,
-                input=call.input,
-                call_time=times[call.called],
-                output=call.output,
-                return_time=None if call.returned is None else times[call.returned],
-            )
-            for call in self._calls.values()
-            if call.returned is not None or call.event.function not in _OBSERVERS
-        ]
-
-
-def _events(lines: Iterable[str]) -> Iterator[_Event]:
-    """The clients' events. The first line that is not blank tells which notation the file has."""
-    numbered = enumerate(lines, 1)
-    for number, line in numbered:
-        if line.strip():
-            rest = itertools.chain([line], (line for _, line in numbered))
-            yield from _edn_events(rest, number) if line.lstrip()[0] in "{[(#;" else _log_events(rest, number)
-
-
-def _edn_events(lines: Iterable[str], first_line: int) -> Iterator[_Event]:
-    for line, form in read_forms(lines, first_line=first_line):
-        if not isinstance(form, dict):
-            raise UsageError(
-                f"line {line}: {_text(form)} is not an operation; one is a map, {{:process 0, :type :ok, ...}}"
-            )
-        fields = {key.name: value for key, value in form.items() if isinstance(key, Keyword)}
-        missing = [f":{name}" for name in ("process", "type", "f") if name not in fields]
-        if missing:
-            raise UsageError(f"line {line}: an operation without {' and '.join(missing)}")
-        event = _event(
-            line,
-            fields["process"],
-            fields["type"],
-            fields["f"],
-            value=fields.get("value"),
-            key=fields.get("key"),
-            time=fields.get("time"),
-            says_why=fields.get("error") is not None,
-        )
-        if event is not None:
-            yield event
-
-
-def _log_events(lines: Iterable[str], first_line: int) -> Iterator[_Event]:
-    for number, line in enumerate(lines, first_line):
-        match = _LOG_LINE.match(line)
-        text = match["event"] if match else line
-        if not _BARE_EVENT.match(text.lstrip()):
-            if match or _OTHER_LOGGER.match(line) or not line.strip():
+    found = Understood()
+    events, times = _in_order(events, reading, found)
+    calls = _calls(events)
+    notation = NOTATIONS[model_name]
+    has_keys = _has_keys(calls, model_name, reading, found)
+    input_of, output_of = (functools.lru_cache(4096)(each) for each in (notation.input_of, notation.output_of))
+    failed_cas = nil_reads = 0
+    for asked, called, client, answer, returned in calls:
+        op = notation.ops.get(asked.function)
+        if op is None:
+            raise _unknown_operation(asked, model_name, events)
+        ending, result = ("info", None) if answer is None else (answer.type, answer.value)
+        if answer is not None and ending == "fail":
+            may_have_compared = op == "cas" and answer.error is None and result == asked.value
+            failed_cas += may_have_compared
+            if not (may_have_compared and reading.failed_cas_compared):
                 continue
-            raise UsageError(
-                f"line {number}: not a line of Jepsen's log, which reads: INFO  jepsen.util - 0  :invoke  :write  3"
-            )
-        forms = parse_forms(text, number)
-        process, kind, function, value, *more = forms + [None] * (4 - len(forms))
-        if Keyword("hint") in more:  # :hint N is when the system under test says that the operation took effect
-            del more[more.index(Keyword("hint")) :]
-        event = _event(
-            number,
-            process,
-            kind,
-            function,
-            value=value,
-            key=None,
-            time=None,
-            says_why=any(each is not None for each in more),
+        try:
+            if ending == "info":
+                if asked.function == "drain":
+                    raise ValueError("has an unknown outcome, so nobody knows how many values it took")
+                if op not in _OBSERVERS:
+                    key, value = pair(asked.value, "key value") if has_keys else (asked.key, asked.value)
+                    found.operations.append(Operation(client, input_of(op, value, key), times[called]))
+                continue
+            assert answer is not None
+            key, value, result = _keyed(asked, answer) if has_keys else (asked.key, asked.value, result)
+            key = answer.key if key is None else key
+            if op == "read" and result is None:
+                nil_reads += 1
+                if reading.skip_nil_reads:
+                    continue
+            elif result != value and op in ("write", "cas", "enqueue") and not notation.has_pairs:
+                value = _written(value, result)
+            input = input_of(op, value, key)
+            if asked.function == "drain":
+                for name, each in _drained(client, result):
+                    found.operations.append(Operation(name, input, times[called], output_of(op, each), times[returned]))
+            else:
+                output = output_of(op, result) if ending == "ok" else notation.refused
+                found.operations.append(Operation(client, input, times[called], output, times[returned]))
+        except ValueError as error:
+            raise UsageError(f"line {asked.line}: :{asked.function} {error}") from error
+    if failed_cas and not reading.failed_cas_compared:
+        found.unused = f"Left out: {failed_cas:,} failed cas. If each found another value, add --failed-cas-compared."
+    if nil_reads and not reading.skip_nil_reads:
+        found.others["a read of nil says nothing, as in Knossos: --skip-nil-reads"] = replace(
+            reading, skip_nil_reads=True
         )
-        if event is not None:
-            yield event
+    return found
 
 
-def _event(line: int, process: Any, kind: Any, function: Any, **rest: Any) -> _Event | None:
-    """The event; None if its process is no client."""
-    if not isinstance(process, int):
-        return None
-    if not isinstance(kind, Keyword) or kind.name not in _TYPES:
-        raise UsageError(f"line {line}: type {_text(kind)}; it is one of {', '.join(f':{name}' for name in _TYPES)}")
-    if not isinstance(function, Keyword):
-        raise UsageError(f"line {line}: {_text(function)} where the operation's name should be, such as :read")
-    return _Event(line, process, kind.name, function.name, **rest)
+def _written(value: Any, result: Any) -> Any:
+    """What an operation wrote whose completion has another value than its call. A word such as "OK" says nothing."""
+    if value is None:
+        return result
+    if result is _FALSE or (type(result) is type(value) and str(result).lower() not in ("ok", ":ok")):
+        raise ValueError(f"of {text_of(value)} ends as :ok with {text_of(result)}; it must repeat its value, or :fail")
+    return value
 
 
-def _input(model: KnownModel, event: _Event) -> Any:
-    functions = _FUNCTIONS.get(model.name, ())
-    if event.function not in functions:
-        known = ", ".join(f":{name}" for name in functions) or "none that Jepsen's histories have"
-        raise UsageError(f"line {event.line}: :{event.function} is no operation of {model.name}; it has {known}")
-    fields: dict[str, Any] = {"op": event.function}
-    if event.key is not None:
-        fields["key"] = str(event.key) if event.function in _KEYED else _scalar(event, event.key)
-    if event.function == "cas":
-        if not isinstance(event.value, tuple) or len(event.value) != 2:
-            raise UsageError(f"line {event.line}: :cas of {_text(event.value)}; it needs [expected new]")
-        fields["expected"], fields["value"] = (_scalar(event, value) for value in event.value)
-    elif event.function not in _OBSERVERS:
-        fields["value"] = _scalar(event, event.value)
-    return _told(event, model.input_of, fields)
+def _drained(client: Any, values: Any) -> Iterator[tuple[str, Any]]:
+    """A drain counts as a dequeue of each of its values, all at once, so each has a client of its own."""
+    if not isinstance(values, (tuple, frozenset)):
+        raise ValueError(f"found {text_of(values)}; it needs a collection")
+    return ((f"{client}.{number}", value) for number, value in enumerate(values, 1))
 
 
-def _output(model: KnownModel, input: Any, event: _Event) -> Any:
-    fields: dict[str, Any] = {}
-    if event.function == "cas":
-        fields["ok"] = event.type == "ok"
-    elif event.function == "read":
-        fields["value"] = _scalar(event, event.value)
-    elif event.function == "get":
-        fields["value"] = "" if event.value is None else _scalar(event, event.value)
-    return _told(event, model.output_of, input, fields)
+def _in_order(events: Sequence[Event], reading: Reading, found: Understood) -> tuple[Sequence[Event], Sequence[Any]]:
+    """The events in their order, and the time of each."""
+    has_indices = all(type(each.index) is int for each in events) and len({it.index for it in events}) == len(events)
+    if has_indices:
+        events = sorted(events, key=attrgetter("index"))
+    if not all(type(each.time) is int or (type(each.time) is float and math.isfinite(each.time)) for each in events):
+        if reading.by_time:
+            raise UsageError("--by-time needs a number as :time of every event")
+        return events, range(len(events))
+    by_time, times = reading.by_time, list(map(attrgetter("time"), events))
+    if all(first < second for first, second in pairwise(times)):
+        by_time = True
+    elif by_time is None:
+        by_time = not has_indices and times != sorted(times) and _rise_in_each_process(events)
+        if by_time:
+            found.notes.append("The lines are not in the order of their times. The times count; else add --by-line.")
+        else:
+            found.others["only :time orders the events: --by-time"] = replace(reading, by_time=True)
+    if not by_time:
+        return events, range(len(events))
+    found.time_unit = "ns" if all(type(time) is int for time in times) else ""
+    return sorted(events, key=attrgetter("time")), sorted(times)
 
 
-def _told(event: _Event, function: Callable[..., Any], *arguments: Any) -> Any:
-    try:
-        return function(*arguments)
-    except ValueError as error:
-        raise UsageError(f"line {event.line}: {error}") from error
+def _rise_in_each_process(events: Iterable[Event]) -> bool:
+    latest: dict[Any, Any] = {}
+    for event in events:
+        if event.time < latest.get(event.process, event.time):
+            return False
+        latest[event.process] = event.time
+    return True
 
 
-def _scalar(event: _Event, value: Any) -> Any:
-    if value is None or isinstance(value, bool | int | float | str):
-        return value
-    raise UsageError(f"line {event.line}: value {_text(value)} of :{event.function} is not a number, a string or nil")
+def _calls(events: Sequence[Event]) -> list[_Call]:
+    """A process that calls again after :info is a new client, since its last operation may still be under way."""
+    calls: dict[int, Any] = {}
+    pending: dict[Any, tuple[Event, int, Any]] = {}
+    lives: dict[Any, int] = {}
+    for number, event in enumerate(events):
+        process = event.process
+        before = pending.pop(process, None)
+        if event.type == "invoke":
+            if before is not None:
+                raise UsageError(
+                    f"line {event.line}: process {process} calls :{event.function}, but its :{before[0].function} of "
+                    f"line {before[0].line} has not returned"
+                )
+            client = process if type(process) is int else str(process)
+            calls[number] = pending[process] = (
+                event,
+                number,
+                f"{client} ({lives[process]})" if process in lives else client,
+            )
+        elif before is None:
+            if event.type != "info":  # that is a remark, such as a fault's
+                raise UsageError(
+                    f"line {event.line}: :{event.type} of process {process}, which has nothing pending; "
+                    "is the beginning of the history missing?"
+                )
+        elif event.function != before[0].function:
+            raise UsageError(
+                f"line {event.line}: :{event.type} of :{event.function}, but process {process} called "
+                f":{before[0].function} on line {before[0].line}"
+            )
+        else:
+            calls[before[1]] = _Call(*before, event, number)
+            if event.type == "info":
+                lives[process] = lives.get(process, 1) + 1
+    for before in pending.values():
+        calls[before[1]] = _Call(*before, None, -1)
+    return list(calls.values())
 
 
-def _text(form: Any) -> str:
-    """A form written as EDN, for error messages."""
-    if form is None:
-        return "nil"
-    if isinstance(form, tuple):
-        return f"[{' '.join(map(_text, form))}]"
-    if isinstance(form, dict):
-        return f"{{{', '.join(f'{_text(key)} {_text(value)}' for key, value in form.items())}}}"
-    return f'"{form}"' if isinstance(form, str) else str(form)
+def _has_keys(calls: Sequence[_Call], model_name: str, reading: Reading, found: Understood) -> bool:
+    """Whether the values are [key value]. It is certain if a read asks for [key nil]: that is no value."""
+    if reading.keys is not None:
+        return reading.keys
+    notation = NOTATIONS[model_name]
+
+    def may_have_key(event: Event) -> bool:
+        value, op = event.value, notation.ops.get(event.function)
+        if not is_pair(value) or event.key is not None or value[0] is None or (op == "txn" and type(value[0]) is tuple):
+            return False
+        return is_pair(value[1]) or not (op == "cas" or (notation.has_pairs and op not in _OBSERVERS))
+
+    if not all(call.asked.value is None or may_have_key(call.asked) for call in calls):
+        return False
+    if not calls or any(call.asked.value is None for call in calls):
+        found.others["its values are [key value]: --keys"] = replace(reading, keys=True)
+        return False
+    if not any(call.asked.value[1] in (None, (None, None)) for call in calls):
+        found.notes.append("Values are read as [key value]. If they are plain pairs, add --no-keys.")
+    return True
+
+
+def _keyed(asked: Event, answer: Event) -> tuple[Any, Any, Any]:
+    """(key, the call's value, the completion's value)."""
+    key, value = pair(answer.value if asked.value is None else asked.value, "key value")
+    if not is_pair(answer.value):
+        return key, value, answer.value
+    if answer.value[0] != key:
+        raise ValueError(f"of key {text_of(key)} ends with key {text_of(answer.value[0])} on line {answer.line}")
+    return key, value, answer.value[1]
+
+
+def fitting_models(events: Iterable[Event]) -> list[str]:
+    """The names of the models that have all operations of `events`."""
+    functions = {event.function for event in events if event.type == "invoke"}
+    return [name for name, notation in NOTATIONS.items() if functions <= notation.ops.keys()]
+
+
+def _unknown_operation(event: Event, model_name: str, events: Iterable[Event]) -> UsageError:
+    known = ", :".join(dict.fromkeys(NOTATIONS[model_name].ops.values()))
+    advice = f"try --model {'|'.join(fitting_models(events) or ['list'])}"
+    return UsageError(
+        f"line {event.line}: :{event.function} is no operation of {model_name}; it has :{known}; {advice}"
+    )
+
+
+def refuse_list_append(events: Iterable[Event]) -> None:
+    """Raises a `UsageError` that names the right tool if `events` are transactions that append to lists."""
+    for event in events:
+        steps = event.value if event.function == "txn" and type(event.value) is tuple else ()
+        if steps and any(type(step) is tuple and step and str(step[0]) in (":append", "append") for step in steps):
+            raise UsageError(
+                f"line {event.line}: transactions that append to lists are checked by Elle: "
+                "elle-cli --model list-append FILE"
+            )

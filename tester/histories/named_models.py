@@ -7,6 +7,12 @@
     cas-register  the same, and {"op": "cas", "expected": 3, "value": 4}       {"ok": true}
     string-kv     {"op": "get", "key": "x"}                                    {"value": "ab"}
                   {"op": "put", "key": "x", "value": "a"}, and "append"        {}
+    set, counter  {"op": "add", "value": 3}                                    {}
+                  {"op": "read"}                                               {"value": [3]}, {"value": 3}
+    queue         {"op": "enqueue", "value": 3}, {"op": "dequeue"}             {}, {"value": 3}
+    mutex         {"op": "acquire"}, {"op": "release"}                         {}
+    etcd, consul  as cas-register; consul expects a version                    the same, and maybe a "version"
+    multi-register  {"op": "txn", "value": [["read", "x", null]]}              {"value": [["read", "x", 3]]}
 
 The inputs are on the left, the outputs on the right. `err` is OK, NO_KEY, VERSION or MAYBE. Registers hold numbers,
 strings, true, false or null, and null at first. If there are several registers, their operations have a "key". The
@@ -19,17 +25,26 @@ from collections.abc import Callable, Mapping
 from dataclasses import MISSING, dataclass, fields
 from typing import Any, Final, TypeAlias
 
-from tester.porcupine.model import Model
-from tester.porcupine.ready_models import (
+from tester.porcupine import (
     KvInput,
     KvOutput,
+    Model,
     RegisterInput,
     RegisterOutput,
+    Reply,
+    Request,
     StringKvInput,
     StringKvOutput,
     cas_register_model,
+    consul_model,
+    counter_model,
+    etcd_model,
     kv_model,
+    multi_register_model,
+    mutex_model,
+    queue_model,
     register_model,
+    set_model,
     string_kv_model,
 )
 
@@ -38,8 +53,14 @@ __all__ = ["KNOWN_MODELS", "KnownModel"]
 _STRING: Final = (str,)
 _INTEGER: Final = (int,)
 _BOOLEAN: Final = (bool,)
+_LIST: Final = (list, tuple)
 _SCALAR: Final = (str, int, float, bool, type(None))
-_NAMES: Final[Mapping[tuple[type, ...], str]] = {_STRING: "a string", _INTEGER: "an integer", _BOOLEAN: "true or false"}
+_NAMES: Final[Mapping[tuple[type, ...], str]] = {
+    _STRING: "a string",
+    _INTEGER: "an integer",
+    _BOOLEAN: "true or false",
+    _LIST: "an array",
+}
 
 _Fields: TypeAlias = Mapping[str, tuple[type, ...]]
 """Field name -> the types that its value may have. A field whose name ends in `?` may be missing."""
@@ -50,15 +71,19 @@ class KnownModel:
     """A model with a name.
 
     Attributes:
-        make: creates the model.
+        title: what it is a model of.
+        make: creates the model. If it `begins` somewhere, it takes another beginning as its argument.
         ops: op -> (the fields of its input besides `op`, the fields of its output).
+        begins: its usual beginning in EDN; "" if there can be no other.
     """
 
     name: str
-    make: Callable[[], Model]
+    title: str
+    make: Callable[..., Model]
     input_type: type[Any]
     output_type: type[Any]
     ops: Mapping[str, tuple[_Fields, _Fields]]
+    begins: str = ""
 
     def input_of(self, written: Any) -> Any:
         """Converts a JSON object to the model's input.
@@ -110,7 +135,11 @@ def _checked(what: str, values: dict[str, Any], allowed: _Fields) -> dict[str, A
     missing = [f'"{name}"' for name in allowed if not name.endswith("?") and name not in values]
     if missing:
         raise ValueError(f"{what} lacks {' and '.join(missing)}")
-    return values
+    return {name: _as_tuples(value) for name, value in values.items()}
+
+
+def _as_tuples(value: Any, levels: int = 2) -> Any:
+    return tuple(_as_tuples(each, levels - 1) for each in value) if levels and type(value) is list else value
 
 
 def _written(what: str, value: Any, allowed: _Fields) -> dict[str, Any]:
@@ -119,7 +148,9 @@ def _written(what: str, value: Any, allowed: _Fields) -> dict[str, Any]:
     values = {name.removesuffix("?"): getattr(value, name.removesuffix("?")) for name in allowed}
     optional = {name.removesuffix("?") for name in allowed if name.endswith("?")}
     kept = {name: each for name, each in values.items() if name not in optional or each != defaults.get(name)}
-    return _checked(what, kept, allowed)
+    return _checked(
+        what, {name: sorted(it, key=repr) if type(it) is frozenset else it for name, it in kept.items()}, allowed
+    )
 
 
 def _short(value: Any) -> str:
@@ -133,12 +164,18 @@ _REGISTER_OPS: Final[dict[str, tuple[_Fields, _Fields]]] = {
 }
 _CAS: Final = ({"key?": _SCALAR, "expected": _SCALAR, "value": _SCALAR}, {"ok": _BOOLEAN})
 _FOUND: Final = {"err": _STRING, "value?": _STRING, "version?": _INTEGER}
+_KEY: Final = {"key?": _SCALAR}
+_READ, _WRITE = _REGISTER_OPS["read"], _REGISTER_OPS["write"]
+_VERSIONED_OPS: Final = {
+    op: (asked, {**answer, "version?": _INTEGER}) for op, (asked, answer) in {**_REGISTER_OPS, "cas": _CAS}.items()
+}
 
 KNOWN_MODELS: Final[Mapping[str, KnownModel]] = {
     known.name: known
     for known in (
         KnownModel(
             "kv",
+            "the lab's store: a put names the version that it replaces",
             kv_model,
             KvInput,
             KvOutput,
@@ -147,10 +184,27 @@ KNOWN_MODELS: Final[Mapping[str, KnownModel]] = {
                 "put": ({"key": _STRING, "value": _STRING, "version": _INTEGER}, _FOUND),
             },
         ),
-        KnownModel("register", register_model, RegisterInput, RegisterOutput, _REGISTER_OPS),
-        KnownModel("cas-register", cas_register_model, RegisterInput, RegisterOutput, {**_REGISTER_OPS, "cas": _CAS}),
+        KnownModel(
+            "register",
+            "a value that is read and written",
+            register_model,
+            RegisterInput,
+            RegisterOutput,
+            _REGISTER_OPS,
+            "nil",
+        ),
+        KnownModel(
+            "cas-register",
+            "the same, with compare-and-set",
+            cas_register_model,
+            RegisterInput,
+            RegisterOutput,
+            {**_REGISTER_OPS, "cas": _CAS},
+            "nil",
+        ),
         KnownModel(
             "string-kv",
+            "a string that grows by appends",
             string_kv_model,
             StringKvInput,
             StringKvOutput,
@@ -159,6 +213,32 @@ KNOWN_MODELS: Final[Mapping[str, KnownModel]] = {
                 "put": ({"key": _STRING, "value": _STRING}, {}),
                 "append": ({"key": _STRING, "value": _STRING}, {}),
             },
+        ),
+        KnownModel(
+            "multi-register",
+            "transactions over several registers",
+            multi_register_model,
+            Request,
+            Reply,
+            {"txn": ({**_KEY, "value": _LIST}, {"value": _LIST})},
+            "nil",
+        ),
+        KnownModel(
+            "set", "a set that only grows", set_model, Request, Reply, {"add": _WRITE, "read": (_KEY, {"value": _LIST})}
+        ),
+        KnownModel("queue", "first in, first out", queue_model, Request, Reply, {"enqueue": _WRITE, "dequeue": _READ}),
+        KnownModel("counter", "a sum of integers", counter_model, Request, Reply, {"add": _WRITE, "read": _READ}, "0"),
+        KnownModel("mutex", "a lock", mutex_model, Request, Reply, {"acquire": (_KEY, {}), "release": (_KEY, {})}),
+        KnownModel(
+            "etcd", "[version value]; each change adds 1 to the version", etcd_model, Request, Reply, _VERSIONED_OPS
+        ),
+        KnownModel(
+            "consul",
+            "[index value]; indices have gaps, and cas expects one",
+            consul_model,
+            Request,
+            Reply,
+            _VERSIONED_OPS,
         ),
     )
 }

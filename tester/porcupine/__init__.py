@@ -10,7 +10,8 @@
                                                           v
      CheckResult, LinearizationInfo  <-- explain            ready_models: stores and registers
      (orders that anybody can verify, or why there is none) model:        how to write your own
-                                      |
+                                      |                     sets, queues, counters, …: more models
+                                      +--> contradiction: a few answers that cannot all be right
                                       +--> visualize, page/: one HTML page
 
 One client writes to a register, and another one then still reads the old value:
@@ -27,7 +28,10 @@ One client writes to a register, and another one then still reads the old value:
 """
 
 from tester.porcupine.checker import check_events, check_events_verbose, check_operations, check_operations_verbose
+from tester.porcupine.contradiction import Contradiction, find_contradiction
+from tester.porcupine.counters import counter_model
 from tester.porcupine.errors import HistoryError, ModelError
+from tester.porcupine.keyed_requests import Reply, Request
 from tester.porcupine.linearization_info import LinearizationInfo, verify_linearization
 from tester.porcupine.model import (
     ANY_STATE,
@@ -42,7 +46,9 @@ from tester.porcupine.model import (
     Operation,
     Traits,
 )
+from tester.porcupine.mutexes import mutex_model
 from tester.porcupine.operation_timeline import Timeline
+from tester.porcupine.queues import queue_model
 from tester.porcupine.ready_models import (
     KvInput,
     KvOutput,
@@ -55,11 +61,15 @@ from tester.porcupine.ready_models import (
     register_model,
     string_kv_model,
 )
+from tester.porcupine.sets import set_model
+from tester.porcupine.transactions import multi_register_model
+from tester.porcupine.versioned_registers import consul_model, etcd_model
 from tester.porcupine.visualize import visualize, visualize_html
 
 __all__ = [
     "ANY_STATE",
     "CheckResult",
+    "Contradiction",
     "Decision",
     "Event",
     "EventKind",
@@ -75,6 +85,8 @@ __all__ = [
     "Operation",
     "RegisterInput",
     "RegisterOutput",
+    "Reply",
+    "Request",
     "StringKvInput",
     "StringKvOutput",
     "Timeline",
@@ -84,8 +96,16 @@ __all__ = [
     "check_events_verbose",
     "check_operations",
     "check_operations_verbose",
+    "consul_model",
+    "counter_model",
+    "etcd_model",
+    "find_contradiction",
     "kv_model",
+    "multi_register_model",
+    "mutex_model",
+    "queue_model",
     "register_model",
+    "set_model",
     "string_kv_model",
     "verify_linearization",
     "visualize",

@@ -47,7 +47,7 @@ class Placement:
             fresh = [
                 index
                 for index in timeline.arrivals[stage]
-                if index not in visible and timeline.rank[index] < timeline.stages
+                if index not in visible and timeline.operations[index].return_time is not None
             ]
             self._open.update(dict.fromkeys(fresh))
             self._settle(stage, fresh)

@@ -7,10 +7,10 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from tester.porcupine.linearization_info import LinearizationInfo
-from tester.porcupine.model import Operation, Time
+from tester.porcupine.model import Decision, Finding, Operation, Time
 from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
 
-__all__ = ["explain_stuck", "explanation_in_seconds", "moment", "where"]
+__all__ = ["explain_stuck", "explanation_in_seconds", "moment", "refutation", "where"]
 
 
 def moment(time: Time) -> str:
@@ -24,6 +24,15 @@ def where(operation: Operation, describe: Callable[[Any, Any], str]) -> str:
     if operation.return_time is not None:
         times += f", returned at {moment(operation.return_time)}"
     return f"client {operation.client_id}'s {describe(operation.input, operation.output)} ({times})"
+
+
+def refutation(
+    operations: Sequence[Operation], culprit: int, why: str, describe: Callable[[Any, Any], str]
+) -> Decision:
+    """The decision that `operations` are illegal, since `culprit` has no place."""
+    return Decision(
+        False, lambda: Finding([], culprit, f"{where(operations[culprit], describe)} cannot be placed: {why}")
+    )
 
 
 def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:

@@ -1,4 +1,4 @@
-"""Looks ahead in a history of registers or strings, so that a search can leave out states that lead nowhere.
+"""Looks ahead in a history, so that a search can leave out states that lead nowhere.
 
 The classes implement `tester.porcupine.model.Foresight`.
 """
@@ -6,11 +6,15 @@ The classes implement `tester.porcupine.model.Foresight`.
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
+from collections.abc import Callable
+from itertools import accumulate
+from math import inf
 from typing import Any, Final
 
+from tester.porcupine.model import Operation
 from tester.porcupine.operation_timeline import Timeline
 
-__all__ = ["RegisterForesight", "StringForesight"]
+__all__ = ["RegisterForesight", "RisingForesight", "StringForesight"]
 
 
 class _Nowhere:
@@ -73,6 +77,36 @@ class RegisterForesight:
             if self._call_stage[index] > stage or not used & self._bit[index]:
                 return False
         return True
+
+
+class RisingForesight:
+    """For states with a number that never falls, such as a version.
+
+    A step is hopeless if it raises the number above what an operation that has not been called yet finds.
+
+    Args:
+        level: state -> its number.
+        found: operation -> the highest number at which it is possible; None if there is no such bound.
+    """
+
+    nowhere: Any = _NOWHERE
+
+    def __init__(
+        self, timeline: Timeline, level: Callable[[Any], int], found: Callable[[Operation], int | None]
+    ) -> None:
+        self._level = level
+        lowest = [inf] * (timeline.stages + 2)
+        for stage, operation in zip(timeline.call_stage, timeline.operations, strict=True):
+            if operation.return_time is not None and (number := found(operation)) is not None:
+                lowest[stage] = min(lowest[stage], number)
+        self._ceiling = list(accumulate(reversed(lowest), min))[::-1]
+        """Stage -> the lowest number that an operation finds that is called then or later."""
+
+    def matters(self, stage: int, state: Any) -> bool:
+        return True
+
+    def hopeless(self, stage: int, state: Any, next_state: Any, used: int) -> bool:
+        return self._level(next_state) > self._ceiling[stage + 1]
 
 
 class StringForesight:

@@ -191,6 +191,7 @@ class Model:
         hash: a state's hash, which must be equal for equal states; None: the states' own `hash`, if they have one.
         describe_operation: (input, output) -> text, for explanations and drawings.
         describe_state: state -> text.
+        describe_proof: (input, output) -> what this answer proves, as in "the register held 3"; for contradictions.
 
     The other attributes make checks faster. They do not change a verdict, as long as they are right:
 
@@ -210,6 +211,7 @@ class Model:
     hash: Callable[[Any], int] | None = None
     describe_operation: Callable[[Any, Any], str] = _describe
     describe_state: Callable[[Any], str] = repr
+    describe_proof: Callable[[Any, Any], str] = lambda input, output: "it took effect with this result"
     validate: Callable[[Sequence[Operation]], None] | None = None
     decide: Callable[[Sequence[Operation]], Decision | None] | None = None
     traits: Callable[[Any, Any], Traits] | None = None

@@ -53,6 +53,8 @@ class OpenOperations:
         """State -> observers that are possible only in this state."""
         self.probing = 0
         """Operations that must be tried to find out whether they leave the state as it is."""
+        self.blind = 0
+        """Operations whose result does not depend on the state."""
         self.restless = 0
         """Operations that always change the state."""
         self.idle: dict[Hashable, int] = {}
@@ -101,6 +103,8 @@ class OpenOperations:
             else:
                 del waiting[state]
             return
+        if kind == BLIND:
+            self.blind ^= bit
         if kind != CHANGING:
             if self._restless[index]:
                 self.restless ^= bit

@@ -26,14 +26,25 @@ class Timeline:
     Args:
         operations: a partition.
         unneeded: indices of operations to leave out: they never returned, and no linearization needs them.
+        most_pending: if given, an operation that never returned is closed when so many later ones have been called.
     """
 
-    def __init__(self, operations: Sequence[Operation], unneeded: frozenset[int] = frozenset()) -> None:
+    def __init__(
+        self,
+        operations: Sequence[Operation],
+        unneeded: frozenset[int] = frozenset(),
+        *,
+        most_pending: int | None = None,
+    ) -> None:
         self.operations = operations
         calls = list(map(attrgetter("call_time"), operations))
         returns = list(map(attrgetter("return_time"), operations))
         count = len(operations)
         by_call = sorted(range(count), key=calls.__getitem__)
+        if most_pending is not None:
+            pending = [index for index in by_call if returns[index] is None and index not in unneeded]
+            for index, later in zip(pending, pending[most_pending:], strict=False):
+                returns[index] = calls[later]
         self.order = [index for index in by_call if returns[index] is not None]
         """The operations that returned, sorted by return, then by call. order[k] returns at stage k."""
         self.order.sort(key=returns.__getitem__)

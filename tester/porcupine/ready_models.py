@@ -8,15 +8,16 @@ string_kv_model()      get, put, append               searches each key
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from tester.porcupine.decide_register import decide_register
 from tester.porcupine.decide_versioned import decide_versioned
-from tester.porcupine.errors import HistoryError
+from tester.porcupine.keyed_requests import misfit, partition_by_key, partition_events_by_key
 from tester.porcupine.lookahead import RegisterForesight, StringForesight
-from tester.porcupine.model import Event, EventKind, Model, Operation, Traits
+from tester.porcupine.model import Model, Operation, Traits
 
 __all__ = [
     "KvInput",
@@ -81,10 +82,11 @@ def kv_model() -> Model:
     return Model(
         init=lambda: ("", 0),
         step=_step_kv,
-        partition=_partition_by_key,
-        partition_events=_partition_events_by_key,
+        partition=partition_by_key,
+        partition_events=partition_events_by_key,
         describe_operation=_describe_kv,
         describe_state=lambda state: f"{state[0]!r} (version {state[1]})" if state[1] else "no key",
+        describe_proof=_proof_of_kv,
         validate=_validate_kv,
         decide=lambda operations: decide_versioned(operations, _describe_kv),
         traits=_traits_of_kv,
@@ -139,6 +141,16 @@ def _describe_kv(input: KvInput, output: KvOutput | None) -> str:
     return f"{asked} -> {output.err}"
 
 
+def _proof_of_kv(input: KvInput, output: KvOutput) -> str:
+    if output.err == "NO_KEY":
+        return "the key did not exist"
+    if input.op == "get":
+        return f"the key had version {output.version} and the value {output.value!r}"
+    if output.err == "VERSION":
+        return f"the key existed, with another version than {input.version}"
+    return f"it {'made' if output.err == 'OK' else 'had its only chance to make'} version {input.version + 1}"
+
+
 _GET_ERRS = frozenset(("OK", "NO_KEY"))
 _PUT_ERRS = frozenset(("OK", "NO_KEY", "VERSION", "MAYBE"))
 
@@ -147,29 +159,27 @@ def _validate_kv(history: Sequence[Operation]) -> None:
     for index, operation in enumerate(history):
         input, output = operation.input, operation.output
         if type(input) is not KvInput:
-            raise _complaint(index, operation, f"its input is {input!r}; the model takes a KvInput")
+            raise misfit(index, operation, f"its input is {input!r}; the model takes a KvInput")
         if output is None:
             if operation.return_time is None:
                 errs = None
             else:
-                raise _complaint(index, operation, "it returned without an output; its output must be a KvOutput")
+                raise misfit(index, operation, "it returned without an output; its output must be a KvOutput")
         elif type(output) is not KvOutput:
-            raise _complaint(index, operation, f"its output is {output!r}; the model takes a KvOutput")
+            raise misfit(index, operation, f"its output is {output!r}; the model takes a KvOutput")
         if input.op == "get":
             errs = _GET_ERRS
         elif input.op == "put":
             errs = _PUT_ERRS
             if type(input.version) is not int:
-                raise _complaint(index, operation, f"its version is {input.version!r}; it must be an int")
+                raise misfit(index, operation, f"its version is {input.version!r}; it must be an int")
         else:
-            raise _complaint(index, operation, f"its op is {input.op!r}; it must be 'get' or 'put'")
+            raise misfit(index, operation, f"its op is {input.op!r}; it must be 'get' or 'put'")
         if output is not None:
             if output.err not in errs:
-                raise _complaint(
-                    index, operation, f"its err is {output.err!r}; a {input.op}'s is one of {sorted(errs)}"
-                )
+                raise misfit(index, operation, f"its err is {output.err!r}; a {input.op}'s is one of {sorted(errs)}")
             if type(output.version) is not int:
-                raise _complaint(index, operation, f"it found version {output.version!r}; it must be an int")
+                raise misfit(index, operation, f"it found version {output.version!r}; it must be an int")
 
 
 # -------------------------------------------------------------- registers
@@ -217,9 +227,10 @@ def _register_model(initial: Any, ops: tuple[str, ...]) -> Model:
     return Model(
         init=lambda: initial,
         step=_step_register,
-        partition=_partition_by_key,
-        partition_events=_partition_events_by_key,
+        partition=partition_by_key,
+        partition_events=partition_events_by_key,
         describe_operation=_describe_register,
+        describe_proof=_proof_of_register,
         validate=lambda history: _validate_register(history, ops),
         decide=lambda operations: decide_register(operations, initial, _describe_register),
         traits=_traits_of_register,
@@ -237,9 +248,14 @@ def _step_register(state: Any, input: RegisterInput, output: RegisterOutput | No
     return output is None or not output.ok, state
 
 
+@functools.lru_cache(maxsize=64)  # the registers that need a search have few values
+def _traits_of_read(value: Hashable) -> Traits:
+    return Traits(observer=True, only_in=value)
+
+
 def _traits_of_register(input: RegisterInput, output: RegisterOutput | None) -> Traits:
     if input.op == "read":
-        return _TOTAL_OBSERVER if output is None else Traits(observer=True, only_in=output.value)
+        return _TOTAL_OBSERVER if output is None else _traits_of_read(output.value)
     if input.op == "write":
         return _BLIND
     same = bool(input.expected == input.value)
@@ -261,26 +277,36 @@ def _describe_register(input: RegisterInput, output: RegisterOutput | None) -> s
     return f"cas({of}{input.expected!r} to {input.value!r}) -> {done}"
 
 
+def _proof_of_register(input: RegisterInput, output: RegisterOutput) -> str:
+    if input.op == "read":
+        return f"the register held {output.value!r}"
+    if input.op == "write":
+        return f"the register was set to {input.value!r}"
+    if output.ok:
+        return f"the register went from {input.expected!r} to {input.value!r}"
+    return f"the register did not hold {input.expected!r}"
+
+
 def _validate_register(history: Sequence[Operation], ops: tuple[str, ...]) -> None:
     for index, operation in enumerate(history):
         input, output = operation.input, operation.output
         if type(input) is not RegisterInput:
-            raise _complaint(index, operation, f"its input is {input!r}; the model takes a RegisterInput")
+            raise misfit(index, operation, f"its input is {input!r}; the model takes a RegisterInput")
         if input.op not in ops:
-            raise _complaint(index, operation, f"its op is {input.op!r}; it must be one of {', '.join(ops)}")
+            raise misfit(index, operation, f"its op is {input.op!r}; it must be one of {', '.join(ops)}")
         if output is None:
             if operation.return_time is not None and input.op != "write":
-                raise _complaint(index, operation, "it returned without an output; its output must be a RegisterOutput")
+                raise misfit(index, operation, "it returned without an output; its output must be a RegisterOutput")
         elif type(output) is not RegisterOutput:
-            raise _complaint(index, operation, f"its output is {output!r}; the model takes a RegisterOutput")
+            raise misfit(index, operation, f"its output is {output!r}; the model takes a RegisterOutput")
         elif type(output.ok) is not bool:
-            raise _complaint(index, operation, f"its output says ok={output.ok!r}; it must be a bool")
+            raise misfit(index, operation, f"its output says ok={output.ok!r}; it must be a bool")
         elif not output.ok and input.op != "cas":
-            raise _complaint(index, operation, f"only a cas can be refused, not a {input.op}")
+            raise misfit(index, operation, f"only a cas can be refused, not a {input.op}")
         try:
             hash((input.value, input.expected, input.key, None if output is None else output.value))
         except TypeError:
-            raise _complaint(index, operation, "a register's values must be hashable") from None
+            raise misfit(index, operation, "a register's values must be hashable") from None
 
 
 # -------------------------------------------------------------- a store of strings
@@ -311,9 +337,10 @@ def string_kv_model() -> Model:
     return Model(
         init=str,
         step=_step_string,
-        partition=_partition_by_key,
-        partition_events=_partition_events_by_key,
+        partition=partition_by_key,
+        partition_events=partition_events_by_key,
         describe_operation=_describe_string,
+        describe_proof=_proof_of_string,
         validate=_validate_string,
         traits=_traits_of_string,
         foresight=StringForesight,
@@ -342,51 +369,25 @@ def _describe_string(input: StringKvInput, output: StringKvOutput | None) -> str
     return f"{input.op}({input.key!r}, {input.value!r})" + (" -> ?" if output is None else "")
 
 
+def _proof_of_string(input: StringKvInput, output: StringKvOutput) -> str:
+    if input.op == "get":
+        return f"the string was {output.value!r}"
+    return f"the string {'was set to' if input.op == 'put' else 'grew by'} {input.value!r}"
+
+
 def _validate_string(history: Sequence[Operation]) -> None:
     for index, operation in enumerate(history):
         input, output = operation.input, operation.output
         if type(input) is not StringKvInput:
-            raise _complaint(index, operation, f"its input is {input!r}; the model takes a StringKvInput")
+            raise misfit(index, operation, f"its input is {input!r}; the model takes a StringKvInput")
         if input.op not in ("get", "put", "append"):
-            raise _complaint(index, operation, f"its op is {input.op!r}; it must be one of get, put, append")
+            raise misfit(index, operation, f"its op is {input.op!r}; it must be one of get, put, append")
         if output is None:
             if operation.return_time is not None and input.op == "get":
-                raise _complaint(index, operation, "it returned without an output; its output must be a StringKvOutput")
+                raise misfit(index, operation, "it returned without an output; its output must be a StringKvOutput")
         elif type(output) is not StringKvOutput:
-            raise _complaint(index, operation, f"its output is {output!r}; the model takes a StringKvOutput")
+            raise misfit(index, operation, f"its output is {output!r}; the model takes a StringKvOutput")
         elif type(output.value) is not str:
-            raise _complaint(index, operation, f"it found {output.value!r}; values are strings")
+            raise misfit(index, operation, f"it found {output.value!r}; values are strings")
         if type(input.value) is not str:
-            raise _complaint(index, operation, f"its value is {input.value!r}; values are strings")
-
-
-# -------------------------------------------------------------- what they share
-
-
-def _partition_by_key(history: Sequence[Operation]) -> list[list[Operation]]:
-    parts: dict[Any, list[Operation]] = {}
-    for operation in history:
-        key = operation.input.key
-        part = parts.get(key)
-        if part is None:
-            parts[key] = [operation]
-        else:
-            part.append(operation)
-    return list(parts.values())
-
-
-def _partition_events_by_key(events: Sequence[Event]) -> list[list[Event]]:
-    parts: dict[Any, list[Event]] = {}
-    key_of: dict[int, Any] = {}
-    for event in events:
-        if event.kind is EventKind.CALL:
-            key_of[event.id] = event.value.key
-        parts.setdefault(key_of[event.id], []).append(event)
-    return list(parts.values())
-
-
-def _complaint(index: int, operation: Operation, wrong: str) -> HistoryError:
-    return HistoryError(
-        f"operation {index} of client {operation.client_id}, called at {operation.call_time}, "
-        f"does not fit the model: {wrong}"
-    )
+            raise misfit(index, operation, f"its value is {input.value!r}; values are strings")

@@ -81,17 +81,27 @@ class StageSearch:
     Args:
         look_ahead: skip steps that `Foresight` calls hopeless. Without it, the search explores more, and `stuck` is
             exact.
+        most_pending: see `Timeline`. With it, only the verdict OK is certain.
 
     Attributes:
         verdict: UNKNOWN until the search has ended.
         stuck: the operation at whose return the longest order ended; None if the partition is legal.
         configurations: how many have been explored.
+        last_progress: how many had been explored when the search last came further than before.
     """
 
-    def __init__(self, model: Model, stepper: Stepper, traits: list[Traits], *, look_ahead: bool = True) -> None:
+    def __init__(
+        self,
+        model: Model,
+        stepper: Stepper,
+        traits: list[Traits],
+        *,
+        look_ahead: bool = True,
+        most_pending: int | None = None,
+    ) -> None:
         self.verdict = CheckResult.UNKNOWN
         self.stuck: int | None = None
-        self.configurations = 0
+        self.configurations = self.last_progress = 0
         self.stepper = stepper
         operations = stepper.operations
         unneeded = frozenset(
@@ -99,7 +109,7 @@ class StageSearch:
             for index, operation in enumerate(operations)
             if operation.return_time is None and traits[index].observer
         )
-        self.timeline = Timeline(operations, unneeded)
+        self.timeline = Timeline(operations, unneeded, most_pending=most_pending)
         self.traits = traits
         self.foresight = None if model.foresight is None or stepper.boxed else model.foresight(self.timeline)
         # Traits name states without boxes. A state's box may be dropped and made anew, so they cannot be compared.
@@ -119,7 +129,7 @@ class StageSearch:
         traits = self.traits if self._trusted else [_without_states(each) for each in self.traits]
         for index, each in enumerate(traits):
             if each.blind and not each.observer:
-                self._constant[index] = stepper.apply(stepper.initial, index)
+                self._constant[index] = self.merged(timeline.call_stage[index], stepper.apply(stepper.initial, index))
         opened = self._opened = OpenOperations(timeline, traits, _identical(stepper, traits, self._constant))
         order, bits, kinds, stages = timeline.order, timeline.bit, opened.kind, timeline.stages
         foresight = self.foresight
@@ -169,7 +179,7 @@ class StageSearch:
                     return
                 credited, state = self._enter(stage, used, credited, state)
             if stage > self._deepest:
-                self._deepest, self._deepest_path = stage, path
+                self._deepest, self._deepest_path, self.last_progress = stage, path, self.configurations
             self.configurations += 1
             if self.configurations % _PAUSE == 0:
                 yield
@@ -309,7 +319,7 @@ class StageSearch:
         for index in timeline.arrivals[stage]:
             bit = timeline.bit[index]
             kind = opened.kind[index]
-            if timeline.rank[index] > timeline.stages:
+            if timeline.operations[index].return_time is None:
                 credited |= bit
             elif kind == WAITING:
                 credited |= opened.waiting.get(state, 0) & bit
@@ -345,16 +355,14 @@ class StageSearch:
         groups = opened.effective.get(aspect)
         if groups is not None and any(mask & ~used for mask in groups.values()):
             return True
-        mask = opened.probing & ~used
+        mask = opened.probing & ~(used | opened.blind)
         while mask:
             low = mask & -mask
             mask ^= low
             index = opened.operation_in[low.bit_length() - 1]
-            kind = opened.kind[index]
-            if kind == LOOKING:
-                if not credited & low and self.stepper.apply(state, index) is not IMPOSSIBLE:
-                    return True
-            elif kind != BLIND:
+            if opened.kind[index] != LOOKING:
+                return True
+            if not credited & low and self.stepper.apply(state, index) is not IMPOSSIBLE:
                 return True
         return False
 

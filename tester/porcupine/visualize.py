@@ -4,8 +4,8 @@
 
 The page shows one partition at a time, for example one key. Each client has a lane, and each operation is a bar with a
 dot where it takes effect. A line joins the dots in their order. If there is no order of all operations, the page shows
-the longest ones that exist, and which operations could not come next. All texts are computed here, with the model; the
-page only draws them.
+a contradiction, the longest ones that exist, and which operations could not come next. All texts are computed here,
+with the model; the page only draws them.
 """
 
 from __future__ import annotations
@@ -16,8 +16,9 @@ import re
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from importlib import resources
-from typing import IO, Any
+from typing import IO, Any, Literal
 
+from tester.porcupine.contradiction import Contradiction, find_contradiction
 from tester.porcupine.explain import explanation_in_seconds
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel, Operation, Time
@@ -41,9 +42,10 @@ def visualize(
     path_or_file: str | os.PathLike[str] | IO[str],
     *,
     time_unit: str = "",
+    contradiction: Contradiction | Literal["find"] | None = "find",
 ) -> None:
     """Writes the page to a path, in UTF-8, or to an open text file. The arguments are those of `visualize_html`."""
-    page = visualize_html(model, info, time_unit=time_unit)
+    page = visualize_html(model, info, time_unit=time_unit, contradiction=contradiction)
     if isinstance(path_or_file, str | os.PathLike):
         with open(path_or_file, "w", encoding="utf-8", newline="\n") as file:
             file.write(page)
@@ -51,13 +53,20 @@ def visualize(
         path_or_file.write(page)
 
 
-def visualize_html(model: Model | NondeterministicModel, info: LinearizationInfo, *, time_unit: str = "") -> str:
+def visualize_html(
+    model: Model | NondeterministicModel,
+    info: LinearizationInfo,
+    *,
+    time_unit: str = "",
+    contradiction: Contradiction | Literal["find"] | None = "find",
+) -> str:
     """The whole page as text, with its styles, script and data.
 
     Args:
         model: the model that was checked. It describes the operations, and the states along each linearization.
         info: as `check_operations_verbose` returned it.
         time_unit: of the history's times. With "ns", the page writes 1.2 ms; any other unit just follows the numbers.
+        contradiction: what to show first; by default what `find_contradiction` finds.
 
     Raises:
         ValueError: a time is infinite, or `info` has an index without an operation.
@@ -66,8 +75,10 @@ def visualize_html(model: Model | NondeterministicModel, info: LinearizationInfo
         model = model.to_model()
     parts = {
         "css": _resource("page.css"),
-        "js": "\n".join(_resource(name) for name in ("layout.js", "drawing.js", "page.js")),
-        "data": _data(model, info, time_unit),
+        "js": "\n".join(_resource(name) for name in ("layout.js", "drawing.js", "contradiction.js", "page.js")),
+        "data": _data(
+            model, info, time_unit, find_contradiction(model, info) if contradiction == "find" else contradiction
+        ),
     }
     return re.sub(r"\{\{(css|js|data)\}\}", lambda match: parts[match[1]], _resource("page.html"))
 
@@ -76,12 +87,19 @@ def _resource(name: str) -> str:
     return resources.files("tester.porcupine").joinpath("page", name).read_text(encoding="utf-8")
 
 
-def _data(model: Model, info: LinearizationInfo, time_unit: str) -> str:
+def _data(model: Model, info: LinearizationInfo, time_unit: str, contradiction: Contradiction | None) -> str:
     texts = _Texts()
     origin = _origin(info.partitions)
     partitions = [_partition(model, info, number, origin, texts) for number in range(len(info.partitions))]
     data = {
         "explanation": explanation_in_seconds(info, origin) if time_unit == "ns" else info.explanation,
+        "contradiction": contradiction
+        and {
+            "partition": contradiction.partition,
+            "operations": contradiction.operations,
+            "headline": contradiction.headline,
+            "proofs": [texts.number(proof) for proof in contradiction.proofs],
+        },
         "time_unit": time_unit,
         "origin": str(origin),  # as text, since it may be too large for a JavaScript number
         "partitions": partitions,
@@ -156,7 +174,7 @@ def _lane_order(client: Hashable) -> tuple[int, float, str]:
 
 def _name(operations: Sequence[Operation], number: int, count: int) -> str:
     """Names a partition by the key that all its inputs share, or else by its number."""
-    keys = {str(getattr(each.input, "key", "")) for each in operations}
+    keys = {"" if (its := getattr(each.input, "key", None)) is None else str(its) for each in operations}
     key = keys.pop() if len(keys) == 1 else ""
     if key:
         return f"key {key}"

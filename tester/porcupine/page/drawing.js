@@ -31,7 +31,7 @@ function draw() {
 }
 
 function look(operation) {
-  if (operation === view.part.culprit) return "culprit";
+  if (view.part.accused.includes(operation)) return "culprit";
   if (view.order && view.order.place[operation] >= 0) return "placed";
   return view.order && view.order.refused.has(operation) ? "refused" : "rest";
 }
@@ -94,7 +94,7 @@ function drawLane(c, number, shown) {
     if (part.begin[operation] > view.to) break;
     const left = Math.max(x(part.begin[operation]), gutter - 20);
     const right = Math.max(Math.min(x(part.shownEnd[operation]), width + 20), left + 2);
-    const marked = operation === part.culprit || operation === view.hovered || operation === view.kept;
+    const marked = part.accused.includes(operation) || operation === view.hovered || operation === view.kept;
     if (right < drawnTo + 1 && !marked) continue;
     drawnTo = Math.max(drawnTo, right);
     drawBar(c, operation, left, right);
@@ -140,7 +140,7 @@ function drawTexts(c, shown) {
     const room = limit - from - 5;
     if (room < 12) continue;
     const { text, symbol } = LOOKS[look(operation)];
-    const whole = symbol + data.texts[view.part.text[operation]];
+    const whole = symbol + letterOf(operation) + data.texts[view.part.text[operation]];
     c.font = `${look(operation) === "culprit" ? 600 : 400} 12px ${FONT}`;
     c.fillStyle = colours[text];
     c.fillText(clipped(c, whole.slice(0, 300), room), from, barTop(view.part.lane[operation]) + BAR / 2 + 0.5);

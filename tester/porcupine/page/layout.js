@@ -1,5 +1,5 @@
 // Unpacks the linearizations that visualize.py has written, places their dots on the time axis, and keeps the view.
-// The page's scripts form one module: layout.js, drawing.js, page.js.
+// The page's scripts form one module: layout.js, drawing.js, contradiction.js, page.js.
 
 const data = JSON.parse(document.getElementById("history").textContent);
 const element = (id) => document.getElementById(id);
@@ -9,6 +9,7 @@ const tip = element("tip");
 
 const LANE_LEAST = 46; // px, a client's lane; higher while there is room
 const LANE_MOST = 66;
+const LANES_IN_VIEW = 5; // on any screen
 const BAR = 24; // px, an operation in it
 const AXIS = 26; // px, the axis above the lanes
 const GUTTER_MOST = 120; // px, the clients' names on the left
@@ -43,6 +44,16 @@ function orders(partition) {
 function laidOut(partition) {
   const count = partition.call.length;
   const part = { ...partition, count, orders: orders(partition), lanes: partition.clients.map(() => []) };
+  const { contradiction } = data;
+  const isHere = contradiction && data.partitions[contradiction.partition] === partition;
+  part.accused = isHere ? contradiction.operations : partition.culprit === null ? [] : [partition.culprit];
+  part.culprit = part.accused.at(-1) ?? null;
+  if (isHere && part.clients.length > LANES_IN_VIEW) { // the lanes of the contradiction come first
+    const sorted = [...new Set([...part.accused.map((operation) => part.lane[operation]), ...part.clients.keys()])];
+    const places = new Map(sorted.map((lane, place) => [lane, place]));
+    part.clients = sorted.map((lane) => partition.clients[lane]);
+    part.lane = partition.lane.map((lane) => places.get(lane));
+  }
   // For each operation, the longest order that contains it: the first one, since they are sorted by length.
   part.longest = new Int32Array(count).fill(-1);
   part.orders.forEach((order, number) => {

@@ -17,7 +17,7 @@ function showPartition(number) {
   select.replaceChildren(...view.part.orders.slice(0, 200).map((order, nth) =>
     new Option(`${nth + 1} of ${view.part.orders.length}: ${order.placed.length} of ${view.part.count} operations`, nth)));
   select.title = `the longest orders in which all results are right${left}`;
-  [view.from, view.to] = view.part.span;
+  [view.from, view.to] = firstView(view.part);
   chooseOrder();
   hideTip();
   draw();
@@ -101,11 +101,11 @@ function showTip(operation, px, py) {
     }
   }
   tip.replaceChildren(title, list);
-  if (operation === part.culprit || (order && order.refused.has(operation))) {
+  if (part.accused.includes(operation) || (order && order.refused.has(operation))) {
     const note = document.createElement("p");
     note.className = "bad";
-    note.textContent = operation === part.culprit
-      ? "✗ the culprit: see the sentence at the top"
+    note.textContent = part.accused.includes(operation)
+      ? "✗ part of the contradiction: see the top of the page"
       : "✗ could come next in time, but its result is not what that state gives";
     tip.append(note);
   }
@@ -303,6 +303,7 @@ if (!data.partitions.length || !count) {
     return new Option(`${VERDICTS[part.verdict]} ${part.name} (${part.call.length} operations)`, number);
   }));
   element("partition-label").hidden = data.partitions.length < 2;
+  if (data.contradiction) listContradiction();
   readColours();
   showPartition(numbers[0]);
   new ResizeObserver(draw).observe(chart);

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 import json
 import subprocess
 import sys
@@ -10,24 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tester import cli
-
 DATA = Path(__file__).parent / "data"
-
-
-@pytest.fixture
-def tester(monkeypatch, capsys):
-    """Runs `tester check-history`; (exit code, stdout, stderr)."""
-
-    def run(*arguments: object, stdin: bytes = b"") -> tuple[int, str, str]:
-        monkeypatch.setattr(sys, "argv", ["tester", "check-history", *map(str, arguments)])
-        monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(stdin)))
-        with pytest.raises(SystemExit) as ended:
-            cli.main()
-        output = capsys.readouterr()
-        return int(ended.value.code or 0), output.out, output.err
-
-    return run
 
 
 def hard_history() -> bytes:
@@ -57,9 +39,10 @@ def test_a_legal_history_ends_with_0(tester):
 def test_an_illegal_history_ends_with_1_and_the_reason(tester):
     code, out, err = tester(DATA / "kv-stale-read.jsonl")
     assert (code, err) == (1, "")
-    headline, explanation, counts, hint = out.splitlines()
+    headline, _, put, explanation, counts, hint = out.splitlines()
     assert headline == "ILLEGAL: the history is not linearizable"
     assert "client 1's get('x') -> 'old' (version 1)" in explanation
+    assert put.endswith("it made version 2")
     assert counts.startswith("6 operations of 3 clients on 2 keys, checked as kv in ")
     assert hint == "To look at it, add: --html history.html"
 
@@ -145,8 +128,8 @@ MISTAKES = {
         b'{"format": "raftlab-history", "version": 1}\n{"client": 0}',
         'stdin: line 2: an operation without "call", "return", "input", "output"; if it never returned',
     ),
-    "a malformed log": (["-", "--model", "register"], b"0 :invoke", "stdin: line 1: nil where the operation's name"),
-    "a text of another kind": (["-", "--model", "kv"], b"hello", "stdin: line 1: not a line of Jepsen's log"),
+    "a malformed log": (["-", "--model", "register"], b"0 :invoke", "stdin: line 1: it lacks an operation"),
+    "a text of another kind": (["-", "--model", "kv"], b"hello", "stdin: it contains no client's operation"),
     "a log without clients": (
         ["-", "--model", "kv"],
         b"INFO  jepsen.core - hello",
@@ -158,7 +141,7 @@ MISTAKES = {
         "stdin: its first line names no model; name one with --model kv|register|cas-register|string-kv",
     ),
     "no model, EDN": (["-"], b"0 :invoke :read nil", "stdin: Jepsen's histories name no model; name one with"),
-    "an unknown model": (["-", "--model", "queue"], b"", "no model 'queue'; there are kv, register"),
+    "an unknown model": (["-", "--model", "heap"], b"", "no model 'heap'; there are kv, register"),
     "an unknown format": (["-", "--format", "xml"], b"", "no format 'xml'; there are auto, jsonl, edn"),
     "a negative timeout": (["-", "--timeout", "-1"], b"", "timeout -1.0 is negative; give seconds, or 0 for no limit"),
     "a timeout that is none": (["-", "--timeout", "nan"], b"", "timeout nan is negative"),

@@ -21,6 +21,7 @@ from tester.porcupine.ready_models import (
     StringKvInput,
     StringKvOutput,
 )
+from tests.harness.tester.porcupine.object_histories import OBJECTS
 
 DATA = Path(__file__).parent / "data"
 HEAD = '{"format": "raftlab-history", "version": 1, "model": "register"}'
@@ -52,7 +53,7 @@ OPERATIONS = {
 
 
 def test_every_known_model_is_tested():
-    assert OPERATIONS.keys() == KNOWN_MODELS.keys()
+    assert OPERATIONS.keys() | {name.replace("_", "-") for name in OBJECTS} == KNOWN_MODELS.keys()
 
 
 @pytest.mark.parametrize("name", OPERATIONS)
@@ -98,12 +99,12 @@ HEADS = {
     "empty": ("", "line 1: a history begins with a line such as"),
     "an operation": (WRITE, "line 1: a history begins with a line such as"),
     "no JSON": ("{format", "line 1: no JSON at column 2: expecting property name"),
-    "no object": ("[1]", "line 1: a JSON object is expected, not list"),
+    "no object": ("[1]", "line 1: a JSON object is expected, not int"),
     "another version": (
         HEAD.replace("1", "2"),
         "line 1: format version 2 cannot be read; this raftlab reads version 1",
     ),
-    "unknown model": (HEAD.replace("register", "queue"), "line 1: no model 'queue'; there are kv, register, cas-"),
+    "unknown model": (HEAD.replace("register", "heap"), "line 1: no model 'heap'; there are kv, register, cas-"),
     "model is no string": (HEAD.replace('"register"', "[]"), "line 1: no model []; there are kv"),
     "unit is no string": (HEAD.replace("1,", '1, "time_unit": 9,'), "line 1: time_unit 9 is not a string"),
 }

@@ -263,14 +263,18 @@ def test_a_browser_shows_an_illegal_history(show):
     info = checked(STALE)
     page = show(info)
     assert page.locator("#verdict").inner_text() == "✗ Not linearizable"
-    assert page.locator("#explanation").inner_text() == info.explanation
+    assert page.locator("#explanation").inner_text().endswith("these 3 answers cannot all be right:")
+    assert page.locator("#contradiction p").all_inner_texts()[:2] == [
+        "client 0's write('x', 1): between 0 and 30 ns, the register was set to 1",
+        "client 0's write('x', 2): between 40 ns and 70 ns, the register was set to 2",
+    ]
     settle(page)
     assert reds(page) > 100
     shown = hover(page, "write('x', 2)")
     assert "client" in shown
     assert "state after" in shown
     page.keyboard.press("c")
-    assert "✗ the culprit" in page.locator("#tip").inner_text()
+    assert "✗ part of the contradiction" in page.locator("#tip").inner_text()
 
 
 @IN_LIGHT_AND_DARK

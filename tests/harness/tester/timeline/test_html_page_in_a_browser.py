@@ -471,6 +471,13 @@ def test_a_report_on_a_phone_begins_beside_the_names(show):
     assert left >= 114
 
 
+def test_a_long_verdict_is_not_cut_off_on_a_phone(show):
+    page = show(read([Booted(0, "0", 1, 0, 0)]))
+    page.set_viewport_size({"width": 390, "height": 800})
+    hidden = "(it) => { it.textContent = 'a long verdict '.repeat(40); return it.scrollHeight - it.clientHeight }"
+    assert page.locator("#verdict").evaluate(hidden) == 0
+
+
 def test_a_run_of_a_hundred_thousand_events_pans(show):
     """A frame never takes too long, however much is in view: dense events are drawn as one."""
     page = show(synthetic(100_000))

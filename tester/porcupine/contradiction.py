@@ -1,0 +1,138 @@
+"""Finds a few answers in an illegal history that cannot all be right.
+
+To *forget* an answer is to treat its operation as one that never returned, or to leave it out if it changes nothing.
+That only allows more. So if a history is still illegal with some answers forgotten, the others contradict each other.
+
+    answers, by return    w(3)  w(1)  r(1)  w(2)  r(2)  r(1)  w(4)
+    the shortest illegal beginning ends with            r(1)
+    beside that, the shortest one ends with w(2)
+    beside both, with           w(1)                               and these three are illegal by themselves
+
+Only a proof makes the set smaller. A check that exceeds its budget leaves it larger than need be, but right.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from tester.porcupine.errors import ModelError
+from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.model import CheckResult, Model, NondeterministicModel, Operation
+from tester.porcupine.partition_check import PartitionCheck
+from tester.porcupine.time_limit import OutOfTime, TimeLimit
+
+__all__ = ["Contradiction", "find_contradiction"]
+
+_FEW, _MOST = 3, 4
+"""So many answers are named, or one more if they then need no earlier ones."""
+
+_BUDGET, _BUDGET_FACTOR = 20_000, 10
+"""Configurations of each check: so many, and so many more for each operation."""
+
+
+@dataclass(frozen=True, slots=True)
+class Contradiction:
+    """Answers that cannot all be right.
+
+    Attributes:
+        partition: the number of their partition.
+        operations: their indices there, in the order of their returns.
+        proofs: what each of them proves about some instant between its call and its return.
+        earlier: how many answers that returned before them are taken to be right; 0 if none is needed.
+    """
+
+    partition: int
+    operations: tuple[int, ...]
+    proofs: tuple[str, ...]
+    earlier: int
+
+    @property
+    def headline(self) -> str:
+        """A sentence that leads to the list of the answers."""
+        count = len(self.operations)
+        if count == 1:
+            return "No order of the operations that were called by its return explains this answer:"
+        given = "After the earlier answers" if self.earlier else "Whenever the other operations took effect"
+        return f"{given}, these {count} answers cannot {'both' if count == 2 else 'all'} be right:"
+
+
+def find_contradiction(
+    model: Model | NondeterministicModel, info: LinearizationInfo, *, timeout: float | None = 10.0
+) -> Contradiction | None:
+    """The earliest contradiction in the illegal partition of `info`.
+
+    Returns None if there is no such partition, if no contradiction is found within `timeout` seconds, or if the model
+    cannot take operations that never returned.
+    """
+    if info.culprit is None:
+        return None
+    partition, culprit = info.culprit
+    answers = _Answers(model, info.partitions[partition], TimeLimit(timeout))
+    places: list[int] = []
+    with contextlib.suppress(OutOfTime, ModelError):
+        count = answers.illegal_beginning(culprit)
+        while count and len(places) < _MOST:
+            places.append(count - 1)
+            count = answers.fewest(places, count - 1)
+        if not count:
+            return answers.contradiction(partition, places, 0)
+    del places[_FEW:]
+    return answers.contradiction(partition, places, min(places, default=0))
+
+
+class _Answers:
+    """The operations of a partition that returned. A *place* is a position among them, in the order of returns."""
+
+    def __init__(self, model: Model | NondeterministicModel, operations: Sequence[Operation], limit: TimeLimit) -> None:
+        self._model, self._operations, self._limit = limit.watched(model), operations, limit
+        self._ends = {index: end for index, each in enumerate(operations) if (end := each.return_time) is not None}
+        self._order = sorted(self._ends, key=self._ends.__getitem__)
+        traits = self._model.traits
+        self._forgotten = [
+            None if traits and traits(it.input, it.output).observer else Operation(it.client_id, it.input, it.call_time)
+            for it in operations
+        ]
+
+    def illegal_beginning(self, culprit: int) -> int:
+        """The fewest answers from the first on that are illegal; 0 if that cannot be proved. `culprit` is near."""
+        count = self._order.index(culprit) + 1 if culprit in self._ends else len(self._order)
+        legal, stride = -1, 1
+        while not self._are_illegal(count, ()):
+            if count == len(self._order):
+                return 0
+            legal, count, stride = count, min(count + stride, len(self._order)), stride * 4
+        return self.fewest((), count, legal)
+
+    def fewest(self, places: Sequence[int], illegal: int, legal: int = -1) -> int:
+        """The fewest answers from the first on that are illegal beside those at `places`.
+
+        It lies between `legal` and `illegal`, and mostly close to the latter, where checks are also cheapest.
+        """
+        stride = 1
+        while illegal - legal > 1:
+            count = max(illegal - stride, (illegal + legal) // 2 if legal >= 0 else 0)
+            if self._are_illegal(count, places):
+                illegal, stride = count, stride * 4
+            else:
+                legal = count
+        return illegal
+
+    def _are_illegal(self, count: int, places: Sequence[int]) -> bool:
+        if self._limit.is_over:
+            raise OutOfTime
+        kept = {*self._order[:count], *(self._order[place] for place in places)}
+        if not kept:
+            return False
+        end = max(map(self._ends.__getitem__, kept))
+        left = (each if index in kept else self._forgotten[index] for index, each in enumerate(self._operations))
+        check = PartitionCheck(self._model, [each for each in left if each is not None and each.call_time <= end])
+        check.look_on(_BUDGET + _BUDGET_FACTOR * len(check.operations))
+        return check.verdict is CheckResult.ILLEGAL
+
+    def contradiction(self, partition: int, places: Sequence[int], earlier: int) -> Contradiction | None:
+        indices = tuple(self._order[place] for place in sorted(places))
+        named = map(self._operations.__getitem__, indices)
+        proofs = tuple(self._model.describe_proof(each.input, each.output) for each in named)
+        return Contradiction(partition, indices, proofs, earlier) if indices else None

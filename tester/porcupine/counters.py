@@ -1,0 +1,76 @@
+"""The model of counters. A read outside of what the adds allow is refuted at once; other histories are searched."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Iterable, Sequence
+from itertools import accumulate
+
+from tester.porcupine.explain import refutation
+from tester.porcupine.keyed_requests import Reply, Request, describe_request, request_model
+from tester.porcupine.lookahead import RisingForesight
+from tester.porcupine.model import Decision, Model, Operation, Time, Traits
+from tester.porcupine.operation_timeline import Timeline
+
+__all__ = ["counter_model"]
+
+
+def counter_model(initial: int = 0) -> Model:
+    """Counters that begin at `initial`: `Request("add", an int)`, and `Request("read")` with `Reply(the sum)`."""
+    return request_model(
+        ("add", "read"),
+        _fault,
+        init=lambda: initial,
+        step=_step,
+        describe_proof=lambda input, output: (
+            f"{input.value} was added" if input.op == "add" else f"the counter was {output.value}"
+        ),
+        decide=lambda operations: _refute(operations, initial),
+        traits=_traits,
+        foresight=_foresight,
+    )
+
+
+def _fault(input: Request, output: Reply | None) -> str:
+    number = input.value if input.op == "add" else 0 if output is None else output.value
+    return "" if type(number) is int else f"its value is {number!r}; a counter has integers"
+
+
+def _step(state: int, input: Request, output: Reply | None) -> tuple[bool, int]:
+    if input.op == "add":
+        return True, state + input.value
+    return output is None or output.value == state, state
+
+
+def _traits(input: Request, output: Reply | None) -> Traits:
+    if input.op == "add":
+        return Traits(total=True, restless=input.value != 0, observer=input.value == 0)
+    return Traits(observer=True, total=True) if output is None else Traits(observer=True, only_in=output.value)
+
+
+def _foresight(timeline: Timeline) -> RisingForesight:
+    rises = all(each.input.value >= 0 for each in timeline.operations if each.input.op == "add")
+    return RisingForesight(timeline, int, lambda each: each.output.value if rises and each.input.op == "read" else None)
+
+
+def _refute(operations: Sequence[Operation], initial: int) -> Decision | None:
+    adds = [(each.call_time, each.return_time, each.input.value) for each in operations if each.input.op == "add"]
+    may_gain = _sums(((call, max(n, 0)) for call, _, n in adds), bisect_right)
+    may_lose = _sums(((call, min(n, 0)) for call, _, n in adds), bisect_right)
+    gained = _sums(((end, max(n, 0)) for _, end, n in adds if end is not None), bisect_left)
+    lost = _sums(((end, min(n, 0)) for _, end, n in adds if end is not None), bisect_left)
+    for index, each in enumerate(operations):
+        if each.input.op == "read" and each.return_time is not None:
+            least = initial + gained(each.call_time) + may_lose(each.return_time)
+            most = initial + lost(each.call_time) + may_gain(each.return_time)
+            if not least <= each.output.value <= most:
+                why = f"the counter was at least {least} and at most {most}"
+                return refutation(operations, index, why, describe_request)
+    return None
+
+
+def _sums(amounts: Iterable[tuple[Time, int]], find: Callable[[list[Time], Time], int]) -> Callable[[Time], int]:
+    """time -> the sum of the amounts before it. `find` decides about those at that very time."""
+    ordered = sorted(amounts)
+    times, sums = [time for time, _ in ordered], [0, *accumulate(amount for _, amount in ordered)]
+    return lambda time: sums[find(times, time)]

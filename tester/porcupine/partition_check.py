@@ -1,0 +1,207 @@
+"""Decides on one partition with the fastest method that works, and finds the evidence for the verdict.
+
+First comes the model's own decision. If there is none and the partition is small, the textbook search gets a small
+budget. After that comes the general search.
+
+An operation that never returned may take effect at any later time, so each of them slows all the rest of the general
+search. Where there are many, a first search considers only the latest ones. If it finds no order, the full one follows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from tester.porcupine.errors import ModelError
+from tester.porcupine.explain import explain_stuck, where
+from tester.porcupine.linearization_info import is_in_time
+from tester.porcupine.model import CheckResult, Decision, Model, Operation, Traits
+from tester.porcupine.model_steps import Stepper, replay
+from tester.porcupine.stage_search import StageSearch, traits_of
+from tester.porcupine.wing_gong_search import Prefixes, plain_search
+
+__all__ = ["PartitionCheck"]
+
+_SMALL = 400
+"""The textbook search is tried only on partitions with at most this many operations: its memory grows with them."""
+_FEW = 20
+"""It is tried only if there are at most this many clients: with more, there are too many orders to try."""
+_BUDGET_FACTOR, _BUDGET = 6, 50
+"""It may take `_BUDGET_FACTOR` steps of the model for each operation, and `_BUDGET` more."""
+_PREFIX_OPERATIONS, _PREFIX_BUDGET = 2_000, 5_000
+"""For an illegal partition with at most this many operations, so many steps are spent on finding for each operation the
+longest partial linearization that contains it."""
+_MOST_PENDING, _PATIENCE = 40, 50_000
+"""The first search considers so many operations that never returned. It ends after so many configurations without
+progress."""
+
+
+class PartitionCheck:
+    """One partition on its way to a verdict."""
+
+    def __init__(self, model: Model, operations: list[Operation]) -> None:
+        self.model = model
+        self.operations = operations
+        self.verdict = CheckResult.UNKNOWN
+        self.decision: Decision | None = None
+        self.search: StageSearch | None = None
+        self._boxed = False
+        self._is_hopeful = True
+        """Whether the search considers only the latest operations that never returned."""
+        self._traits: list[Traits] = []
+        self._order: list[int] | None = None
+        self._run: Iterator[None] | None = None
+
+    def begin(self) -> None:
+        """Tries the fast methods, and starts the general search if they do not decide."""
+        if self.model.decide is not None:
+            self.decision = self.model.decide(self.operations)
+            if self.decision is not None:
+                self.verdict = CheckResult.OK if self.decision.legal else CheckResult.ILLEGAL
+                return
+        if len(self.operations) <= _SMALL and len({operation.client_id for operation in self.operations}) <= _FEW:
+            self._hashing(self._plain)
+        if self.verdict is CheckResult.UNKNOWN:
+            self._hashing(self._start)
+
+    def advance(self) -> None:
+        """Continues the general search for a while."""
+        self._hashing(self._slice)
+
+    def _hashing(self, work: Callable[[], None]) -> None:
+        """Does `work`. If states turn out not to be hashable, it starts over with boxed states."""
+        try:
+            work()
+        except TypeError:
+            if self._boxed or self.model.equal is not None or self.model.hash is not None:
+                raise
+            self._boxed = True
+            if work == self._slice:
+                self._start()
+            work()
+
+    def _stepper(self) -> Stepper:
+        return Stepper(self.model, self.operations, boxed=self._boxed)
+
+    def _plain(self) -> None:
+        stepper = self._stepper()
+        self._traits = traits_of(stepper)
+        observers = None if self.model.traits is None else [traits.observer for traits in self._traits]
+        budget = _BUDGET_FACTOR * len(self.operations) + _BUDGET
+        verdict, order = plain_search(stepper, observers, budget=budget)
+        if verdict is CheckResult.OK:
+            self._accept(stepper, order)
+        self.verdict = verdict
+
+    def _start(self) -> None:
+        stepper = self._stepper()
+        self._is_hopeful &= sum(operation.return_time is None for operation in self.operations) > 2 * _MOST_PENDING
+        most = _MOST_PENDING if self._is_hopeful else None
+        self.search = StageSearch(self.model, stepper, self._traits or traits_of(stepper), most_pending=most)
+        self._run = self.search.run()
+
+    def _slice(self) -> None:
+        search, run = self.search, self._run
+        assert search is not None
+        assert run is not None
+        next(run, None)
+        is_stuck = search.verdict is CheckResult.ILLEGAL or search.configurations - search.last_progress > _PATIENCE
+        if search.verdict is CheckResult.OK:
+            self._accept(search.stepper, search.order())
+        elif self._is_hopeful and is_stuck:
+            self._is_hopeful = False
+            self._start()
+            return
+        self.verdict = search.verdict
+
+    def _accept(self, stepper: Stepper, order: list[int]) -> None:
+        """Accepts a linearization after the model has allowed it once more, in one go."""
+        wrong = replay(stepper, order)
+        if wrong is not None or not is_in_time(self.operations, order):
+            where = "" if wrong is None else f" at {stepper.describe(wrong)}"
+            raise ModelError(
+                f"the model allowed a linearization step by step, but rejects it when it is repeated{where}; "
+                "its step must be a function of state and operation, and its traits must hold in every state"
+            )
+        self._order = order
+
+    # -------------------------------------------------------------- evidence for the verdict
+
+    def linearization(self) -> list[int]:
+        """The linearization of a legal partition."""
+        if self._order is None:
+            finding = None if self.decision is None else self.decision.finding()
+            if finding is None:
+                self._start()
+                while self.verdict is CheckResult.UNKNOWN or self._order is None:
+                    self.advance()
+            else:
+                self._accept(self._stepper(), finding.order)
+        assert self._order is not None
+        return self._order
+
+    def look_on(self, budget: int) -> None:
+        """Continues the search up to `budget` configurations."""
+        if self.search is None:
+            self.begin()
+        while self.search is not None and self.verdict is CheckResult.UNKNOWN:
+            self.advance()
+            if self.search.configurations >= budget:
+                break
+
+    def prefixes(self, budget: int) -> tuple[list[list[int]], int | None, str | None]:
+        """For an illegal or undecided partition: (partial linearizations, the culprit, the explanation)."""
+        found = Prefixes(len(self.operations))
+        finding = None if self.decision is None else self.decision.finding()
+        if finding is not None and finding.order:
+            found.offer(finding.order)
+            return found.distinct(), finding.culprit, finding.explanation
+        stepper = self._stepper()
+        if budget and len(self.operations) <= _PREFIX_OPERATIONS:
+            self._hashing(lambda: self._offer_prefixes(found))
+        search = self._retrace(budget)
+        order = search.order()
+        found.offer(order)
+        if finding is not None:
+            return found.distinct(), finding.culprit, finding.explanation
+        if self.verdict is CheckResult.UNKNOWN:
+            return found.distinct(), None, None
+        stuck = search.stuck
+        if stuck is None:  # the budget ended the search before it was stuck
+            placed = frozenset(order)
+            left = [index for index in search.timeline.order if index not in placed]
+            stuck = left[0]
+        return found.distinct(), stuck, explain_stuck(stepper, stuck, order)
+
+    def known_evidence(self) -> tuple[list[list[int]], int | None, str | None]:
+        """As `prefixes`, for any partition, when there is no time for another step of the model."""
+        finding = None if self.decision is None else self.decision.finding()
+        if finding is not None:
+            return [finding.order] if finding.order else [], finding.culprit, finding.explanation
+        if self.verdict is not CheckResult.ILLEGAL:
+            return [], None, None
+        ends = {index: end for index, each in enumerate(self.operations) if (end := each.return_time) is not None}
+        last = max(ends, key=ends.__getitem__)
+        named = where(self.operations[last], self.model.describe_operation)
+        return [], last, f"there is no order of the operations up to {named}; the time did not suffice to say why"
+
+    def _offer_prefixes(self, found: Prefixes) -> None:
+        plain_search(self._stepper(), budget=_PREFIX_BUDGET, prefixes=found)
+
+    def _retrace(self, budget: int) -> StageSearch:
+        """Searches again without looking ahead: such a search gets stuck exactly where the history goes wrong."""
+        search = self.search
+        if self.verdict is CheckResult.ILLEGAL or search is None:
+            self._hashing(self._start_retrace)
+            retraced = self._retraced
+            for _ in self._retraces:
+                if retraced.configurations >= budget:
+                    break
+            if retraced.verdict is CheckResult.ILLEGAL or search is None or search.verdict is CheckResult.UNKNOWN:
+                return retraced
+        return search
+
+    def _start_retrace(self) -> None:
+        stepper = self._stepper()
+        self._retraced = StageSearch(self.model, stepper, traits_of(stepper), look_ahead=False)
+        self._retraces = self._retraced.run()
+        next(self._retraces, None)

@@ -1,0 +1,85 @@
+"""The model of sets that only grow, which decides without a search.
+
+What reads find must form a chain, each set within the next. That fixes the order, and each operation takes the earliest
+instant that is left for it:
+
+    adds of the first set | its reads | adds of what the second has more | its reads | … | adds that no read saw
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from math import inf
+from typing import Any
+
+from tester.porcupine.explain import refutation
+from tester.porcupine.keyed_requests import Reply, Request, describe_request, request_model, short
+from tester.porcupine.model import Decision, Finding, Model, Operation, Traits
+
+__all__ = ["set_model"]
+
+
+def set_model() -> Model:
+    """Sets that are empty at first: `Request("add", element)`, and `Request("read")` with `Reply(all elements)`."""
+    numbers: dict[Any, int] = {}  # a state has a bit for each element: to copy a set at each add would take too long
+
+    def step(state: int, input: Request, output: Reply | None) -> tuple[bool, int]:
+        if input.op == "add":
+            return True, state | 1 << numbers.setdefault(input.value, len(numbers))
+        if output is None:
+            return True, state
+        bits, found = f"{state:b}"[::-1].ljust(len(numbers) + 1, "0"), set(output.value)
+        return len(found) == state.bit_count() and all(bits[numbers.get(each, -1)] == "1" for each in found), state
+
+    return request_model(
+        ("add", "read"),
+        _fault,
+        init=int,
+        step=step,
+        describe_state=lambda state: f"a set of {state.bit_count()}",
+        describe_proof=lambda input, output: (
+            f"{input.value!r} was added" if input.op == "add" else f"the set was {short(frozenset(output.value))}"
+        ),
+        decide=_decide,
+        traits=lambda input, output: Traits(observer=input.op == "read", total=input.op == "add"),
+    )
+
+
+def _fault(input: Request, output: Reply | None) -> str:
+    if input.op == "read" and output is not None and not isinstance(output.value, (tuple, frozenset)):
+        return f"it found {output.value!r}; a read finds a collection of all elements"
+    return ""
+
+
+def _decide(operations: Sequence[Operation]) -> Decision:
+    adds: dict[Any, list[int]] = {}
+    reads: dict[frozenset[Any], list[int]] = {}
+    for index, each in enumerate(operations):
+        if each.input.op == "add":
+            adds.setdefault(each.input.value, []).append(index)
+        elif each.output is not None:
+            reads.setdefault(frozenset(each.output.value), []).append(index)
+    placed: list[tuple[float, int, int]] = []  # (instant, position in the chain, operation)
+
+    def place(indices: list[int], earliest: float) -> list[float]:
+        position = len(placed)
+        placed.extend((max(earliest, operations[index].call_time), position, index) for index in indices)
+        return [instant for instant, _, _ in placed[position:]]
+
+    before: frozenset[Any] = frozenset()
+    now = -inf
+    for found in sorted(reads, key=len):
+        if lacking := before - found:
+            why = f"it lacks {short(lacking)}, which another read found in a set that was no larger"
+            return refutation(operations, reads[found][0], why, describe_request)
+        if strange := frozenset(each for each in found - before if each not in adds):
+            return refutation(operations, reads[found][0], f"nobody added {short(strange)}", describe_request)
+        new = sorted(map(adds.pop, found - before))
+        now = max(place(reads[found], max([min(place(indices, now)) for indices in new], default=now)))
+        before = found
+    place([index for indices in adds.values() for index in indices], now)
+    for instant, _, index in placed:
+        if (end := operations[index].return_time) is not None and end < instant:
+            why = "by what the reads found, it comes after an operation that was called only after its return"
+            return refutation(operations, index, why, describe_request)
+    return Decision(True, lambda: Finding([index for _, _, index in sorted(placed)]))
