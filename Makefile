@@ -103,6 +103,7 @@ release-check: $(READY)
 
 bench: $(READY)
 	$(BIN)/python -m benchmarks
+	$(BIN)/python -m benchmarks.against_commit
 
 # One environment a Python, as .venv-3.12, with what the graded tests need: the tests compare the runs there with the
 # runs here.

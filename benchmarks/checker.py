@@ -78,6 +78,10 @@ def _register(operations: int, clients: int, values: int | None, *, legal: bool 
     return make
 
 
+def _unknown(operations: int) -> _Make:
+    return lambda: [(simulate("cas", seed=1, operations=operations, values=5, lost=0.01), True)]
+
+
 def _etcd() -> _Histories:
     """Histories with as many operations as Jepsen's logs of etcd, and as many that never returned, on average."""
     histories: _Histories = []
@@ -152,6 +156,9 @@ def _cases() -> list[Case]:
                     cases.append(
                         Case(title, "register", make, 20 if values is None else 200 if legal else 10_000, known)
                     )
+    for operations in (100_000, 1_000_000):
+        title = f"register, {operations:,} operations, 1 % of unknown outcomes"
+        cases.append(Case(title, "cas", _unknown(operations), 0.04 * operations))
     return cases
 
 

@@ -1,0 +1,166 @@
+"""The work that `against_commit.py` has two trees do: `python paired_work.py WORK FOLDER` prints [CPU seconds, result].
+
+This file is the same for both. The lab that it imports is that of the tree in PYTHONPATH.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import inspect
+import io
+import json
+import runpy
+import sqlite3
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import pytest
+
+import labrpc
+from benchmarks.__main__ import rpc_seconds
+from raft import LogEntry
+from tester.porcupine import check_operations
+from tester.raft_cluster import RaftCluster
+from tester.run import Options, Run
+from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
+
+TESTS = Path(__file__).parent.parent / "tests" / "harness" / "tester"
+CLUSTERS = {
+    "raft_cluster": RaftCluster,
+    "kv_cluster": KVCluster,
+    "rsm_cluster": RSMCluster,
+    "replicated_kv_cluster": ReplicatedKVCluster,
+}
+GRADED = ("test_re_election", "test_fail_agree", "test_figure8", "test_snapshot_install")
+"""A test of each of 2A to 2D."""
+
+Measured = tuple[float, Any]
+
+
+def _timed(work: Callable[[], Any], times: int = 1) -> Measured:
+    began = time.process_time()
+    results = [work() for _ in range(times)]
+    return time.process_time() - began, results[-1]
+
+
+def _run_tests(folder: Path, files: str, options: Options, without: str = "") -> int:
+    modules = (runpy.run_path(str(path)) for path in sorted((folder / "old" / "tests" / "labs").glob(files)))
+    tests = [
+        test for module in modules for name, test in module.items() if name.startswith("test_") and name != without
+    ]
+    for test in tests:
+        with contextlib.closing(Run(1, options)) as run, contextlib.suppress(pytest.skip.Exception):
+            names = inspect.signature(test).parameters
+            test(*(run if name == "lab_run" else functools.partial(CLUSTERS[name], run) for name in names))
+    return len(tests)
+
+
+def reference(folder: Path) -> Measured:
+    """All graded tests on the reference, one seed."""
+    return _timed(lambda: _run_tests(folder, "test_*.py", Options()))
+
+
+def thread_a_call(folder: Path) -> Measured:
+    """2A to 2D on a Raft with a thread a call, without test_rejoin, which does not end in the first release."""
+    options = Options(solution=folder / "class" / "a-thread-a-call")
+    return _timed(lambda: _run_tests(folder, "test_2*.py", options, without="test_rejoin"))
+
+
+def rpc(folder: Path) -> Measured:
+    """No-op RPCs."""
+    return _timed(lambda: rpc_seconds("threads"), 5)[0], None
+
+
+def encoding(folder: Path) -> Measured:
+    """Encoding 300 log entries with a message in each, 1,000 times."""
+    put = labrpc.message(dataclasses.make_dataclass("Put", ["key", "value", "version"]))
+    entries = [LogEntry(1, put("key", f"value {number}", number)) for number in range(300)]
+    seconds, data = _timed(lambda: labrpc.encode(entries), 1000)
+    return seconds, labrpc.decode(data) == entries
+
+
+def _generated(kind: str, **options: Any) -> tuple[Any, Any]:
+    generator = runpy.run_path(str(TESTS / "porcupine" / "generated_histories.py"))
+    return generator["MODELS"][kind](), generator["simulate"](kind, seed=1, **options)
+
+
+def _reading(form: str) -> Measured:
+    forms = runpy.run_path(str(TESTS / "histories" / "written_forms.py"))
+    data = forms["written"](form, forms["events_of"](_generated("cas", operations=290, values=5)[1]))
+    if Path("tester/jepsen.py").exists():  # the first release
+        from tester.check_history import _history, lines_of
+
+        return _timed(lambda: len(_history(lines_of(io.BytesIO(data)), "cas-register", "auto").operations), 100)
+    from tester.histories.any_history import read_any
+    from tester.histories.jepsen import Reading, understand
+
+    reading = Reading(failed_cas_compared=True)
+    return _timed(lambda: len(understand(read_any(io.BytesIO(data)), "cas-register", reading).operations), 100)
+
+
+def reading_edn(folder: Path) -> Measured:
+    """Reading a history of 28 kB in EDN, 100 times."""
+    return _reading("a vector after a comment")
+
+
+def reading_log(folder: Path) -> Measured:
+    """Reading the same history from Jepsen's log, 100 times."""
+    return _reading("log of 2014")
+
+
+def _checking(kind: str, times: int, **options: Any) -> Measured:
+    model, history = _generated(kind, operations=100_000, **options)
+    return _timed(lambda: check_operations(model, history, timeout=600).value, times)
+
+
+def checking_kv(folder: Path) -> Measured:
+    """Checking 100,000 operations on a versioned key, 20 times."""
+    return _checking("kv", 20, clients=15)
+
+
+def checking_register(folder: Path) -> Measured:
+    """Checking 100,000 operations on a register with 5 values, 3 times."""
+    return _checking("cas", 3, values=5)
+
+
+def grading(folder: Path) -> Measured:
+    """Grading six Rafts, of which one spins and one votes twice: a test of each of 2A to 2D, 20 seeds."""
+    from tester.cli import app
+    from tester.grade import course_rules
+
+    of_part = course_rules.graded_here
+    course_rules.graded_here = lambda part: [test for test in of_part(part) if test.name in GRADED]
+    with TemporaryDirectory() as out:
+        options = ["--parts=2A,2B,2C,2D", "--runs=20", "--hidden-seed=the same for both", "-n1", f"--out={out}"]
+        app(["grade", str(folder / "class"), *options], standalone_mode=False)
+        with contextlib.closing(sqlite3.connect(Path(out, "grades.sqlite"))) as stored:
+            query = "SELECT name, sum(cpu_s) FROM outcomes JOIN submissions USING (digest, part) GROUP BY name"
+            seconds = dict(stored.execute(query))
+        print(f"CPU seconds in {Path.cwd()}: {seconds}", file=sys.stderr)
+        results = json.loads(Path(out, "class.json").read_bytes())["submissions"]
+    return sum(seconds.values()), {name: [test["score"] for test in each["tests"]] for name, each in results.items()}
+
+
+WORKS = {
+    work.__name__: work
+    for work in (
+        reference,
+        thread_a_call,
+        rpc,
+        encoding,
+        reading_edn,
+        reading_log,
+        checking_kv,
+        checking_register,
+        grading,
+    )
+}
+
+if __name__ == "__main__":
+    print(json.dumps(WORKS[sys.argv[1]](Path(sys.argv[2]))))
