@@ -22,6 +22,7 @@ from tester.porcupine import KvInput, KvOutput
 __all__ = ["ClerkRules", "is_about"]
 
 _GET, _PUT = "KV.get", "KV.put"
+_LONGEST_VALUE = 200
 
 
 def is_about(method: str, args: Any, asked: KvInput) -> bool:
@@ -66,8 +67,8 @@ class ClerkRules:
         """clerk -> the lock that it is releasing."""
         self._puts: dict[int, tuple[str, Record]] = {}
         """Message number of a put without an answer -> (the clerk, the request)."""
-        self._done: deque[tuple[str, Record]] = deque(maxlen=1000)
-        """The latest puts that took effect: (the clerk, the request)."""
+        self._done: deque[tuple[str, Any, Any]] = deque(maxlen=1000)
+        """The latest puts that took effect: (the clerk, the key, the value or its beginning)."""
 
     def observe(self, event: Any) -> None:
         """Records the clerks' requests and their replies from one event of the journal."""
@@ -90,7 +91,9 @@ class ClerkRules:
             elif event.reply_to:
                 put = self._puts.pop(event.reply_to, None)
                 if put is not None and (reply := message_body(event.payload)) is not None and err_of(reply) == "OK":
-                    self._done.append(put)
+                    key, value = put[1].fields.get("key"), put[1].fields.get("value")
+                    is_long = isinstance(value, str) and len(value) > _LONGEST_VALUE
+                    self._done.append((put[0], key, f"{str(value)[:_LONGEST_VALUE]}…" if is_long else value))
                 if event.reply_to in self._requests:
                     self._replies[event.message] = self._requests[event.reply_to], event.payload
         elif kind in (Delivered, Dropped) and event.message in self._replies:
@@ -100,16 +103,13 @@ class ClerkRules:
 
     def who_wrote_over(self, clerk: str, key: str) -> str:
         """For an error message: who has written to `key` since `clerk` did, as far as the servers' answers say it."""
-        later: list[tuple[str, Record]] = []
-        for each in reversed(self._done):
-            if each[1].fields.get("key") == key:
-                if each[0] == clerk:
+        told = ""
+        for writer, written_key, value in reversed(self._done):
+            if written_key == key:
+                if writer == clerk:
                     break
-                later.append(each)
-        if not later:
-            return ""
-        other, put = later[-1]
-        return f"clerk {other[1:]} wrote {put.fields.get('value')!r} into lock {key!r} while clerk {clerk[1:]} held it"
+                told = f"clerk {writer[1:]} wrote {value!r} into lock {key!r} while clerk {clerk[1:]} held it"
+        return told
 
     def begin(self, clerk: str) -> None:
         """`clerk` begins an operation. Requests that it sent earlier no longer count."""
