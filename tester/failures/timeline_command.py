@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from rich.console import Console
@@ -85,7 +85,7 @@ def show_timeline(
         verdict=verdict,
     )
     shown = Excerpt[Text](
-        lambda line: out.print(line, soft_wrap=True),
+        _printer(out),
         lambda count: out.print(Text(f"… {count:,} rows are left out: --from and --to choose, | less shows all")),
         is_bounded=out.is_terminal,
     )
@@ -93,3 +93,11 @@ def show_timeline(
         shown.add(line)
     shown.close()
     return 0
+
+
+def _printer(out: Console) -> Callable[[Text], None]:
+    """Prints a line. A file or a pipe gets its plain text: rich takes longer to print a row than we to make it."""
+    if out.is_terminal:
+        return lambda line: out.print(line, soft_wrap=True)
+    file = out.file
+    return lambda line: print(line.plain, file=file)

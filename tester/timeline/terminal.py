@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from rich.text import Text
+from rich.text import Span, Text
 
 from labrpc.network import is_clerk
 from tester.timeline.run_elements import Band, Reading, RoleSpan
@@ -115,6 +115,9 @@ class _Drawing:
         self._has_lanes = width - beside >= _LEAST_PHRASE
         self._beside = beside if self._has_lanes else self._brackets + 11
         self._room = max(12, width - self._beside)
+        self._lanes: dict[tuple[object, ...], Text] = {}
+        """The lanes as they were drawn since a state last changed, by the row's arrow."""
+        self._lane_marks: set[str] = set()
 
     def draw(self, rows: Iterable[Row | Gap]) -> Iterator[Text]:
         """A heading, then each row as one or more lines, then the explanation of the marks."""
@@ -149,24 +152,26 @@ class _Drawing:
             yield "┃"
         if self._clients and self._has_lanes and self._states.waiting and not is_clerk(row.actor):
             yield "…"
-        for mark in "xz":
-            if any(self._states.of(name).endswith(mark) for name in self._servers):
-                yield mark
-        if any(self._states.of(name)[-1:] in _SIDES for name in self._servers):
-            yield "a"
+        yield from self._lane_marks
 
     def _gap(self, gap: Gap) -> Iterator[Text]:
         rows = "1 row" if gap.count == 1 else f"{gap.count} rows"
         yield Text(f"{' ' * self._brackets}       …   {rows} up to {gap.end / 1e9:.4f} s", style="dim", end="")
 
     def _row(self, row: Row) -> Iterator[Text]:
-        self._states.advance(row.order)
+        if self._states.advance(row.order):
+            self._lanes.clear()
+            ends = {self._states.of(name)[-1] for name in self._servers}
+            self._lane_marks = {"a" if end in _SIDES else end for end in ends if end in f"xz{_SIDES}"}
         line = Text(end="")
         line.append(self._states.brackets(self._brackets, row.order), style="magenta")
         line.append("*" if row.cited else " ", style="bold red")
         line.append(f"{row.at / 1e9:8.4f}  ", style="dim")
         if self._has_lanes:
-            self._draw_lanes(line, row)
+            arrow = row.actor, row.lost, *row.targets
+            if arrow not in self._lanes:
+                self._draw_lanes(self._lanes.setdefault(arrow, Text()), row)
+            line.append_text(self._lanes[arrow])
             if self._clients:
                 acts = row.actor if is_clerk(row.actor) else self._states.waiting
                 line.append(f"{acts:<4}", style="bold reverse" if acts and acts == row.actor else "dim")
@@ -219,12 +224,20 @@ class _Drawing:
 
 def _wrapped(text: Text, room: int) -> Iterator[Text]:
     """Pieces of at most `room` characters, broken at spaces where there are any."""
-    while len(text) > room:
-        place = text.plain.rfind(" ", room // 2, room + 1)
-        cut = place if place > 0 else room
-        yield text[:cut]
-        text = text[cut + 1 if place > 0 else cut :]
-    yield text
+    plain, begin = text.plain, 0
+    while len(plain) - begin > room:
+        place = plain.rfind(" ", begin + room // 2, begin + room + 1)
+        cut = place if place > begin else begin + room
+        yield _piece(text, begin, cut)
+        begin = cut + 1 if place > begin else cut
+    yield _piece(text, begin, len(plain)) if begin else text
+
+
+def _piece(text: Text, begin: int, end: int) -> Text:
+    """`text[begin:end]`, several times as fast."""
+    inside = (span for span in text.spans if span.start < end and span.end > begin)
+    spans = [Span(max(start - begin, 0), min(stop, end) - begin, style) for start, stop, style in inside]
+    return Text(text.plain[begin:end], text.style, spans=spans)
 
 
 class _States:
@@ -247,9 +260,9 @@ class _States:
         self._side: dict[str, str] = {}
         self._waiting = 0
 
-    def advance(self, order: int) -> None:
-        """Moves on to the state just after event `order`."""
-        changes = self._changes
+    def advance(self, order: int) -> bool:
+        """Moves on to the state just after event `order`. Returns whether it may differ from that of the last call."""
+        changes, before = self._changes, self._next
         while self._next < len(changes) and changes[self._next][0] <= order:
             _, what, host, value = changes[self._next]
             self._next += 1
@@ -266,6 +279,7 @@ class _States:
             else:
                 held = self._cut_off if what == "disconnected" else self._paused
                 (held.add if value else held.discard)(host)
+        return self._next != before or not before
 
     def of(self, server: str) -> str:
         """A server's role, term and mark, such as L7x."""

@@ -12,6 +12,7 @@ import re
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import groupby
 from typing import Any
 
 from labrpc.codec import Record
@@ -277,7 +278,8 @@ def _request(message: Message, kind: str, body: dict[str, Any]) -> _Described:
         span = _appended(body)
         if span is not None:
             entries = body["entries"]
-            terms = dict.fromkeys(words(entry.fields.get("term")) for entry in entries if isinstance(entry, Record))
+            in_turn = groupby([entry.fields.get("term") for entry in entries if isinstance(entry, Record)])
+            terms = dict.fromkeys(words(term) for term, _ in in_turn)
             terms.pop(words(body.get("term")), None)
             older = f" (term {', '.join(terms)})" if terms else ""
             return DETAIL, f"appends index {{span}}{older} to {{targets}}", span
