@@ -1,4 +1,4 @@
-"""Raft with what a production cluster adds: pre-vote, check-quorum, leadership transfer, reads without the log.
+"""Raft with what a production cluster adds: pre-vote, check-quorum, leadership transfer, cheap reads, new members.
 
     Raft (raft.py)  <--  ProductionRaft: overrides what happens at a timeout, a vote request, a reply
 
@@ -11,16 +11,25 @@ from __future__ import annotations
 import queue
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
-from labrpc import ClientEnd, Persister, message, rpc
-from raft.messages import LogEntry, RequestVoteArgs, RequestVoteReply, StartResult
+from labrpc import ClientEnd, Persister, decode, encode, message, rpc
+from raft.membership import Membership, MembershipHistory
+from raft.messages import (
+    InstallSnapshotArgs,
+    InstallSnapshotReply,
+    LogEntry,
+    PersistentState,
+    RequestVoteArgs,
+    RequestVoteReply,
+    StartResult,
+)
 from raft.raft import ELECTION_TIMEOUT, VOTE_RETRY_INTERVAL, Raft, Role
-from raft.rules import majority, quorum_heard_at
+from raft.rules import committed_index, quorum_heard_at
 
-__all__ = ["Options", "ProductionRaft"]
+__all__ = ["MembersSnapshotArgs", "Options", "ProductionRaft"]
 
 
 @dataclass(frozen=True)
@@ -94,14 +103,35 @@ class TimeoutNowReply:
     term: int
 
 
+@message
+@dataclass
+class MembersSnapshotArgs(InstallSnapshotArgs):
+    """An InstallSnapshot of a cluster whose members have changed, with the membership at its last index (§5.1)."""
+
+    membership: Membership
+
+
+@message
+@dataclass
+class MembersState(PersistentState):
+    """The persistent state, with the membership at the last index of the snapshot."""
+
+    membership: Membership
+
+
 class ProductionRaft(Raft):
-    """A `Raft` with `options`. The other arguments are those of `Raft`."""
+    """A `Raft` with `options`. The other arguments are those of `Raft`.
+
+    Args:
+        founders: the cluster begins with the first so many of `peers`; None: with all. The others wait to be added.
+    """
 
     methods: ClassVar[dict[type, str]] = {
         **Raft.methods,
         PreVoteArgs: "Raft.pre_vote",
         TimeoutNowArgs: "Raft.timeout_now",
         SuccessorVoteArgs: "Raft.successor_vote",
+        MembersSnapshotArgs: "Raft.members_snapshot",
     }
     election_timeout: tuple[float, float] = ELECTION_TIMEOUT
     """Bounds leases and refusals to vote. Subclasses whose timing differs from the lab's replace it."""
@@ -113,8 +143,14 @@ class ProductionRaft(Raft):
         persister: Persister,
         apply_ch: queue.Queue[Any],
         options: Options | None = None,
+        *,
+        founders: int | None = None,
     ) -> None:
         self.options = options or Options()
+        self.founding = Membership.founded_by(founders or len(peers))
+        self.memberships = MembershipHistory(self.founding, self._membership_in)
+        # The last membership in the log. It is in force at once, committed or not (§4.1).
+        self.membership = self.founding
         super().__init__(peers, me, persister, apply_ch)
 
     def _prepare(self) -> None:
@@ -137,6 +173,9 @@ class ProductionRaft(Raft):
         self.has_abdicated = False
         # The server to which this leader hands over; None: it does not.
         self.transfer_target: int | None = None
+        # The round in which each learner is: the index that it is to reach, and when the round began.
+        self.catching_up: dict[int, tuple[int, float]] = {}
+        self._follow_log_locked()
 
     def kill(self) -> None:
         super().kill()
@@ -156,10 +195,17 @@ class ProductionRaft(Raft):
         super()._become_candidate_locked()
 
     def _become_leader_locked(self) -> None:
+        """As in `Raft`, but the majority is one of the voters, not of all `peers`."""
+        assert self.role is Role.CANDIDATE, f"{self.role.value} {self.me} cannot become leader"
+        assert self.membership.is_quorum(self.votes), f"{sorted(self.votes)} is no majority of {self.membership.voters}"
         self.is_successor = False
         self.heard_at = [0.0] * len(self.peers)
         self.led_since = time.monotonic()
-        super()._become_leader_locked()
+        self.catching_up = {}
+        self.role = Role.LEADER
+        self.next_index = [self.log.last_index + 1] * len(self.peers)
+        self.match_index = [0] * len(self.peers)
+        self._send_now_locked()
         if self.options.no_op:
             self.log.append(LogEntry(self.current_term, None))
             self._save_locked()
@@ -178,10 +224,15 @@ class ProductionRaft(Raft):
         if self.role is Role.LEADER:
             self.transfer_target = None  # it has not been elected in time
             heard = max(self._quorum_heard_at_locked(), self.led_since)
-            if self.options.check_quorum and time.monotonic() > heard + self.election_timeout[1]:
+            is_alone = self.options.check_quorum and time.monotonic() > heard + self.election_timeout[1]
+            if is_alone or not self._may_lead_locked():
                 self._become_follower_locked(self.current_term)
+            elif self._decides_alone_locked():
+                self._advance_commit_locked()  # no reply will do it
             self._reset_election_timer_locked()
-        elif self.options.pre_vote and len(self.peers) > 1:
+        elif not self._may_lead_locked():
+            self._reset_election_timer_locked()
+        elif self.options.pre_vote and not self._decides_alone_locked():
             super()._become_follower_locked(self.current_term)
             self.pre_voting = True
             self._ask_for_votes_locked()
@@ -205,12 +256,14 @@ class ProductionRaft(Raft):
         self.voters_heard.add(peer)
         if reply.vote_granted:
             self.votes.add(peer)
-            if len(self.votes) >= majority(len(self.peers)):
+            if self.membership.is_quorum(self.votes):
                 self._become_candidate_locked()
 
     def _grant_vote_locked(self, args: RequestVoteArgs) -> bool:
-        if self.options.leases and self._hears_a_leader_locked():
-            return False  # its term is ignored, too: the leader may be answering reads on its lease (§4.2.3)
+        # The leader may be answering reads on its lease. A removed server hears no leader, and stands again and again.
+        is_unwelcome = self.options.leases or args.candidate_id not in self.membership.voters
+        if is_unwelcome and self._hears_a_leader_locked():
+            return False  # its term is ignored, too (§4.2.3)
         return super()._grant_vote_locked(args)
 
     # -------------------------------------------------------------- leadership transfer (§3.10)
@@ -220,7 +273,9 @@ class ProductionRaft(Raft):
         with self.mu:
             if self.transfer_target is not None:
                 return StartResult(-1, self.current_term, False)
-        return super().start(command)
+        result = super().start(command)
+        self._commit_if_alone()
+        return result
 
     def transfer_leadership(self, target: int) -> bool:
         """Asks `target` to stand for election as soon as its log is complete. Commands are refused until then.
@@ -231,17 +286,22 @@ class ProductionRaft(Raft):
             Whether this server leads, and so has begun the transfer.
 
         Raises:
-            ValueError: `target` is this server, or is not in the cluster.
+            ValueError: `target` is this server, or is no voter of the cluster.
         """
         if target == self.me or not 0 <= target < len(self.peers):
             raise ValueError(f"server {target} is not another server of 0..{len(self.peers) - 1}")
         with self.mu:
             if self.role is not Role.LEADER or self.killed:
                 return False
-            self.transfer_target = target
-            self._reset_election_timer_locked()
-            self._send_now_locked(target)
+            if target not in self.membership.voters:
+                raise ValueError(f"server {target} is none of the voters {sorted(self.membership.voters)}")
+            self._hand_over_locked(target)
             return True
+
+    def _hand_over_locked(self, target: int) -> None:
+        self.transfer_target = target
+        self._reset_election_timer_locked()
+        self._send_now_locked(target)
 
     @rpc
     def timeout_now(self, args: TimeoutNowArgs) -> TimeoutNowReply:
@@ -314,11 +374,144 @@ class ProductionRaft(Raft):
     def _quorum_heard_at_locked(self) -> float:
         """A time, in time.monotonic() seconds, after which a majority has still accepted this server as leader."""
         self.heard_at[self.me] = time.monotonic()
-        return quorum_heard_at(self.heard_at)
+        return quorum_heard_at([self.heard_at[voter] for voter in self.membership.voters])
+
+    # -------------------------------------------------------------- changes of membership (chapter 4)
+
+    def change_members(self, change: Callable[[Membership], Membership]) -> int | None:
+        """Appends the membership that `change` makes of the present one, such as `Membership.adding`.
+
+        Like a command, it may never be committed. The service gets it as a command, and must ignore it. The leader
+        makes a learner a voter by itself, once the learner keeps up.
+
+        Returns:
+            Its index. None if this server does not lead, has not committed in its term, or another change is under way.
+
+        Raises:
+            ValueError: the new membership may not follow the present one.
+        """
+        with self.mu:
+            if not self._may_change_locked():
+                return None
+            index = self._append_membership_locked(change(self.membership))
+        self._commit_if_alone()
+        return index
+
+    def _may_change_locked(self) -> bool:
+        """Whether the last change is committed (§4.1), and so is an entry of this leader's term.
+
+        The second condition is Ongaro's correction of 2015. Without it, two leaders of {a, b, c, d} can each take one
+        step, to {a, b, c, d, e} and to {b, c, d}, and then {a, d, e} and {b, c} are majorities with nobody in common.
+        """
+        return self._may_read_locked() and self.memberships.changed_at <= self.commit_index
+
+    def _append_membership_locked(self, membership: Membership) -> int:
+        self.membership.check_step_to(membership)
+        self._make_room_locked(len(membership.addresses))
+        index = self.log.append(LogEntry(self.current_term, self._command_of(membership)))
+        self._save_locked()
+        self._send_now_locked()
+        return index
+
+    def _promote_if_caught_up_locked(self, learner: int) -> None:
+        """§4.2.1: each round brings a learner what the log held at its beginning. A short round makes it a voter."""
+        now = time.monotonic()
+        goal, began = self.catching_up.setdefault(learner, (self.log.last_index, now))
+        if self.match_index[learner] >= goal:
+            self.catching_up[learner] = self.log.last_index, now
+            if now - began < self.election_timeout[0] and self._may_change_locked():
+                self._append_membership_locked(self.membership.promoting(learner))
+
+    def _may_lead_locked(self) -> bool:
+        """Whether this server votes, or its removal is not committed: no other may have that entry (§4.2.2)."""
+        return self.me in self.membership.voters or self.me in self.memberships.at(self.commit_index).voters
+
+    def _decides_alone_locked(self) -> bool:
+        return self.membership.voters == (self.me,)
+
+    def _count_votes_locked(self) -> None:
+        if self.membership.is_quorum(self.votes):
+            self._become_leader_locked()
+
+    def _advance_commit_locked(self) -> None:
+        """As in `Raft`, but only voters count. A leader that has committed its own removal hands over (§4.2.2)."""
+        voters = self.membership.voters
+        self.match_index[self.me] = self._own_match_locked()
+        index = committed_index([self.match_index[voter] for voter in voters])
+        if index > self.commit_index and self.log.term_at(index) == self.current_term:
+            self._commit_locked(index)
+            if self.transfer_target is None and not self._may_lead_locked():
+                self._hand_over_locked(max(voters, key=self.match_index.__getitem__))
+
+    def _own_match_locked(self) -> int:
+        """How much of its own log a leader counts. What another voter has was durable here before it was sent."""
+        is_pending = self._decides_alone_locked() and not self.latest_save.done()
+        return self.commit_index if is_pending else self.log.last_index
+
+    def _commit_if_alone(self) -> None:
+        """The only voter commits its entries once they are durable."""
+        if not self._decides_alone_locked():  # one read, which needs no lock
+            return
+        self._wait_until_durable(self.latest_save)
+        with self.mu:
+            if self.role is Role.LEADER:
+                self._advance_commit_locked()
+
+    # -------------------------------------------------------------- memberships in the log and in snapshots
+
+    @staticmethod
+    def _membership_in(command: Any) -> Membership | None:
+        """The membership that a command holds, if any. Subclasses whose commands are bytes replace it."""
+        return command if isinstance(command, Membership) else None
+
+    @staticmethod
+    def _command_of(membership: Membership) -> Any:
+        """The reverse of `_membership_in`."""
+        return membership
+
+    def _make_room_locked(self, servers: int) -> None:
+        """Makes sure that this server can talk to so many. Subclasses that make connections replace it."""
+        if servers > len(self.peers):
+            raise ValueError(f"server {servers - 1} is not in 0..{len(self.peers) - 1}, the places in peers")
+
+    def _follow_log_locked(self) -> None:
+        """Puts the last membership in the log in force. If its entry was cut, that is the one before it (§4.1)."""
+        self.memberships.follow(self.log)
+        self.membership = self.memberships.at(self.log.last_index)
+
+    def _save_locked(self, snapshot: bytes | None = None) -> None:
+        self._follow_log_locked()  # every change of the log is saved
+        log, base = self.log, self.memberships.base
+        if base == self.founding:
+            super()._save_locked(snapshot)
+            return
+        state = MembersState(
+            self.current_term, self.voted_for, log.last_included_index, log.last_included_term, log.encoded(), base
+        )
+        self.latest_save = self.persister.save_async(encode(state), snapshot)
+
+    def _restore(self) -> None:
+        super()._restore()
+        if self.log.last_included_index and isinstance(state := decode(self.persister.read_raft_state()), MembersState):
+            self.memberships.base = state.membership
+
+    @rpc
+    def members_snapshot(self, args: MembersSnapshotArgs) -> InstallSnapshotReply:
+        """Handler: like `install_snapshot`."""
+        return self.install_snapshot(args)
+
+    def _install_locked(self, args: InstallSnapshotArgs) -> None:
+        if args.term >= self.current_term and args.last_included_index > self.commit_index:  # it will be installed
+            self._follow_leader_locked(args.term)  # first: that may save the old log, which has the old membership
+            base = args.membership if isinstance(args, MembersSnapshotArgs) else self.founding
+            self.memberships = MembershipHistory(base, self._membership_in)
+        super()._install_locked(args)
 
     # -------------------------------------------------------------- one loop a peer
 
     def _talks_to_locked(self, peer: int) -> bool:
+        if peer not in self.membership.voters:
+            return self.role is Role.LEADER and peer in self.membership.learners
         return super()._talks_to_locked(peer) or (self.pre_voting and peer not in self.voters_heard)
 
     def _request_locked(self, peer: int) -> Any:
@@ -333,6 +526,8 @@ class ProductionRaft(Raft):
         request = super()._request_locked(peer)
         if self.is_successor and isinstance(request, RequestVoteArgs):
             return SuccessorVoteArgs(**vars(request))
+        if isinstance(request, InstallSnapshotArgs) and self.memberships.base != self.founding:
+            return MembersSnapshotArgs(**vars(request), membership=self.memberships.base)
         return request
 
     def _handle_reply_locked(self, peer: int, request: Any, reply: Any) -> None:
@@ -342,4 +537,6 @@ class ProductionRaft(Raft):
             self._handle_pre_vote_locked(peer, request, reply)
         elif not isinstance(request, TimeoutNowArgs) or reply.term > self.current_term:
             super()._handle_reply_locked(peer, request, reply)
+        if peer in self.membership.learners and self.role is Role.LEADER:
+            self._promote_if_caught_up_locked(peer)
         self.progress.notify_all()
