@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shutil
 import subprocess
-import tempfile
 import threading
 import time
 from collections.abc import Iterator
@@ -22,9 +20,10 @@ from kvraft.load import Load, LoadFailed, Result, run
 from kvraft.service.client import Client, Unavailable
 from kvraft.service.node.settings import parse_peers, read_token
 from kvraft.service.process.cluster import node_ports, node_processes
-from kvraft.service.process.commands import NODES_VARIABLE, Authority, Certificate, Key, TokenFile
 from kvraft.service.process.exits import DONE, FAILED, INTERRUPTED, one_line_errors
+from kvraft.service.process.options import NODES_VARIABLE, Authority, Certificate, Key, TokenFile
 from kvraft.service.process.signals import stopped_by_signals
+from kvraft.service.process.temporary_folder import temporary_folder
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
@@ -194,15 +193,14 @@ def _cluster(nodes: int | None, nodes_at: str | None, data: Path | None, options
         return
     with contextlib.ExitStack() as stack:
         if data is None:
-            folder = Path(tempfile.mkdtemp(prefix="kvraft-bench-"))
-            stack.callback(shutil.rmtree, folder, ignore_errors=True)
+            folder, holds = stack.enter_context(temporary_folder("kvraft-bench-"))
         else:
-            folder = data
+            folder, holds = data, []
             folder.mkdir(parents=True, exist_ok=True)
             if any(folder.iterdir()):
                 raise UsageError(f"{folder} is not empty: the data in it would change the figures")
         addresses = [f"127.0.0.1:{port}" for port in stack.enter_context(node_ports(nodes or LOCAL_NODES))]
-        processes = stack.enter_context(node_processes(folder, addresses, options))
+        processes = stack.enter_context(node_processes(folder, addresses, options, holds=holds))
         yield _Cluster(addresses, processes, folder)
 
 

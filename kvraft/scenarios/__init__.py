@@ -6,6 +6,7 @@
 
     plans.py                       the scenarios, and their plans, which are drawn from a seed
     faults.py                      the faults, each with its end
+    member_changes.py              what an operator does in the faults that change the members
     proxy.py, network.py           bad links between nodes, and from clients to nodes
     faulty_node.py, clock.py, disk.py   a node whose disk, clock and processor can be made bad
     nodes.py                       the processes of all nodes

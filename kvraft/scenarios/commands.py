@@ -46,6 +46,10 @@ def scenario(
         float | None, typer.Option(help="Operations a second; default: as many as the clients can.", show_default=False)
     ] = None,
     keys: Annotated[int, typer.Option(help="Number of keys; 0: four for each client, at least 100.")] = Options.keys,
+    read_share: Annotated[float, typer.Option(help="Share of gets among the operations, 0 to 1.")] = Options.read_share,
+    upgrade_from: Annotated[
+        str | None, typer.Option(help="For rolling-upgrade: a checkout of the earlier release.", metavar="DIR")
+    ] = None,
     election: Annotated[
         str, typer.Option(help="Shortest and longest election timeout, in seconds.")
     ] = "{:g}-{:g}".format(*Options.election),
@@ -95,6 +99,8 @@ def scenario(
             reads=reads,
             rate=rate,
             keys=keys,
+            read_share=read_share,
+            upgrade_from=upgrade_from,
             election=_election(election),
             recover_within=recover_within,
         )

@@ -19,7 +19,7 @@ from kvraft.load import Recorded
 from kvraft.scenarios.recording import Recording
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
-from kvraft.service.net.links import channel_options
+from kvraft.service.net.channels import channel_options
 
 __all__ = ["Probes"]
 

@@ -62,6 +62,8 @@ class Options:
         rate: operations a second; None: as many as the clients can do.
         recover_within: how long the cluster may take to answer again, in longest election timeouts.
         module: the program of the nodes.
+        read_share: the share of gets among the operations. With 0, each client writes keys of its own.
+        upgrade_from: a folder with the packages of the release that the nodes run until they are upgraded.
 
     Raises:
         UsageError: a value is out of its bounds.
@@ -78,10 +80,14 @@ class Options:
     election: tuple[float, float] = (0.3, 0.6)
     recover_within: float = 10.0
     module: str = "kvraft.scenarios.faulty_node"
+    read_share: float = 0.5
+    upgrade_from: str | None = None
 
     def __post_init__(self) -> None:
         if not 3 <= self.nodes <= 9:
             raise UsageError(f"nodes must be in 3..9, not {self.nodes}: with fewer than 3 none may fail")
+        if self.upgrade_from is not None and not Path(self.upgrade_from, "kvraft", "scenarios").is_dir():
+            raise UsageError(f"{self.upgrade_from} holds no release; name a checkout, or a pip install --target folder")
         if not self.recover_within > 0:
             raise UsageError(f"recover_within must be more than 0, not {self.recover_within:g}")
 
@@ -90,10 +96,10 @@ class Options:
         return Load(
             clients=self.clients,
             connections=min(self.clients, 8),
-            read_share=0.5,
+            read_share=self.read_share,
             value_bytes=self.value_bytes,
             keys=self.keys or max(100, 4 * self.clients),
-            contended=True,
+            contended=self.read_share > 0,
             reads=self.reads,
             seconds=self.seconds,
             warm_up=0.0,
@@ -152,10 +158,15 @@ class Run:
             reads=options.reads,
             timeout=options.election[1],
         )
+        self._upgrades = any(step.fault == "upgrade" for step in self.plan)
+        if options.upgrade_from is not None and not self._upgrades:
+            raise UsageError(f"{scenario.name} upgrades no node; --upgrade-from is for rolling-upgrade")
         self.stop = threading.Event()
+        self._turn = threading.Lock()
         self.progress = Progress()
         self._over = threading.Event()
         self._roles: list[tuple[float, int, str, int]] = []
+        self._under_way: list[Step] = []
         self._installed = 0
         self._notes: list[str] = []
         self._mu = threading.Lock()
@@ -183,6 +194,7 @@ class Run:
                 heartbeat=min(0.05, options.election[0] / 4),
                 reads=options.reads,
                 snapshot_bytes=self.scenario.snapshot_bytes,
+                earlier=None if options.upgrade_from is None else Path(options.upgrade_from),
             )
             self.nodes = Nodes(
                 self.folder,
@@ -287,10 +299,26 @@ class Run:
 
     def _one(self, step: Step) -> None:
         """Does one fault, from its beginning to its end."""
-        # While another node is still starting, this fault might leave no majority.
-        while step.survivable and self.nodes.are_starting():
-            if self._over.wait(0.02):
-                return
+        # While another node is still starting, this fault might leave no majority. Faults that wait keep apart.
+        if step.survivable:
+            with self._turn:
+                while self.nodes.are_starting() or self._is_behind(step):
+                    if self._over.wait(0.02):
+                        return
+                self._under_way.append(step)
+        try:
+            self._harm(step)
+        finally:
+            if step.survivable:
+                self._under_way.remove(step)
+
+    def _is_behind(self, step: Step) -> bool:
+        """Whether a fault is under way that the plan does not let overlap with `step`."""
+        return any(
+            other.at + other.seconds <= step.at or step.at + step.seconds <= other.at for other in self._under_way[:]
+        )
+
+    def _harm(self, step: Step) -> None:
         choice = random.Random(step.draw)
         fault = FAULTS[step.fault]
         targets = targets_of(self, step, choice)
@@ -302,14 +330,14 @@ class Run:
         for node in targets if fault.mark else ():
             self.nodes.trouble(node, fault.mark)
         try:
-            for seconds in harm:
-                happened.harmed = happened.harmed or self.progress.elapsed
-                if self._over.wait(seconds):
-                    break
+            with contextlib.closing(harm):  # type: ignore[type-var]
+                for seconds in harm:
+                    happened.harmed = happened.harmed or self.progress.elapsed
+                    if self._over.wait(seconds):
+                        break
         except (HarnessError, OSError) as error:
             self._note(f"{step.fault} failed: {error}")
         finally:
-            harm.close()  # type: ignore[attr-defined]
             for node in targets if fault.mark else ():
                 self.nodes.trouble(node, fault.mark, over=True)
             happened.ended = self.progress.elapsed
@@ -382,6 +410,8 @@ class Run:
         whole_length, whole_times = recording.between(0, until)
         if self.scenario.must_install and not self._installed:
             self._notes.append("no node needed a snapshot, which is what this scenario is about; give it more seconds")
+        if self._upgrades and options.upgrade_from is None:
+            self._notes.append("without --upgrade-from the nodes ran this release from the beginning")
         if self._installed:
             self._notes.append(f"nodes brought up to date by a snapshot: {self._installed}")
         sent = sum(each["bytes"] for way, each in counts.ways.items() if "clients" not in way)

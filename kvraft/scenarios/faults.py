@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass
 from typing import Any, Protocol
 
+from kvraft.scenarios import member_changes
 from kvraft.scenarios.network import CLIENTS, Network
 from kvraft.scenarios.nodes import Nodes
 
@@ -120,6 +121,21 @@ def _restart(world: World, targets: list[int], step: Step, choice: random.Random
     finally:
         for node in targets:
             world.nodes.start(node)
+
+
+def _upgrade(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
+    world.nodes.outdated.difference_update(targets)
+    yield from _restart(world, targets, step, choice)
+
+
+def _replace(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
+    with member_changes.lost(world.nodes, targets[0]):
+        yield step.seconds
+
+
+def _leave(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
+    with member_changes.removed(world.nodes, targets):
+        yield step.seconds
 
 
 def _pause(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
@@ -251,6 +267,9 @@ def _jump(world: World, targets: list[int], step: Step, choice: random.Random) -
 FAULTS = {
     "kill": Fault("SIGKILL to {target}", _kill, "killed"),
     "restart": Fault("SIGTERM to {target}, then started again", _restart, "restarting"),
+    "upgrade": Fault("SIGTERM to {target}, then started with this release", _upgrade, "upgrading"),
+    "replace": Fault("{target} is lost with its disk, and replaced by a new member", _replace, "replaced"),
+    "leave": Fault("{target} is removed while it runs; then as many new members are added", _leave, "removed"),
     "pause": Fault("SIGSTOP to {target}", _pause, "paused"),
     "isolate": Fault("black holes between {target} and the others", _ways("hold", True), "isolated"),
     "mute": Fault("what {target} sends to the others is held back", _ways("hold", True, incoming=False), "mute"),

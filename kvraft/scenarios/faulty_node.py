@@ -28,6 +28,7 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.node.node import Node
 from kvraft.service.node.settings import Settings
 from kvraft.service.process.event_loop import run
+from kvraft.service.process.joining import join
 from kvraft.service.process.serve import serve
 
 __all__ = ["Surroundings", "main"]
@@ -95,8 +96,14 @@ def main(text: str) -> int:
     surroundings = Surroundings()
     surroundings.clock.install()
     surroundings.change(**told.pop("surroundings", {}))
+    with contextlib.suppress(AttributeError, OSError):
+        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)  # this works even while the node is stopped
+    threading.Thread(target=_listen, args=(surroundings,), name="driver", daemon=True).start()
     timing = Timing(heartbeat=told.pop("heartbeat"), election=tuple(told.pop("election")))
-    dial = {int(peer): address for peer, address in told.pop("dial").items()}
+    dial = {int(peer) if peer.isdigit() else peer: address for peer, address in told.pop("dial").items()}
+    if "join" in told:
+        joining = join(told["id"], told.pop("join"), Path(told["data"]), told["cluster"])
+        told["peers"], told["founders"] = run(joining, loop_factory=surroundings.clock.new_event_loop)
     settings = Settings(**{**told, "data": Path(told["data"]), "dial": dial, "timing": timing})
     logging.basicConfig(
         level=logging.INFO,
@@ -104,9 +111,6 @@ def main(text: str) -> int:
         datefmt="%Y-%m-%dT%H:%M:%S",
         stream=sys.stderr,
     )
-    with contextlib.suppress(AttributeError, OSError):
-        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)  # this works even while the node is stopped
-    threading.Thread(target=_listen, args=(surroundings,), name="driver", daemon=True).start()
     return run(_run(settings, surroundings), loop_factory=surroundings.clock.new_event_loop)
 
 
@@ -139,6 +143,7 @@ async def _report(node: Node) -> None:
             applied=node.store.index,
             snapshot=raft.log.last_included_index,
             log_bytes=raft.log.size,
+            is_voter=raft.me in node.members.committed.voters,
             operations=node.writes + node.reads,
         )
         await asyncio.sleep(REPORT_SECONDS)

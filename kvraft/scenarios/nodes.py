@@ -1,8 +1,12 @@
-"""The processes of a run's nodes: starts, stops and changes them, and keeps what they report."""
+"""The processes of a run's nodes: starts, stops and changes them, and keeps what they report.
+
+A node is named by its place, which has an address and a directory. A new member takes the place of a former one.
+"""
 
 from __future__ import annotations
 
 import json
+import shutil
 import signal
 import subprocess
 import sys
@@ -29,6 +33,7 @@ class NodeProgram:
     Attributes:
         module: the module for `python -m`. It gets one argument, like kvraft.scenarios.faulty_node.
         heartbeat, election, reads, snapshot_bytes: as for `kvraft serve`.
+        earlier: a folder with the packages of an earlier release, which a node runs until it is upgraded.
     """
 
     module: str = "kvraft.scenarios.faulty_node"
@@ -36,6 +41,7 @@ class NodeProgram:
     election: tuple[float, float] = (0.3, 0.6)
     reads: str = "index"
     snapshot_bytes: int = 64 << 20
+    earlier: Path | None = None
 
 
 @dataclass
@@ -58,6 +64,7 @@ class Seen:
     snapshot: int = 0
     log_bytes: int = 0
     operations: int = 0
+    is_voter: bool = True
     trouble: tuple[str, ...] = ()
     heard_at: float = 0.0
     surroundings: dict[str, Any] = field(default_factory=dict)
@@ -95,6 +102,12 @@ class Nodes:
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
         self._readers: list[threading.Thread] = []
         self.seen = [Seen() for _ in listen]
+        self.ids: list[int | None] = list(range(len(listen)))
+        """The number that the node in each place has in the cluster; None: the place is empty."""
+        self.changing = threading.Lock()
+        """Held by the fault that changes the members."""
+        self.outdated = set(range(len(listen)) if program.earlier else ())
+        """The nodes that are started with the earlier release."""
         self._is_over = False
         # Process ids that were killed or had a full disk, and those that were told to end.
         self._may_end: set[int] = set()
@@ -108,15 +121,15 @@ class Nodes:
     def start(self, number: int) -> None:
         """Starts a node that does not run."""
         with self._mu:
-            if self.is_running(number) or self._is_over:
+            if self.is_running(number) or self._is_over or self.ids[number] is None:
                 return
             seen = self.seen[number]
             program = self.program
             told = {
-                "id": number,
+                "id": self.ids[number],
                 "peers": self.addresses,
                 "listen": self._listen[number],
-                "data": str(self.folder / f"node-{number}"),
+                "data": str(self.folder.absolute() / f"node-{number}"),
                 "cluster": "scenario",
                 "dial": self.network.dial[number],
                 "heartbeat": program.heartbeat,
@@ -125,20 +138,33 @@ class Nodes:
                 "snapshot_bytes": program.snapshot_bytes,
                 "surroundings": seen.surroundings,
             }
+            module, earlier = program.module, program.earlier if number in self.outdated else None
+            if earlier is None:  # by address, since the numbers change
+                told["dial"] = {self.addresses[peer]: via for peer, via in self.network.dial[number].items()}
+            elif (earlier / "kvraft" / "scenarios" / "node.py").exists():
+                module = "kvraft.scenarios.node"  # its name in the first release
+            if self.ids[number] != number:
+                told["join"] = told.pop("peers")
             with open(self.folder / f"node-{number}.log", "ab") as output:
                 process = self._starter.submit(
                     subprocess.Popen,
-                    [sys.executable, "-m", program.module, json.dumps(told)],
+                    [sys.executable, "-m", module, json.dumps(told)],
                     stdin=subprocess.PIPE,
                     stdout=subprocess.PIPE,
                     stderr=output,
                     start_new_session=True,
+                    cwd=earlier,  # where Python looks first
                     env=grpc_environment(),
                 ).result()
             self._processes[number] = process
             if seen.surroundings.get("disk_full"):
                 self._may_end.add(process.pid)
-            self.seen[number] = Seen(state="starting", surroundings=seen.surroundings, trouble=seen.trouble)
+            self.seen[number] = Seen(
+                state="starting",
+                is_voter=self.ids[number] == number,
+                surroundings=seen.surroundings,
+                trouble=seen.trouble,
+            )
             assert process.stdout is not None
             reader = threading.Thread(target=self._read, args=(number, process, process.stdout), daemon=True)
             reader.start()
@@ -150,8 +176,21 @@ class Nodes:
         return process is not None and process.poll() is None
 
     def are_starting(self) -> bool:
-        """Whether a node has been started and has not reported yet."""
-        return any(seen.state == "starting" for seen in self.seen)
+        """Whether a node has been started and has not reported yet, or the members are being changed."""
+        return self.changing.locked() or any(seen.state == "starting" for seen in self.seen)
+
+    def retire(self, number: int) -> int | None:
+        """The node may end, and is not started again. Returns its number in the cluster."""
+        with self._mu:
+            if number in self._processes:
+                self._must_end.add(self._processes[number].pid)
+            member, self.ids[number] = self.ids[number], None
+            return member
+
+    def destroy(self, number: int) -> None:
+        """Kills a retired node, and deletes its directory."""
+        self.kill(number)
+        shutil.rmtree(self.folder / f"node-{number}", ignore_errors=True)
 
     def kill(self, number: int) -> None:
         """Sends SIGKILL, and waits until the process has ended."""
@@ -217,14 +256,14 @@ class Nodes:
         return leader
 
     def have_caught_up(self) -> bool:
-        """Whether all nodes run, and have applied everything that the leader has committed."""
+        """Whether all nodes run, vote, and have applied everything that the leader has committed."""
         leader = self.leader()
         if leader is None:
             return False
         newest = self.seen[leader].commit
         now = time.monotonic()
         return newest > 0 and all(
-            self.is_running(n) and seen.applied >= newest and now - seen.heard_at < 1.0
+            self.is_running(n) and seen.is_voter and seen.applied >= newest and now - seen.heard_at < 1.0
             for n, seen in enumerate(self.seen)
         )
 
@@ -288,7 +327,16 @@ class Nodes:
                     seen.heard_at = time.monotonic()
                     if seen.state == "starting":
                         seen.state = "up"
-                    for name in ("role", "term", "commit", "applied", "snapshot", "log_bytes", "operations"):
+                    for name in (
+                        "role",
+                        "term",
+                        "commit",
+                        "applied",
+                        "snapshot",
+                        "log_bytes",
+                        "operations",
+                        "is_voter",
+                    ):
                         if name in what:
                             setattr(seen, name, what[name])
                 if self._on_event is not None:

@@ -103,6 +103,28 @@ def _rolling_restart(draw: Draw) -> Iterator[Step]:
         yield Step(at=at, seconds=seconds, fault="restart", target=str(order[number % draw.nodes]))
 
 
+def _rolling_upgrade(draw: Draw) -> Iterator[Step]:
+    """Each node once. The first replacement after that migrates the data of the others."""
+    for number, step in enumerate(_rolling_restart(draw)):
+        yield replace(step, fault="upgrade" if number < draw.nodes else "replace")
+
+
+def _replace_node(draw: Draw) -> Iterator[Step]:
+    for at, seconds in draw.rhythm(pause=(4.0, 5.0), lasts=(0.3, 0.8)):
+        yield Step(at=at, seconds=seconds, fault="replace", target="node")
+
+
+def _grow_and_shrink(draw: Draw) -> Iterator[Step]:
+    for at, seconds in draw.rhythm(pause=(7.0, 9.0), lasts=(2.0, 3.0)):
+        yield Step(at=at, seconds=seconds, fault="leave", target=draw.choice.choice(["minority", "follower"]))
+
+
+def _frozen_node(draw: Draw) -> Iterator[Step]:
+    """Some pauses outlast the pings by which connections are given up."""
+    for at, seconds in draw.rhythm(pause=(2.5, 3.5), lasts=(2.0, max(2.0, min(draw.end / 3, 20.0)))):
+        yield Step(at=at, seconds=seconds, fault="pause", target=draw.choice.choice(["leader", "leader", "follower"]))
+
+
 def _kill_minority(draw: Draw) -> Iterator[Step]:
     for at, seconds in draw.rhythm(pause=(3.0, 4.0), lasts=(2.0, 3.0)):
         yield Step(at=at, seconds=seconds, fault="kill", target="minority")
@@ -182,6 +204,8 @@ _OF_NODES = [
     ("pause", "node", (0.0, 0.0)),
     ("restart", "leader", (0.0, 0.0)),
     ("restart", "node", (0.0, 0.0)),
+    ("replace", "node", (0.0, 0.0)),
+    ("leave", "leader", (0.0, 0.0)),
     ("full-disk", "node", (0.0, 0.0)),
     ("slow-disk", "leader", (0.03, 0.15)),
     ("slow-cpu", "node", (0.3, 0.8)),
@@ -256,6 +280,28 @@ SCENARIOS = {
             name="clock-skew",
             shows="Clocks run 20 % fast and slow, and jump; with leases they differ by less than those allow.",
             plan=_clock_skew,
+        ),
+        Scenario(
+            name="frozen-node",
+            shows="A node hangs with its connections open, and wakes up later: the others go on without it.",
+            plan=_frozen_node,
+        ),
+        Scenario(
+            name="replace-node",
+            shows="A node is lost with its disk, again and again: a new member takes its place while clients go on.",
+            plan=_replace_node,
+            snapshot_bytes=1 << 20,
+        ),
+        Scenario(
+            name="grow-and-shrink",
+            shows="Running nodes are removed, the leader too, and new ones added: the majority follows the members.",
+            plan=_grow_and_shrink,
+            snapshot_bytes=1 << 20,
+        ),
+        Scenario(
+            name="rolling-upgrade",
+            shows="Nodes of an earlier release (--upgrade-from) get this one in turn; then the members can change.",
+            plan=_rolling_upgrade,
         ),
         Scenario(
             name="mixed",

@@ -23,7 +23,7 @@ try:
 except ImportError as error:  # pragma: no cover
     raise ImportError("the service needs gRPC: pip install 'raftlab[service]'") from error
 
-from kvraft.service.client import AsyncClient, Client, Refused, Unavailable, Watched
+from kvraft.service.client import AsyncClient, Client, Member, Refused, Unavailable, Watched
 from kvraft.service.consensus.events import Listener
 from kvraft.service.net.server import Server
 from kvraft.service.node import Node, Operation, Transport
@@ -34,6 +34,7 @@ __all__ = [
     "Client",
     "Limits",
     "Listener",
+    "Member",
     "Node",
     "Operation",
     "Refused",

@@ -64,6 +64,21 @@ class KVStub:
                 request_serializer=kvraft_dot_service_dot_kvraft__pb2.TransferRequest.SerializeToString,
                 response_deserializer=kvraft_dot_service_dot_kvraft__pb2.TransferResponse.FromString,
                 _registered_method=True)
+        self.ChangeMembers = channel.unary_unary(
+                '/kvraft.KV/ChangeMembers',
+                request_serializer=kvraft_dot_service_dot_kvraft__pb2.ChangeRequest.SerializeToString,
+                response_deserializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
+                _registered_method=True)
+        self.Backup = channel.unary_stream(
+                '/kvraft.KV/Backup',
+                request_serializer=kvraft_dot_service_dot_kvraft__pb2.BackupRequest.SerializeToString,
+                response_deserializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
+                _registered_method=True)
+        self.Restore = channel.unary_unary(
+                '/kvraft.KV/Restore',
+                request_serializer=kvraft_dot_service_dot_kvraft__pb2.RestoreRequest.SerializeToString,
+                response_deserializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
+                _registered_method=True)
 
 
 class KVServicer:
@@ -110,6 +125,27 @@ class KVServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ChangeMembers(self, request, context):
+        """Removes a node, adds one, both, or neither, and answers with the committed members. It may be repeated.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def Backup(self, request, context):
+        """All keys as of one moment during the call, in parts.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def Restore(self, request, context):
+        """Puts one part of a backup into a store that was empty. From the first part to the last, operations are answered BUSY.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_KVServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -142,6 +178,21 @@ def add_KVServicer_to_server(servicer, server):
                     servicer.TransferLeadership,
                     request_deserializer=kvraft_dot_service_dot_kvraft__pb2.TransferRequest.FromString,
                     response_serializer=kvraft_dot_service_dot_kvraft__pb2.TransferResponse.SerializeToString,
+            ),
+            'ChangeMembers': grpc.unary_unary_rpc_method_handler(
+                    servicer.ChangeMembers,
+                    request_deserializer=kvraft_dot_service_dot_kvraft__pb2.ChangeRequest.FromString,
+                    response_serializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.SerializeToString,
+            ),
+            'Backup': grpc.unary_stream_rpc_method_handler(
+                    servicer.Backup,
+                    request_deserializer=kvraft_dot_service_dot_kvraft__pb2.BackupRequest.FromString,
+                    response_serializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.SerializeToString,
+            ),
+            'Restore': grpc.unary_unary_rpc_method_handler(
+                    servicer.Restore,
+                    request_deserializer=kvraft_dot_service_dot_kvraft__pb2.RestoreRequest.FromString,
+                    response_serializer=kvraft_dot_service_dot_kvraft__pb2.AdminResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -306,6 +357,87 @@ class KV:
             '/kvraft.KV/TransferLeadership',
             kvraft_dot_service_dot_kvraft__pb2.TransferRequest.SerializeToString,
             kvraft_dot_service_dot_kvraft__pb2.TransferResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ChangeMembers(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/kvraft.KV/ChangeMembers',
+            kvraft_dot_service_dot_kvraft__pb2.ChangeRequest.SerializeToString,
+            kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Backup(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_stream(
+            request,
+            target,
+            '/kvraft.KV/Backup',
+            kvraft_dot_service_dot_kvraft__pb2.BackupRequest.SerializeToString,
+            kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Restore(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/kvraft.KV/Restore',
+            kvraft_dot_service_dot_kvraft__pb2.RestoreRequest.SerializeToString,
+            kvraft_dot_service_dot_kvraft__pb2.AdminResponse.FromString,
             options,
             channel_credentials,
             insecure,

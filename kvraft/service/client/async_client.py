@@ -12,9 +12,10 @@ if the node refused it and says that it has not started the operation.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import operator
 import time
-from collections.abc import AsyncIterator, Coroutine, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Coroutine, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -23,10 +24,13 @@ import grpc.aio
 from kvraft.rpc import Err
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
-from kvraft.service.client.calls import MESSAGE_OVERHEAD, Answer, Call, Closed, Unavailable, Watched
-from kvraft.service.client.connections import Connections, credentials, is_final, raise_if_final
-from kvraft.service.client.route import PAUSE_SECONDS, Route
+from kvraft.service.client.administration import Administration, Member, members_in
+from kvraft.service.client.calls import MESSAGE_OVERHEAD, Answer, Call, Closed, NoRoom, Refused, Unavailable, Watched
+from kvraft.service.client.connections import Connections, credentials, is_final, is_over_limit, raise_if_final
+from kvraft.service.client.neighbours import neighbours
+from kvraft.service.client.route import Route
 from kvraft.service.client.stream import Stream
+from kvraft.service.client.watching import watch
 from kvraft.service.node.settings import CLIENT_MESSAGE_BYTES, MOST_OPERATION_BYTES
 from labrpc.errors import UsageError
 
@@ -35,8 +39,8 @@ if TYPE_CHECKING:
 
 __all__ = ["AsyncClient"]
 
-STANDSTILL_SECONDS = 0.2
-"""When this process gets no time for so long, a node's silence does not count: its answers may not have been read."""
+OVER_LIMIT_SECONDS = 0.3
+"""A leader that has no room is asked once more after so long: it may still count a stream that has been closed."""
 
 SHORT_BYTES = 4096
 """Operations of so few bytes in all take no link long."""
@@ -53,7 +57,8 @@ class AsyncClient:
     """A client on the running event loop.
 
     Args:
-        nodes: addresses of the cluster's nodes, "host:port". Not all nodes need be listed, or be up.
+        nodes: addresses of the cluster's nodes, "host:port". Not all nodes need be listed, or be up. The client learns
+            of nodes that are added or removed.
         timeout: seconds that an operation may take, retries included.
         token: the cluster's token; None: it has none.
         authority: PEM file of the authority that signed the nodes' certificates; None: no TLS.
@@ -79,11 +84,13 @@ class AsyncClient:
     ) -> None:
         if not nodes or isinstance(nodes, str):
             raise UsageError('a client needs a list of nodes: ["host:port", …]')
-        self.nodes = list(dict.fromkeys(nodes))
         self.timeout = timeout
         self.metadata = (("authorization", f"Bearer {token}"),) if token else ()
         self.connections = Connections(dict(dial or {}), credentials(authority, certificate, key))
-        self._route = Route(self.nodes)
+        self._route = Route(list(dict.fromkeys(nodes)))
+        self.nodes = self._route.nodes
+        self.administration = Administration(self._route, self.connections, self.metadata)
+        self._was_over_limit = False
         self._stream: Stream | None = None
         self._queue: list[Call] = []
         self._wake = asyncio.Event()
@@ -94,7 +101,8 @@ class AsyncClient:
         self._waits_since: float | None = None
         self._tasks: set[asyncio.Task[Any]] = set()
         self._run_in_background(self._send_loop())
-        self._run_in_background(self._watch_clock())
+        self._neighbours = neighbours()
+        self._neighbours.join(self._look_at_clock)
 
     # -------------------------------------------------------------- operations
 
@@ -127,24 +135,48 @@ class AsyncClient:
         """Yields the present value of `key`, or (`prefix`) of all keys that begin with it, and then each new value.
 
         After a lost connection it goes on at another node. It may then miss some values, but never the latest.
+
+        Raises:
+            Refused: the cluster does not accept this client, or no node has room for another watch.
         """
-        seen: dict[str, int] = {}
-        pause = PAUSE_SECONDS[0]
-        while not self._closed:
-            node = self._route.target if not seen else self._route.next_node()
-            try:
-                async with self.connections.open(node) as channel:
-                    request = pb.WatchRequest(key=key, prefix=prefix)
-                    async for event in rpc.KVStub(channel).Watch(request, metadata=self.metadata):
-                        pause = PAUSE_SECONDS[0]
-                        if event.key and event.version > seen.get(event.key, 0):
-                            seen[event.key] = event.version
-                            yield Watched(event.key, event.value, event.version, event.is_change)
-            except grpc.aio.AioRpcError as error:
-                raise_if_final(error)
-                self._route.target = self._route.next_node()
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, PAUSE_SECONDS[1])
+        async with contextlib.aclosing(self.watch_batches(key, prefix=prefix)) as batches:
+            async for batch in batches:
+                for event in batch:
+                    yield event
+
+    def watch_batches(self, key: str, *, prefix: bool = False) -> AsyncGenerator[list[Watched], None]:
+        """As `watch`, but yields the values that have arrived together as one list."""
+        request = pb.WatchRequest(key=key, prefix=prefix, takes_more=True)
+        return watch(request, self._route, self.connections, self.metadata, lambda: self._closed)
+
+    async def change_members(self, *, remove: int | None = None, add: str = "") -> list[Member]:
+        """Removes a node, adds one at the address `add`, both, or neither. Returns the members after that.
+
+        A new node votes once it has been started and has caught up. A call may be repeated.
+
+        Raises:
+            Unavailable: no answer came in time. The change may have taken effect, or may still do so.
+            Refused: the change is not possible, or would leave no majority.
+        """
+        return members_in(await self.administration.change_members(remove, add, self.timeout))
+
+    async def backup(self, file: Path | str) -> int:
+        """Writes all keys, as of one moment during the call, to `file`. Returns how many there are.
+
+        Raises:
+            Unavailable, Refused, UsageError, OSError: `file` is as it was.
+        """
+        return await self.administration.backup(Path(file), self.timeout)
+
+    async def restore(self, file: Path | str) -> int:
+        """Puts the keys of a backup, with their versions, into an empty cluster. Returns how many there are.
+
+        Raises:
+            UsageError: `file` is no whole backup. Nothing was changed.
+            Refused: the store is not empty, or takes no such values.
+            Unavailable: the cluster may hold a part, and then answers no client until a restore has ended.
+        """
+        return await self.administration.restore(Path(file), self.timeout)
 
     async def status(self, node: str, *, timeout: float = 1.0) -> Any:
         """The `StatusResponse` of one node.
@@ -165,6 +197,7 @@ class AsyncClient:
     async def close(self) -> None:
         """Closes all connections. Operations under way end with `Closed`."""
         self._closed = True
+        self._neighbours.leave(self._look_at_clock)
         for task in tuple(self._tasks):
             task.cancel()
         calls = self._queue
@@ -260,38 +293,56 @@ class AsyncClient:
         """Opens a stream to the node that probably leads. None: that failed, and the next attempt asks another node."""
         if self._stream is not None:
             await self._stream.close()  # first, so that the new stream may use its connection
-        stream = Stream(self._route.target, self.connections, self.metadata, self.on_results, self.on_lost)
+        node = self._route.target
+        try:
+            async with self._neighbours.turn_to_connect(self.connections.address_of(node)):
+                self._stream = await self._connect(node)
+        except (grpc.aio.AioRpcError, TimeoutError) as error:
+            await self._not_opened(node, error)
+            return None
+        self._was_over_limit = False
+        return self._stream
+
+    async def _connect(self, node: str) -> Stream:
+        stream = Stream(node, self.connections, self.metadata, self.on_results, self.on_lost)
         try:
             async with asyncio.timeout(self._route.patience):
                 await stream.open()
-        except (grpc.aio.AioRpcError, TimeoutError) as error:
+        except BaseException:
             await stream.close()
-            if isinstance(error, TimeoutError):
-                self._route.be_more_patient()
-            detail = error.details() if isinstance(error, grpc.aio.AioRpcError) else "it does not answer"
-            for call in self._queue:
-                call.detail = f"{stream.node}: {detail}"
-            if isinstance(error, grpc.aio.AioRpcError) and is_final(error):
-                self._refuse_queue(str(error.details()))
-            else:
-                self._not_answered(self._queue)
-                self._route.turn_away(stream.node)
-                await self._route.pause()
-            return None
-        self._stream = stream
+            raise
         return stream
 
-    def _refuse_queue(self, detail: str) -> None:
+    async def _not_opened(self, node: str, error: BaseException) -> None:
+        if isinstance(error, TimeoutError):
+            self._route.be_more_patient()
+        detail = f"{node}: {self.connections.explain(node, error)}"
+        for call in self._queue:
+            call.detail = detail
+        was_over_limit, self._was_over_limit = self._was_over_limit, is_over_limit(error)
+        if isinstance(error, grpc.aio.AioRpcError) and (is_final(error) or (was_over_limit and self._was_over_limit)):
+            self._was_over_limit = False
+            self._refuse_queue(str(error.details()), NoRoom if is_over_limit(error) else Refused)
+        elif self._was_over_limit:
+            await asyncio.sleep(OVER_LIMIT_SECONDS)
+        else:
+            self._not_answered(self._queue)
+            self._route.turn_away(node)
+            await self._route.pause(self._neighbours.longest_pause)
+
+    def _refuse_queue(self, detail: str, kind: type[Refused]) -> None:
         calls, self._queue = self._queue, []
         for call in calls:
             if not call.done.done():
-                call.refuse(detail)
+                call.refuse(detail, kind)
 
     def on_results(self, stream: Stream, batch: Any) -> None:
         """Called by `stream` when answers have come."""
         calls = stream.calls
         if self._route.is_patient and sum(call.size for call in calls.values()) < SHORT_BYTES:
             self._route.be_impatient()  # with long values under way, a quick refusal says little about the link
+        if batch.HasField("members"):
+            self._route.learn(batch.members)
         has_answers = bool(batch.got)
         for got in batch.got:
             for number, value, version in zip(got.ids, got.values, got.versions, strict=False):
@@ -355,7 +406,7 @@ class AsyncClient:
             self._waits_since = None
 
     async def _retry_soon(self) -> None:
-        await self._route.pause()
+        await self._route.pause(self._neighbours.longest_pause)
         self._wake.set()
 
     def on_lost(self, stream: Stream, detail: str) -> None:
@@ -370,30 +421,30 @@ class AsyncClient:
         if self._queue:
             self._run_in_background(self._retry_soon())
 
-    async def _watch_clock(self) -> None:
+    def _look_at_clock(self, now: float, awake_since: float) -> None:
         """Ends the operations whose time is over, and turns to another node if this one is silent."""
-        looked_at = awake_since = time.monotonic()
-        while True:
-            await asyncio.sleep(0.05)
-            now = time.monotonic()
-            if now - looked_at > STANDSTILL_SECONDS:
-                awake_since = now
-            looked_at = now
-            stream = self._stream
-            under_way = list(stream.calls.values()) if stream is not None else []
-            waiting = [*under_way, *self._queue]
-            if all(call.done.done() for call in waiting):
-                self._waits_since = None  # nobody has asked since the last look
-            for call in waiting:
-                if now > call.deadline and not call.done.done():
-                    call.done.set_exception(Unavailable(f"no answer in time: {call.detail}"))
+        stream = self._stream
+        under_way = stream.calls.values() if stream is not None else ()
+        is_waiting = has_ended = False
+        for call in (*under_way, *self._queue):
+            if call.done.done():
+                has_ended = True
+            elif now > call.deadline:
+                call.done.set_exception(Unavailable(f"no answer in time: {call.detail}"))
+                is_waiting = has_ended = True
+            else:
+                is_waiting = True
+        if not is_waiting:
+            self._waits_since = None  # nobody has asked since the last look
+        if has_ended:
             self._queue = [call for call in self._queue if not call.done.done()]
-            if stream is not None and not stream.is_over and under_way:
-                waits_since = min(call.sent_at for call in under_way)
-                if now - max(waits_since, stream.heard_at, awake_since) > self._route.patience:
-                    self._route.be_more_patient()
-                    self.on_lost(stream, "it does not answer")
-                    await stream.close()
+        if stream is not None and not stream.is_over and under_way:
+            oldest = next(iter(under_way))
+            heard_at = max(oldest.sent_at, stream.heard_at, awake_since)
+            if now - heard_at > self._route.patience + self._neighbours.queueing_seconds:
+                self._route.be_more_patient()
+                self.on_lost(stream, "it does not answer")
+                self._run_in_background(stream.close())
 
     # -------------------------------------------------------------- connections
 
@@ -402,4 +453,4 @@ class AsyncClient:
             return await getattr(rpc.KVStub(channel), method)(request, timeout=timeout, metadata=self.metadata)
         except grpc.aio.AioRpcError as error:
             raise_if_final(error)
-            raise Unavailable(f"{node} does not answer: {error.details()}") from None
+            raise Unavailable(f"{node} does not answer: {self.connections.explain(node, error)}") from None

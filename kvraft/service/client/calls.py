@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from kvraft.rpc import Err
 
-__all__ = ["MESSAGE_OVERHEAD", "Answer", "Call", "Closed", "Refused", "Unavailable", "Watched"]
+__all__ = ["MESSAGE_OVERHEAD", "Answer", "Call", "Closed", "NoRoom", "Refused", "Unavailable", "Watched"]
 
 MESSAGE_OVERHEAD = 32
 """About how many bytes an operation takes in a message beside its key and its value."""
@@ -22,6 +22,10 @@ class Closed(Unavailable):
 
 class Refused(Exception):
     """The cluster does not accept this operation or this client: too large, no token, too busy. Nothing was done."""
+
+
+class NoRoom(Refused, Unavailable):
+    """The leader has as many clients as it takes. Nothing was done, and a later attempt may succeed."""
 
 
 class Watched(NamedTuple):
@@ -76,10 +80,10 @@ class Call:
         self.detail = "no node has answered"
         self.size = _bytes_in(key) + (0 if value is None else _bytes_in(value)) + MESSAGE_OVERHEAD
 
-    def refuse(self, detail: str) -> None:
-        """Ends it with `Refused`; a put that was sent before may have been done, and ends with `Unavailable`."""
+    def refuse(self, detail: str, kind: type[Refused] = Refused) -> None:
+        """Ends it with `kind`; a put that was sent before may have been done, and ends with `Unavailable`."""
         is_not_done = self.value is None or not self.attempts
-        self.done.set_exception(Refused(detail) if is_not_done else Unavailable(f"refused when sent again: {detail}"))
+        self.done.set_exception(kind(detail) if is_not_done else Unavailable(f"refused when sent again: {detail}"))
 
 
 def _bytes_in(text: str) -> int:

@@ -9,10 +9,13 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
-from collections.abc import Iterator, Sequence
+import contextlib
+from collections.abc import Generator, Iterator, Sequence
+from pathlib import Path
 from typing import Any
 
 from kvraft.rpc import Err
+from kvraft.service.client.administration import Member
 from kvraft.service.client.async_client import AsyncClient
 from kvraft.service.client.background_loop import Outcome, background_loop
 from kvraft.service.client.calls import Answer, Watched
@@ -53,10 +56,16 @@ class Client:
 
     def watch(self, key: str, *, prefix: bool = False) -> Iterator[Watched]:
         """See `AsyncClient.watch`. Each step waits for the next value."""
-        events = self._client.watch(key, prefix=prefix)
+        with contextlib.closing(self.watch_batches(key, prefix=prefix)) as batches:
+            for batch in batches:
+                yield from batch
+
+    def watch_batches(self, key: str, *, prefix: bool = False) -> Generator[list[Watched], None, None]:
+        """See `AsyncClient.watch_batches`."""
+        events = self._client.watch_batches(key, prefix=prefix)
         step: asyncio.Task[Any] | None = None
 
-        async def advance() -> Watched:
+        async def advance() -> list[Watched]:
             nonlocal step
             step = asyncio.current_task()
             return await anext(events)
@@ -65,7 +74,7 @@ class Client:
             if step is not None and not step.done():  # the wait for it was interrupted, by Ctrl-C for instance
                 step.cancel()
                 await asyncio.wait([step])
-            await events.aclose()  # type: ignore[attr-defined]
+            await events.aclose()
 
         try:
             while True:
@@ -82,6 +91,18 @@ class Client:
     def transfer_leadership(self, node: str, to: int, *, timeout: float = 1.0) -> bool:
         """See `AsyncClient.transfer_leadership`."""
         return self._loop.run(lambda: self._client.transfer_leadership(node, to, timeout=timeout))
+
+    def change_members(self, *, remove: int | None = None, add: str = "") -> list[Member]:
+        """See `AsyncClient.change_members`."""
+        return self._loop.run(lambda: self._client.change_members(remove=remove, add=add))
+
+    def backup(self, file: Path | str) -> int:
+        """See `AsyncClient.backup`."""
+        return self._loop.run(lambda: self._client.backup(file))
+
+    def restore(self, file: Path | str) -> int:
+        """See `AsyncClient.restore`."""
+        return self._loop.run(lambda: self._client.restore(file))
 
     def close(self) -> None:
         """See `AsyncClient.close`."""

@@ -12,10 +12,11 @@ import grpc
 import grpc.aio
 
 from kvraft.service.client.calls import Refused
-from kvraft.service.net.links import channel_options
+from kvraft.service.net.channels import channel_options, is_loopback, proxy_advice, tls_advice
+from kvraft.service.node.settings import check_pem_files
 from labrpc.errors import UsageError
 
-__all__ = ["Connections", "credentials", "is_final", "raise_if_final"]
+__all__ = ["Connections", "credentials", "is_final", "is_over_limit", "raise_if_final"]
 
 
 class Connections:
@@ -28,15 +29,28 @@ class Connections:
 
     def __init__(self, dial: dict[str, str], credentials: Any) -> None:
         self._dial = dial
-        self._credentials = credentials
+        self.credentials = credentials
         self._idle: dict[str, grpc.aio.Channel] = {}
 
     def open(self, node: str) -> grpc.aio.Channel:
         """Opens a connection to `node`."""
-        address = self._dial.get(node, node)
-        if self._credentials is None:
-            return grpc.aio.insecure_channel(address, channel_options())
-        return grpc.aio.secure_channel(address, self._credentials, channel_options())
+        address = self.address_of(node)
+        options = channel_options(may_use_proxy=not is_loopback(address))
+        if self.credentials is None:
+            return grpc.aio.insecure_channel(address, options)
+        return grpc.aio.secure_channel(address, self.credentials, options)
+
+    def address_of(self, node: str) -> str:
+        """Where connections to `node` go."""
+        return self._dial.get(node, node)
+
+    def explain(self, node: str, error: BaseException) -> str:
+        """Why a call of `node` has failed with `error`, and what may help."""
+        detail = str(error.details()) if isinstance(error, grpc.aio.AioRpcError) else "it does not answer"
+        if is_over_limit(error):
+            return detail
+        advice = tls_advice(detail, has_tls=self.credentials is not None), proxy_advice(self.address_of(node))
+        return "; ".join(filter(None, (detail, *advice)))
 
     def take(self, node: str) -> grpc.aio.Channel:
         """An idle connection to `node`, or a new one."""
@@ -59,15 +73,18 @@ def credentials(authority: Path | None, certificate: Path | None, key: Path | No
     """TLS credentials from PEM files; None without `authority`. Raises: UsageError: a file is missing or unreadable."""
     if authority is None:
         if certificate or key:
-            raise UsageError("a certificate needs the authority of the nodes' certificates, too")
+            raise UsageError("a certificate needs the authority of the nodes' certificates, too (--tls-ca)")
         return None
     if (certificate is None) != (key is None):
-        raise UsageError("a certificate and its key go together")
-    try:
-        own = (key.read_bytes(), certificate.read_bytes()) if key and certificate else (None, None)
-        return grpc.ssl_channel_credentials(authority.read_bytes(), *own)
-    except OSError as error:
-        raise UsageError(f"cannot read {error.filename}: {error.strerror}") from None
+        raise UsageError("a certificate and its key go together (--tls-cert, --tls-key)")
+    check_pem_files(certificate, key, authority)
+    own = (key.read_bytes(), certificate.read_bytes()) if key and certificate else (None, None)
+    return grpc.ssl_channel_credentials(authority.read_bytes(), *own)
+
+
+def is_over_limit(error: BaseException) -> bool:
+    """Whether the node has as many clients as it takes."""
+    return isinstance(error, grpc.aio.AioRpcError) and error.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
 
 
 def is_final(error: grpc.aio.AioRpcError) -> bool:
@@ -82,5 +99,7 @@ def is_final(error: grpc.aio.AioRpcError) -> bool:
 
 def raise_if_final(error: grpc.aio.AioRpcError) -> None:
     """Raises: Refused: `error` is final."""
+    if error.code() is grpc.StatusCode.UNIMPLEMENTED:
+        raise Refused("this is no kvraft node, or it runs a version that cannot do this; upgrade all nodes") from None
     if is_final(error):
         raise Refused(error.details()) from None

@@ -6,6 +6,7 @@ import asyncio
 import itertools
 import random
 from collections.abc import Sequence
+from typing import Any
 
 __all__ = ["ATTEMPT_SECONDS", "MOST_PATIENCE_SECONDS", "PAUSE_SECONDS", "Route"]
 
@@ -28,7 +29,8 @@ class Route:
     """
 
     def __init__(self, nodes: Sequence[str]) -> None:
-        self.nodes = nodes
+        self.nodes = list(nodes)
+        self._learnt_at = 0
         self.target = nodes[0]
         self.patience = ATTEMPT_SECONDS
         self._turn = itertools.cycle(nodes)
@@ -38,6 +40,14 @@ class Route:
     def is_patient(self) -> bool:
         """Whether the waits have grown."""
         return self.patience > ATTEMPT_SECONDS
+
+    def learn(self, members: Any) -> None:
+        """Takes in the `Members` that a node has told. Addresses that the cluster does not know stay in `nodes`."""
+        if members.index > self._learnt_at:
+            self._learnt_at = members.index
+            others = [node for node in self.nodes if node not in members.addresses]
+            self.nodes[:] = dict.fromkeys([*others, *(member.address for member in members.members)])
+            self._turn = itertools.cycle(tuple(self.nodes))
 
     def next_node(self) -> str:
         """The nodes one after the other, again and again."""
@@ -63,10 +73,10 @@ class Route:
         """A node has not answered in time."""
         self.patience = min(2 * self.patience, MOST_PATIENCE_SECONDS)
 
-    async def pause(self) -> None:
+    async def pause(self, longest: float = PAUSE_SECONDS[1]) -> None:
         """Pauses after a refusal, once every node has refused: they are electing a leader. Each pause is longer."""
         self._refusals += 1
         rounds = self._refusals // max(len(self.nodes), 1)
         if rounds:
-            most = min(PAUSE_SECONDS[0] * 2 ** min(rounds, 8), PAUSE_SECONDS[1])
+            most = min(PAUSE_SECONDS[0] * 2 ** min(rounds, 8), longest)
             await asyncio.sleep(most * random.uniform(0.5, 1.0))

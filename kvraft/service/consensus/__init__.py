@@ -5,6 +5,7 @@ elections.py      its base: the election timer, and who leads
 read_rounds.py    its base: reads that a round of messages or the lease confirms
 timing.py         how long nodes wait for each other
 transport.py      Transport: what carries its requests
+entry_kinds.py    log entries that hold no operations of clients
 memory_log.py     the log in memory, which knows which entries are not on the disk yet
 log_store.py      the disk: one fsync for many changes; snapshot files
 events.py         Listener: what a node tells those who watch it

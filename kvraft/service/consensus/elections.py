@@ -28,6 +28,12 @@ class Service(Protocol):
     def commit_moved(self) -> None:
         """There is something to apply: `EventRaft.next_to_apply` returns it."""
 
+    def members_changed(self) -> None:
+        """Another membership is in force. It may not be committed."""
+
+    def needs_format_2(self) -> None:
+        """What is saved next cannot be read by a program that knows only format 1 of the data directory."""
+
     def fail(self, error: BaseException) -> None:
         """A rule of Raft is broken: the node must not go on."""
 
@@ -48,12 +54,14 @@ class ElectingRaft(ProductionRaft):
         self.loop = asyncio.get_running_loop()
         self.service, self.timing, self.listeners = service, timing, listeners
         self.election_timeout = timing.election
-        super().__init__([None] * servers, me, store, None, options)  # type: ignore[arg-type,list-item]
+        ends: list[Any] = [None] * max(servers, me + 1)
+        super().__init__(ends, me, store, None, options, founders=servers)  # type: ignore[arg-type]
         self._tick()
 
     def _prepare(self) -> None:
         super()._prepare()
-        self.others = [peer for peer in range(len(self.peers)) if peer != self.me]
+        # The other members, learners included.
+        self.others: list[int] = []
         # Who leads current_term, as far as this server knows.
         self.leader_id: int | None = None
         # Since when it has been asking for votes or pre-votes; None while it knows a leader. When it last ceased to

@@ -32,6 +32,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from kvraft.service.consensus.elections import Service
+from kvraft.service.consensus.entry_kinds import is_administrative, membership_command, membership_in
 from kvraft.service.consensus.events import Listeners
 from kvraft.service.consensus.log_store import Change, LogStore
 from kvraft.service.consensus.memory_log import RecordedLog
@@ -42,7 +43,6 @@ from labrpc import decode, encode
 from raft.messages import AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, LogEntry
 from raft.production import Options
 from raft.raft import MAX_BATCH, Role
-from raft.rules import committed_index
 
 __all__ = ["EventRaft"]
 
@@ -70,7 +70,7 @@ class EventRaft(ReadingRaft):
     """One node's Raft.
 
     Args:
-        servers: how many servers the cluster has.
+        servers: how many servers the cluster began with.
         me: this server's number.
         store: its stable storage, just opened.
         transport: carries requests to the other servers.
@@ -80,6 +80,8 @@ class EventRaft(ReadingRaft):
 
     log: RecordedLog
     snapshot_data: Any
+    _membership_in = staticmethod(membership_in)
+    _command_of = staticmethod(membership_command)
 
     def __init__(
         self,
@@ -122,6 +124,23 @@ class EventRaft(ReadingRaft):
         self.snapshots_sent_at: dict[int, float] = {}
         self._flush_is_due = False
         self._flush_timer: asyncio.TimerHandle | None = None
+        self._meet_members_locked()
+
+    def _meet_members_locked(self) -> None:
+        self._make_room_locked(len(self.membership.addresses))
+        self.others = [peer for peer in self.membership.members if peer != self.me]
+
+    def _make_room_locked(self, servers: int) -> None:
+        while len(self.peers) < servers:
+            self.peers = [*self.peers, self.peers[0]]
+            self.next_index.append(self.log.last_index + 1)
+            self.match_index.append(0)
+            for times in (self.next_send, self.sent_at, self.heard_at, self.dispatched_at):
+                times.append(0.0)
+            self.answered_at.append(time.monotonic())
+            self.flights.append({})
+            self.patience.append(self.timing.silence)
+            self.is_matched.append(False)
 
     @staticmethod
     def _wait_until_durable(save: Any) -> None:
@@ -153,6 +172,7 @@ class EventRaft(ReadingRaft):
         self.current_term, self.voted_for = store.term, store.voted_for
         self.log = RecordedLog.from_saved(store.last_included_index, store.last_included_term, store.entries)
         store.entries = []
+        self.memberships.base = store.membership or self.founding
         self.snapshot_data = store.snapshot
         self.commit_index = self.last_applied = self.log.last_included_index
 
@@ -161,11 +181,19 @@ class EventRaft(ReadingRaft):
             cuts = self.durable_cuts + 1
             self.log = RecordedLog(self.log.last_included_index, self.log.last_included_term)
             self.log.cuts = cuts
-        log = self.log
+        log, before = self.log, self.membership
         first, entries = log.take_unsaved()
+        self._follow_log_locked()
+        if self.membership is not before:
+            self._meet_members_locked()
+            self._check_round_locked()  # fewer answers may be a majority now
+            self.loop.call_soon(self.service.members_changed)
+        base = None if snapshot is None or self.memberships.base == self.founding else self.memberships.base
+        if base is not None or any(is_administrative(command) for _, command in entries):
+            self.service.needs_format_2()
         self.durable_index = min(self.durable_index, max(first - 1, log.last_included_index))
         change = Change(
-            self.current_term, self.voted_for, log.last_included_index, log.last_included_term, first, entries
+            self.current_term, self.voted_for, log.last_included_index, log.last_included_term, first, entries, base
         )
         rest = None if snapshot is None else log.saved_form(log.first_index)
         save = self.latest_save = self.store.save(change, snapshot, rest)
@@ -222,12 +250,9 @@ class EventRaft(ReadingRaft):
         if self.waiting_reads and self.round is None:
             self._begin_round_locked()  # they may have waited for the first entry of a new leader
 
-    def _advance_commit_locked(self) -> None:
-        """As `Raft._advance_commit_locked`, but its own entries count once they are durable (thesis §10.2.1)."""
-        self.match_index[self.me] = self.durable_index
-        index = committed_index(self.match_index)
-        if index > self.commit_index and self.log.term_at(index) == self.current_term:
-            self._commit_locked(index)
+    def _own_match_locked(self) -> int:
+        """Its own entries count once they are durable (thesis §10.2.1)."""
+        return self.durable_index
 
     # -------------------------------------------------------------- requests of other servers
 
@@ -427,10 +452,13 @@ class EventRaft(ReadingRaft):
         """
         if self.role is not Role.LEADER or reply.success or request.prev_log_index > self.match_index[peer]:
             return False
+        if peer in self.membership.learners:  # nothing rests on what it had, so it may begin again
+            self.match_index[peer] = 0
+            return False
         if peer not in self.without_log:
             log.error(
                 "node %d had acknowledged entries up to %d and has lost them: its directory was emptied or is an older "
-                "one; it may vote against what is committed. Stop it",
+                "one; it may vote against what is committed. Stop it, and see kvraft member replace --help",
                 peer,
                 self.match_index[peer],
             )

@@ -41,6 +41,9 @@ class Listener:
     def role_changed(self, role: str, term: int, leader: int | None) -> None:
         """The node's role ("follower", "candidate", "leader"), its term or the leader that it knows has changed."""
 
+    def members_changed(self) -> None:
+        """Another membership is in force, or the one in force has been committed; see `Node.members`."""
+
     def committed(self, index: int) -> None:
         """The node knows that all entries up to `index` are committed."""
 
@@ -159,5 +162,5 @@ class Listeners:
 
     def _that_hear(self, event: str) -> list[Callable[..., None]]:
         silent = getattr(Listener, event)
-        methods = [getattr(listener, event) for listener in self._listeners]
+        methods = [getattr(listener, event) for listener in self._listeners if hasattr(listener, event)]
         return [method for method in methods if getattr(method, "__func__", None) is not silent]

@@ -26,6 +26,7 @@ from kvraft.service.consensus.events import SaveTimes
 from labrpc import wal
 from labrpc.durable_log import DurableLog, checked_snapshot, snapshot_name
 from labrpc.files import Files, RealFiles
+from raft.membership import Membership
 
 __all__ = ["Change", "LogStore", "Save", "SnapshotFile"]
 
@@ -40,6 +41,7 @@ class Change(NamedTuple):
     """The changes that one save makes durable: the hard state, and how the log differs from the last save.
 
     The old entries after `last_included_index` and before `first_index` stay. `entries` follow them.
+    `membership` is that of a new snapshot, unless it is the one that the cluster began with.
     """
 
     term: int
@@ -48,6 +50,7 @@ class Change(NamedTuple):
     last_included_term: int
     first_index: int
     entries: list[tuple[int, bytes | None]]
+    membership: Membership | None = None
 
 
 class SnapshotFile(NamedTuple):
@@ -102,7 +105,11 @@ class Save:
             self.callbacks.append(callback)
 
 
-_encode = msgspec.msgpack.Encoder().encode
+def _encode(changes: list[Change]) -> bytes:
+    """A change without a membership has no such field, so that it is in format 1."""
+    return msgspec.msgpack.encode([change if change.membership else change[:-1] for change in changes])
+
+
 _decode = msgspec.msgpack.Decoder(list[Change]).decode
 
 
@@ -119,7 +126,7 @@ class LogStore:
         files: replaces the directory, for tests.
 
     Attributes:
-        term, voted_for, last_included_index, last_included_term, entries: the contents found at opening.
+        term, voted_for, last_included_index, last_included_term, entries, membership: the contents found at opening.
         snapshot: the snapshot in force, or None.
         dropped: bytes of a record that a crash cut short. The save had not been acknowledged.
 
@@ -150,6 +157,7 @@ class LogStore:
         self.last_included_term = 0
         self.entries: list[tuple[int, bytes | None]] = []
         self.snapshot: SnapshotFile | None = None
+        self.membership: Membership | None = None
         self.dropped = 0
         self._snapshot_mu = threading.Lock()
         self._is_released = False
@@ -318,7 +326,9 @@ class LogStore:
             yield _encode([self._base()._replace(first_index=first + start, entries=part)])
 
     def _base(self) -> Change:
-        return Change(self.term, self.voted_for, self.last_included_index, self.last_included_term, 0, [])
+        return Change(
+            self.term, self.voted_for, self.last_included_index, self.last_included_term, 0, [], self.membership
+        )
 
     def _recover(self) -> None:
         records = self._log.recover_all()
@@ -341,6 +351,7 @@ class LogStore:
         else:
             del self.entries[kept_to:]
         self.entries += change.entries
+        self.membership = change.membership or self.membership
         self.term, self.voted_for = change.term, change.voted_for
         self.last_included_index, self.last_included_term = change.last_included_index, change.last_included_term
 

@@ -61,6 +61,12 @@ class ReadingRaft(ElectingRaft):
             with self.mu:
                 self._begin_round_locked()
 
+    async def confirmed_index(self) -> int | None:
+        """As `read`, but returns the index."""
+        done: asyncio.Future[int | None] = self.loop.create_future()
+        self.read(done.set_result)
+        return await asyncio.shield(done)
+
     def lease_read(self) -> int | None:
         """See `ProductionRaft.lease_read`. Messages sent before the machine slept give no lease after it.
 
@@ -92,12 +98,13 @@ class ReadingRaft(ElectingRaft):
             self.round = Round(time.monotonic(), self.current_term, self.commit_index, reads)
             # Only as many servers as are needed are asked: those that answered last. If one of them does not answer
             # soon, all are.
-            connected = [peer for peer in self.others if self.transport.is_connected(peer)]
+            voters = self.membership.voters
+            connected = [peer for peer in voters if peer != self.me and self.transport.is_connected(peer)]
             connected.sort(key=lambda peer: self.heard_at[peer], reverse=True)
-            for peer in connected[: majority(len(self.peers)) - 1]:
+            for peer in connected[: majority(len(voters)) - (self.me in voters)]:
                 self._send_now_locked(peer)
             self._round_timer = self.loop.call_later(ROUND_PATIENCE, self._widen_round)
-            if len(self.peers) == 1:
+            if self._decides_alone_locked():
                 self._check_round_locked()
 
     def _widen_round(self) -> None:

@@ -18,6 +18,7 @@ class Transport(Protocol):
 
     All methods are called on the node's event loop, and the transport calls `node.raft` there. The node's listeners
     hear of every message, whatever the transport is: `EventRaft` tells them as it hands a request over or gets a reply.
+    To reach nodes that are added later, a transport listens for `members_changed`.
     """
 
     def start(self, node: Node) -> None:

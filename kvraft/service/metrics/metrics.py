@@ -26,7 +26,7 @@ from kvraft.service.metrics.tallies import SIZES, Counters, CountsOf, Gauges, Hi
 from kvraft.service.net.server import Server
 from kvraft.service.node.node import Node
 from raft.messages import AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs
-from raft.production import PreVoteArgs, SuccessorVoteArgs, TimeoutNowArgs
+from raft.production import MembersSnapshotArgs, PreVoteArgs, SuccessorVoteArgs, TimeoutNowArgs
 
 __all__ = ["BATCHES", "METHODS", "OUTCOMES", "REFUSALS", "SNAPSHOTS", "NodeMetrics"]
 
@@ -37,6 +37,7 @@ METHODS: dict[type, str] = {
     PreVoteArgs: "PreVote",
     TimeoutNowArgs: "TimeoutNow",
     InstallSnapshotArgs: "InstallSnapshot",
+    MembersSnapshotArgs: "InstallSnapshot",
 }
 """The label `method` of each of Raft's messages."""
 
@@ -280,7 +281,10 @@ class NodeMetrics(Listener):
         self._peers_in.value += size
 
     def request_ended(self, peer: int, request: Any, is_answered: bool, seconds: float) -> None:
-        self._calls[type(request), peer, is_answered].observe(seconds)
+        key = type(request), peer, is_answered
+        if key not in self._calls:  # the peer has been added
+            self._calls[key] = self.rpc_seconds.of(METHODS[key[0]], self._me, str(peer), str(is_answered).lower())
+        self._calls[key].observe(seconds)
 
     def request_received(self, peer: int, request: Any, size: int) -> None:
         self._peers_in.value += size

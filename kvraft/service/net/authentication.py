@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import hmac
-import logging
+import urllib.parse
 from typing import Any
 
 import grpc
 
+from kvraft.service.net.warnings import Warnings
 from kvraft.service.node import Node
 
-__all__ = ["Admission"]
+__all__ = ["Admission", "host_of"]
 
-log = logging.getLogger("kvraft")
 
 Refusal = tuple[grpc.StatusCode, str]
+
+
+def host_of(context: Any) -> str:
+    """The address of the caller's machine. Its port would be another at each attempt."""
+    return urllib.parse.unquote(context.peer()).partition(":")[2].rpartition(":")[0]
 
 
 class Admission:
@@ -22,11 +27,16 @@ class Admission:
 
     def __init__(self, node: Node) -> None:
         self._node, self._settings = node, node.settings
+        self._warnings = Warnings()
         self._token = None if self._settings.token is None else f"Bearer {self._settings.token}".encode()
 
     async def admit_client(self, context: Any) -> None:
         """Returns if the caller is a client of this cluster; ends the call otherwise."""
         await self._check("client", self._client_refusal(context), context)
+
+    async def admit_operator(self, context: Any) -> None:
+        """Returns if the caller has what a node has: whoever adds a node decides who gets the log."""
+        await self._check("client", self._client_refusal(context) or self._certificate_refusal(context), context)
 
     async def admit_peer(self, context: Any) -> int:
         """Returns which peer calls; ends the call if it is none."""
@@ -53,31 +63,45 @@ class Admission:
         if hmac.compare_digest(shown, self._token):
             return None
         if not shown:
-            return grpc.StatusCode.UNAUTHENTICATED, "a token is needed: metadata authorization: Bearer TOKEN"
+            return (
+                grpc.StatusCode.UNAUTHENTICATED,
+                "a token is needed: metadata authorization: Bearer TOKEN (--token-file)",
+            )
         return grpc.StatusCode.UNAUTHENTICATED, "the token is not this cluster's"
+
+    def _certificate_refusal(self, context: Any) -> Refusal | None:
+        tls = self._settings.tls
+        if tls is None or tls.authority is None or context.auth_context().get("x509_common_name"):
+            return None
+        advice = "call the nodes' port, with --tls-cert and --tls-key"
+        return grpc.StatusCode.UNAUTHENTICATED, f"operators and nodes of this cluster show certificates: {advice}"
 
     def _peer(self, context: Any) -> Refusal | int:
         """Which peer calls, or why the caller is none."""
         settings = self._settings
-        refusal = self._client_refusal(context)
+        refusal = self._client_refusal(context) or self._certificate_refusal(context)
         if refusal is not None:
             return refusal
         shown = dict(context.invocation_metadata() or ())
         sender, to = str(shown.get("from", "")), str(shown.get("to", ""))
-        has_certificate = bool(context.auth_context().get("x509_common_name"))
-        if settings.tls is not None and settings.tls.authority is not None and not has_certificate:
-            return grpc.StatusCode.UNAUTHENTICATED, "nodes of this cluster show certificates"
+        # A node that was added may be unknown here, and lead (thesis §4.1).
+        is_possible = sender.isdigit() and (int(sender) >= settings.founding_size) == ("joined" in shown)
+        predecessors = [str(node) for node in range(settings.id) if settings.peers[node] == settings.peers[settings.id]]
         if shown.get("cluster") != settings.cluster:
             problem = f"this is a node of cluster {settings.cluster!r}, not of {shown.get('cluster')!r}"
-        elif shown.get("nodes") != str(len(settings.peers)):
-            problem = f"this cluster has {len(settings.peers)} nodes, the caller's {shown.get('nodes')}"
+        elif shown.get("nodes") != str(settings.founding_size):
+            problem = f"this cluster has {settings.founding_size} nodes, the caller's {shown.get('nodes')} (--peers)"
         elif shown.get("election") != settings.timing.text:
             problem = f"this node's election timeout is {settings.timing.text} s, the caller's {shown.get('election')}"
-        elif to != str(settings.id):
-            problem = f"this is node {settings.id}, not {to}: the caller's list of peers differs"
-        elif not sender.isdigit() or not 0 <= int(sender) < len(settings.peers) or int(sender) == settings.id:
-            problem = f"node {sender!r} is no peer of node {settings.id} in a cluster of {len(settings.peers)}"
+        elif to != str(settings.id) and to not in predecessors:
+            problem = f"this is node {settings.id}, not {to}: the caller's list of peers differs, or --id is wrong"
+        elif is_possible and self._node.is_started and self._node.members.committed.has_removed(int(sender)):
+            return grpc.StatusCode.NOT_FOUND, f"node {sender} was removed from the cluster"
+        elif to in predecessors:  # the caller has yet to read of the replacement in its log
+            return grpc.StatusCode.UNAVAILABLE, f"node {settings.id} has replaced node {to}"
+        elif not is_possible or int(sender) == settings.id:
+            problem = f"node {sender!r} is no peer of node {settings.id} in a cluster of {settings.founding_size}"
         else:
             return int(sender)
-        log.warning("refused a peer at %s: %s", context.peer(), problem)
+        self._warnings.warn(f"refused a peer at {host_of(context)}: {problem}")
         return grpc.StatusCode.FAILED_PRECONDITION, problem

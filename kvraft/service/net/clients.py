@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
+import contextlib
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import grpc
 import grpc.aio
 
 from kvraft.service import kvraft_pb2 as pb
+from kvraft.service.consensus.events import Listener
+from kvraft.service.net.administration import Administration
 from kvraft.service.net.authentication import Admission
 from kvraft.service.net.streams import Outbox, Streams
+from kvraft.service.net.watches import Watch
 from kvraft.service.node import Node, Operation
 from kvraft.service.node.reads import READ_MODES, Gets
 from kvraft.service.node.settings import ADMITTED, CLIENT_MESSAGE_BYTES
@@ -21,17 +25,32 @@ __all__ = ["Clients"]
 MOST_UNANSWERED = 10_000
 """The node reads no more from a stream while so many of its operations have no answer that the client has taken."""
 
-MOST_WATCHED = 64 << 20
-"""Characters of values that may wait for one watcher."""
 
-
-class Clients:
+class Clients(Administration, Listener):
     """The servicer of `kvraft.KV`: the methods have the names and arguments that gRPC gives them."""
 
     def __init__(self, node: Node, admission: Admission) -> None:
-        self.node, self.admission = node, admission
+        super().__init__(node, admission)
         self.streams = Streams()
         self.watches = Streams()
+        self._hear_of_members: set[Callable[[Any], None]] = set()
+
+    def members_changed(self) -> None:
+        if self.node.members.have_changed:
+            members = self.node.members.as_message()
+            for tell in self._hear_of_members:
+                tell(members)
+
+    @contextlib.contextmanager
+    def _telling_members(self, tell: Callable[[Any], None]) -> Iterator[None]:
+        """Calls `tell` with the `Members` if they are not the founders, and whenever they change."""
+        if self.node.members.have_changed:
+            tell(self.node.members.as_message())
+        self._hear_of_members.add(tell)
+        try:
+            yield
+        finally:
+            self._hear_of_members.remove(tell)
 
     async def Get(self, request: Any, context: Any) -> Any:
         await self.admission.admit_client(context)
@@ -63,11 +82,12 @@ class Clients:
     async def Pipeline(self, _requests: Any, context: Any) -> None:
         await self.admission.admit_client(context)
         limits = self.node.settings.limits
-        await self._admit_one_more(self.streams, "clients are connected", context)
-        await context.send_initial_metadata(((ADMITTED, "yes"),))
+        await self._admit_one_more(self.streams, "clients are connected", context, is_final=self.node.is_leading)
         outbox = Outbox(context, self._gather)
         try:
-            with self.streams.one():
+            with self.streams.one(), contextlib.ExitStack() as stack:
+                await context.send_initial_metadata(((ADMITTED, "yes"),))
+                stack.enter_context(self._telling_members(lambda new: outbox.announce(pb.ResultBatch(members=new))))
                 self.node.listeners.tell("client_connected", len(self.streams))
                 while (batch := await context.read()) is not grpc.aio.EOF:
                     size, most = batch.ByteSize(), limits.message_bytes
@@ -133,33 +153,10 @@ class Clients:
         await self.admission.admit_client(context)
         if not request.key and not request.prefix:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, "the key is empty; with prefix, that means all keys")
-        await self._admit_one_more(self.watches, "watches are open", context)
-        store, most = self.node.store, self.node.settings.limits.watch_events
-        events: asyncio.Queue[Any] = asyncio.Queue(most)
-        has_lost, length = False, 0  # the values that wait, in characters
-
-        def watcher(key: str, value: str, version: int, index: int) -> None:
-            nonlocal has_lost, length
-            if events.full() or length > MOST_WATCHED:
-                has_lost = True
-            else:
-                length += len(value)
-                events.put_nowait(pb.WatchEvent(key=key, value=value, version=version, index=index, is_change=True))
-
-        present = store.watch(request.key, request.prefix, watcher)
-        index = store.index
-        try:
-            with self.watches.one():
-                for key, value, version in present:
-                    await context.write(pb.WatchEvent(key=key, value=value, version=version, index=index))
-                await context.write(pb.WatchEvent(index=index, is_ready=True))
-                while not has_lost:
-                    event = await events.get()
-                    length -= len(event.value)
-                    await context.write(event)
-        finally:
-            store.unwatch(request.key, request.prefix, watcher)
-        if has_lost:
+        await self._admit_one_more(self.watches, "watches are open", context, is_final=True)
+        watch, most = Watch(self.node, request, context), self.node.settings.limits.watch_events
+        with self.watches.one(), self._telling_members(watch.tell_members):
+            await watch.run()
             await context.abort(
                 grpc.StatusCode.RESOURCE_EXHAUSTED, f"more than {most} changes, or too long ones, waited; watch again"
             )
@@ -177,10 +174,12 @@ class Clients:
         except ValueError as error:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
 
-    async def _admit_one_more(self, there: Streams, what: str, context: Any) -> None:
+    async def _admit_one_more(self, there: Streams, what: str, context: Any, *, is_final: bool) -> None:
+        """Ends the call if the limit is reached. Unless `is_final`, the client goes on looking for the leader."""
         most = self.node.settings.limits.streams
         if len(there) >= most:
-            refusal = grpc.StatusCode.RESOURCE_EXHAUSTED, f"{most} {what} already"
+            code = grpc.StatusCode.RESOURCE_EXHAUSTED if is_final else grpc.StatusCode.UNAVAILABLE
+            refusal = code, f"{most} {what} already (--max-clients)"
             await self.admission.refuse("client", refusal, context)
 
 

@@ -20,7 +20,10 @@ import grpc.aio
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.consensus.event_raft import EventRaft
+from kvraft.service.consensus.events import Listener
 from kvraft.service.consensus.log_store import SnapshotFile
+from kvraft.service.net.channels import channel_options, tls_advice
+from kvraft.service.net.warnings import Warnings
 from kvraft.service.node.settings import Settings
 from labrpc import encode
 from raft.messages import InstallSnapshotArgs
@@ -28,12 +31,9 @@ from raft.messages import InstallSnapshotArgs
 if TYPE_CHECKING:
     from kvraft.service.node.node import Node
 
-__all__ = ["MESSAGE_BYTES", "Links", "channel_options"]
+__all__ = ["Links"]
 
 log = logging.getLogger("kvraft")
-
-MESSAGE_BYTES = 16 << 20
-"""The longest message between nodes."""
 
 CONNECT_SECONDS = 0.5, 4.0
 """A new stream may take so long to open, at first and at most. One whose packets are dropped is soon given up. On a
@@ -43,67 +43,70 @@ machine that is so busy that no stream opens in time, each attempt may take twic
 PAUSE_SECONDS = (0.02, 0.3)
 """The shortest and the longest pause before a new stream."""
 
+MOST_HANG_UPS = 10
+"""A peer that takes so many connections in a row and ends them is not just going down."""
+
 SNAPSHOT_SECONDS = 120.0
 """Sending a snapshot may take so long, and one second more for each `SNAPSHOT_BYTES`."""
 SNAPSHOT_BYTES = 1 << 20
 
 
-def channel_options(message_bytes: int = MESSAGE_BYTES) -> list[tuple[str, Any]]:
-    """gRPC options for a connection that is not shared, and that notices when the other side is gone."""
-    return [
-        ("grpc.use_local_subchannel_pool", 1),
-        ("grpc.max_receive_message_length", message_bytes),
-        ("grpc.max_send_message_length", message_bytes),
-        ("grpc.keepalive_time_ms", 10_000),
-        ("grpc.keepalive_timeout_ms", 3_000),
-        ("grpc.keepalive_permit_without_calls", 1),
-        ("grpc.initial_reconnect_backoff_ms", 50),
-        ("grpc.min_reconnect_backoff_ms", 200),
-        ("grpc.max_reconnect_backoff_ms", 500),
-        ("grpc.enable_retries", 0),
-    ]
-
-
-class Links:
+class Links(Listener):
     """The `Transport` of a node that has peers on the network."""
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self._links: dict[int, Link] = {}
-        self._snapshots: set[asyncio.Task[None]] = set()
-        self._credentials = None
-        if settings.tls is not None:
-            certificate, key, authority = settings.tls.read()
-            self._credentials = grpc.ssl_channel_credentials(authority, key, certificate)
+        # Snapshots that are being sent, and links that are being closed.
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._is_closed = False
+        self.warnings = Warnings()
+        self._credentials = None if settings.tls is None else settings.tls.channel_credentials()
 
     def start(self, node: Node) -> None:
-        for peer in range(len(self.settings.peers)):
-            if peer != self.settings.id:
-                self._links[peer] = Link(self, node.raft, peer)
+        self.node = node
+        node.listeners.append(self)
+        self.members_changed()
+
+    def members_changed(self) -> None:
+        """Opens a link to each new member, and closes the links to former ones."""
+        if self._is_closed:
+            return
+        node = self.node
+        wanted = {peer: self.settings.address_of(peer, node.members.address_of(peer)) for peer in node.raft.others}
+        for peer, link in list(self._links.items()):
+            if wanted.get(peer) != link.address:
+                self._keep(self._links.pop(peer).close())
+        for peer in sorted(wanted.keys() - self._links):
+            self._links[peer] = Link(self, node.raft, peer, wanted[peer])
 
     def is_connected(self, peer: int) -> bool:
-        return self._links[peer].is_connected
+        return peer in self._links and self._links[peer].is_connected
 
     def send(self, peer: int, sequence: int, payload: bytes) -> None:
-        self._links[peer].send(pb.Frame(sequence=sequence, payload=payload))
+        if peer in self._links:
+            self._links[peer].send(pb.Frame(sequence=sequence, payload=payload))
 
     def send_snapshot(self, peer: int, request: InstallSnapshotArgs, snapshot: SnapshotFile) -> None:
-        task = asyncio.get_running_loop().create_task(self._links[peer].send_snapshot(request, snapshot))
-        self._snapshots.add(task)
-        task.add_done_callback(self._snapshots.discard)
+        self._keep(asyncio.get_running_loop().create_task(self._links[peer].send_snapshot(request, snapshot)))
 
     def reset(self, peer: int) -> None:
-        self._links[peer].reset()
+        if peer in self._links:
+            self._links[peer].reset()
+
+    def _keep(self, task: asyncio.Task[None]) -> None:
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
 
     async def close(self) -> None:
-        tasks = [*self._snapshots, *(link.task for link in self._links.values())]
+        self._is_closed = True
+        tasks = [*self._tasks, *(link.task for link in self._links.values())]
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
-    def connect(self, peer: int) -> grpc.aio.Channel:
-        """Opens a gRPC channel to `peer`."""
-        address = self.settings.address_of(peer)
+    def connect(self, address: str) -> grpc.aio.Channel:
+        """Opens a gRPC channel to a peer."""
         if self._credentials is None:
             return grpc.aio.insecure_channel(address, channel_options())
         return grpc.aio.secure_channel(address, self._credentials, channel_options())
@@ -113,20 +116,21 @@ class Links:
         settings = self.settings
         who = (("cluster", settings.cluster), ("from", str(settings.id)), ("to", str(peer)))
         # Leases are only safe if all nodes have the same election timeout.
-        same = (("nodes", str(len(settings.peers))), ("election", settings.timing.text))
-        return (*who, *same, *((("authorization", f"Bearer {settings.token}"),) if settings.token else ()))
+        same = (("nodes", str(settings.founding_size)), ("election", settings.timing.text))
+        joined = (("joined", "yes"),) if settings.has_joined else ()
+        return (*who, *same, *joined, *((("authorization", f"Bearer {settings.token}"),) if settings.token else ()))
 
 
 class Link:
     """The stream to one peer."""
 
-    def __init__(self, links: Links, raft: EventRaft, peer: int) -> None:
-        self.links, self.raft, self.peer = links, raft, peer
+    def __init__(self, links: Links, raft: EventRaft, peer: int, address: str) -> None:
+        self.links, self.raft, self.peer, self.address = links, raft, peer, address
         self.is_connected = False
         self._outbox: list[Any] = []
         self._wake = asyncio.Event()
         self._call: Any = None
-        self._complaint = ""
+        self._hang_ups = 0
         self._patience = CONNECT_SECONDS[0]
         self.task = asyncio.get_running_loop().create_task(self._run())
 
@@ -141,11 +145,18 @@ class Link:
         if self._call is not None:
             self._call.cancel()
 
+    def close(self) -> asyncio.Task[None]:
+        """Closes the stream for good. Returns the task that is about to end."""
+        self.task.cancel()
+        if self.is_connected:
+            self._disconnected()
+        return self.task
+
     async def send_snapshot(self, request: InstallSnapshotArgs, snapshot: SnapshotFile) -> None:
         """Sends a snapshot over a connection of its own, and gives Raft the reply, or None."""
         payload = None
         try:
-            async with self.links.connect(self.peer) as channel:
+            async with self.links.connect(self.address) as channel:
                 stub = rpc.RaftStub(channel)
                 frames = self._frames(encode(request), snapshot)
                 metadata = self.links.metadata(self.peer)
@@ -158,7 +169,7 @@ class Link:
             this = asyncio.current_task()
             if this is None or this.cancelling():
                 raise
-            log.warning("a snapshot for node %d did not arrive: %s", self.peer, _reason(error))
+            self.links.warnings.warn(f"a snapshot for node {self.peer} did not arrive: {_reason(error)}")
             await asyncio.sleep(PAUSE_SECONDS[1])
         self.raft.on_snapshot_sent(self.peer, request, payload)
 
@@ -174,9 +185,8 @@ class Link:
         pause = PAUSE_SECONDS[0]
         while True:
             try:
-                async with self.links.connect(self.peer) as channel:
+                async with self.links.connect(self.address) as channel:
                     await self._exchange(channel)
-                pause = PAUSE_SECONDS[0]
             except (grpc.RpcError, TimeoutError, asyncio.CancelledError) as error:
                 self._complain(error)
                 if isinstance(error, TimeoutError):
@@ -205,14 +215,18 @@ class Link:
         writer: asyncio.Task[None] | None = None
         try:
             async with asyncio.timeout(self._patience):
-                await call.initial_metadata()
+                shown = dict(await call.initial_metadata() or ())
+                if "format" not in shown:  # from an outdated node, or just before a refusal
+                    await asyncio.sleep(PAUSE_SECONDS[0])
             if call.done():
                 await call.read()  # raises what ended it
+                return
+            if not self._can_read_our_log(is_outdated="format" not in shown):
                 return
             self._outbox.clear()
             self._patience = CONNECT_SECONDS[0]
             self.is_connected = True
-            self._complaint = ""
+            self._hang_ups = 0
             writer = asyncio.get_running_loop().create_task(self._write(call))
             self.raft.on_connected(self.peer)
             while (frame := await call.read()) is not grpc.aio.EOF:
@@ -223,6 +237,14 @@ class Link:
             call.cancel()
             if writer is not None:
                 writer.cancel()
+
+    def _can_read_our_log(self, *, is_outdated: bool) -> bool:
+        node = self.links.node
+        (node.members.outdated.add if is_outdated else node.members.outdated.discard)(self.peer)
+        if is_outdated and node.format > 1:
+            self.links.warnings.warn(f"node {self.peer} runs a version that cannot read this cluster's log; upgrade it")
+            return False
+        return True
 
     async def _write(self, call: Any) -> None:
         try:
@@ -237,15 +259,17 @@ class Link:
 
     def _complain(self, error: BaseException) -> None:
         """Logs once why the peer refuses a stream, if the settings are to blame. A peer that is down is not logged."""
-        reason = _reason(error)
-        is_refusal = isinstance(error, grpc.aio.AioRpcError) and error.code() in (
-            grpc.StatusCode.FAILED_PRECONDITION,
-            grpc.StatusCode.UNAUTHENTICATED,
-            grpc.StatusCode.UNIMPLEMENTED,
-        )
-        if reason != self._complaint and is_refusal:
-            log.warning("node %d refuses this node: %s", self.peer, reason)
-        self._complaint = reason
+        if not isinstance(error, grpc.aio.AioRpcError):
+            return
+        links, reason = self.links, _reason(error)
+        advice = tls_advice(reason, has_tls=links.settings.tls is not None)
+        self._hang_ups = self._hang_ups + 1 if advice else 0
+        if error.code() is grpc.StatusCode.NOT_FOUND:
+            links.node.members.learn_of_removal(self.peer)
+        elif error.code().name in ("FAILED_PRECONDITION", "UNAUTHENTICATED", "UNIMPLEMENTED"):
+            links.warnings.warn(f"node {self.peer} refuses this node: {reason}")
+        elif self._hang_ups >= MOST_HANG_UPS:
+            links.warnings.warn(f"cannot connect to node {self.peer} at {self.address}: {advice}")
 
 
 def _reason(error: BaseException) -> str:

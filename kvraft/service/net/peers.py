@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import queue
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any
 
@@ -16,29 +17,52 @@ import grpc
 import grpc.aio
 
 from kvraft.service import kvraft_pb2 as pb
-from kvraft.service.net.authentication import Admission
+from kvraft.service.consensus.events import Listener
+from kvraft.service.net.authentication import Admission, host_of
 from kvraft.service.net.streams import Outbox, Streams
+from kvraft.service.net.warnings import Warnings
 from kvraft.service.node import Node
+from kvraft.service.node.identity import FORMAT
 from labrpc import decode
 from labrpc.codec import CodecError
 from raft.messages import InstallSnapshotArgs
 
 __all__ = ["Peers"]
 
+CALL_BACK_SECONDS = 6.0
+"""A peer whose stream has been open so long should have been reached, too."""
 
-class Peers:
+
+class Peers(Listener):
     """The servicer of `kvraft.Raft`: the methods have the names and arguments that gRPC gives them."""
 
     def __init__(self, node: Node, admission: Admission) -> None:
         self.node, self.admission = node, admission
         self.streams = Streams()
+        self._streams_of: defaultdict[int, Streams] = defaultdict(Streams)
+        self._warnings = Warnings()
+
+    def members_changed(self) -> None:
+        """Ends the streams of removed nodes, which then call again and are told. A leader has time to hand over."""
+        for peer in list(filter(self.node.members.committed.has_removed, self._streams_of)):
+            self.node.raft.loop.call_later(self.node.settings.timing.election[1], self._streams_of.pop(peer).end)
+
+    def _check_way_back(self, peer: int, host: str) -> None:
+        node = self.node
+        if peer in node.raft.others and peer not in node.members.outdated and not node.transport.is_connected(peer):
+            address = node.settings.address_of(peer, node.members.address_of(peer))
+            self._warnings.warn(
+                f"node {peer} calls from {host}, but cannot be called at {address}: "
+                f"compare --peers and --listen of both nodes, and look for a firewall"
+            )
 
     async def Exchange(self, _requests: Any, context: Any) -> None:
         peer = await self.admission.admit_peer(context)
-        await context.send_initial_metadata(())
         outbox = Outbox(context)
+        check = self.node.raft.loop.call_later(CALL_BACK_SECONDS, self._check_way_back, peer, host_of(context))
         try:
-            with self.streams.one():
+            with self.streams.one(), self._streams_of[peer].one():
+                await context.send_initial_metadata((("format", str(FORMAT)),))
                 while (frame := await context.read()) is not grpc.aio.EOF:
                     try:
                         self.node.raft.on_request(
@@ -47,6 +71,7 @@ class Peers:
                     except (CodecError, KeyError, AttributeError) as error:
                         await context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"no message of Raft's: {error}")
         finally:
+            check.cancel()
             outbox.close()
 
     async def InstallSnapshot(self, _requests: Any, context: Any) -> Any:

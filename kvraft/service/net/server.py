@@ -19,8 +19,8 @@ from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.consensus.events import Listener
 from kvraft.service.net.authentication import Admission
+from kvraft.service.net.channels import MESSAGE_BYTES, PINGS
 from kvraft.service.net.clients import Clients
-from kvraft.service.net.links import MESSAGE_BYTES
 from kvraft.service.net.peers import Peers
 from kvraft.service.node import Node
 from labrpc.errors import UsageError
@@ -52,10 +52,11 @@ class Server:
                 ("grpc.max_connection_idle_ms", int(limits.idle_seconds * 1000)),
                 ("grpc.max_allowed_incoming_connections", limits.connections),
                 ("grpc.server_handshake_timeout_ms", 5_000),
-                ("grpc.keepalive_time_ms", 10_000),
-                ("grpc.keepalive_timeout_ms", 5_000),
+                # By default gRPC cancels calls at random while more than 1,000 wait for their handler.
+                ("grpc.server.max_pending_requests", 2 * limits.connections),
+                ("grpc.server.max_pending_requests_hard_limit", 4 * limits.connections),
                 ("grpc.http2.min_ping_interval_without_data_ms", 5_000),
-                ("grpc.keepalive_permit_without_calls", 1),
+                *PINGS,
             ]
         )
         self.clients = Clients(node, self.admission)
@@ -75,7 +76,8 @@ class Server:
         await self._server.start()
         await self.health.set("", health_pb2.HealthCheckResponse.SERVING)
         await self.health.set(_KV, health_pb2.HealthCheckResponse.NOT_SERVING)
-        self.node.listeners.append(_Health(self.health))
+        for listener in (_Health(self.health), self.clients, self.peers):
+            self.node.listeners.append(listener)
 
     async def stop(self, grace: float | None = 1.0) -> None:
         """Refuses new calls, and ends those that are left after `grace` seconds."""

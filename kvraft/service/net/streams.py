@@ -10,7 +10,14 @@ from typing import Any
 import grpc
 import grpc.aio
 
-__all__ = ["Outbox", "Streams"]
+__all__ = ["Outbox", "Streams", "until_the_caller_leaves"]
+
+_GONE = (grpc.RpcError, asyncio.InvalidStateError, grpc.aio.UsageError, grpc.aio.InternalError)
+
+
+def until_the_caller_leaves() -> contextlib.AbstractContextManager[None]:
+    """Ends its block without an error if a write fails because the other side is gone."""
+    return contextlib.suppress(*_GONE)
 
 
 class Streams:
@@ -36,7 +43,8 @@ class Streams:
         assert task is not None
         self._tasks.add(task)
         try:
-            yield
+            with until_the_caller_leaves():
+                yield
         except asyncio.CancelledError:
             if not self._is_over:
                 raise
@@ -58,6 +66,7 @@ class Outbox:
     def __init__(self, context: Any, gather: Callable[[list[Any]], list[Any]] | None = None) -> None:
         self._context, self._gather = context, gather
         self._waiting: list[Any] = []
+        self._news: Any = None
         self._count = 0
         self._wake = asyncio.Event()
         self._said = asyncio.Event()
@@ -68,6 +77,11 @@ class Outbox:
         """Sends `message`, which holds so many answers, soon. It is lost if the stream is gone."""
         self._waiting.append(message)
         self._count += answers
+        self._wake.set()
+
+    def announce(self, message: Any) -> None:
+        """Sends `message`, which answers nothing, before the next answers. A later one replaces it."""
+        self._news = message
         self._wake.set()
 
     async def drained(self, most: int = 0) -> None:
@@ -85,13 +99,16 @@ class Outbox:
             while True:
                 await self._wake.wait()
                 self._wake.clear()
+                if self._news is not None:
+                    news, self._news = self._news, None
+                    await self._context.write(news)
                 waiting, self._waiting = self._waiting, []
                 count, self._count = self._count, 0
-                for message in self._gather(waiting) if self._gather else waiting:
+                for message in self._gather(waiting) if self._gather and waiting else waiting:
                     await self._context.write(message)
                 self.expected -= count
                 self._said.set()
-        except (grpc.RpcError, asyncio.InvalidStateError, grpc.aio.UsageError):
+        except _GONE:
             pass  # the other side is gone
         finally:
             self._said.set()

@@ -7,7 +7,9 @@ batch_delay.py         how long the next log entry waits for more operations
 reads.py               gets that do not go through the log
 snapshots.py           snapshots taken, received and installed
 service_store.py       the lab's store, with watchers and snapshots in pieces
-settings.py            how a node is configured, and the file that says whose a data directory is
+settings.py            how a node is configured
+identity.py            the file that says whose a data directory is
+members.py             the members' addresses, and the changes that operators ask for
 status.py              the answer to a client's Status call
 """
 

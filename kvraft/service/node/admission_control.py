@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.event_raft import EventRaft
@@ -21,6 +22,7 @@ class Intake:
 
     Attributes:
         raft: the node's Raft; None until the node has read its log.
+        address_of: returns a node's address.
         is_closed: the node is stopping, and takes no more operations.
         under_way: operations taken and not answered.
         writes, reads: puts and gets answered since the start.
@@ -29,6 +31,7 @@ class Intake:
     def __init__(self, settings: Settings, listeners: Listeners) -> None:
         self.settings, self.listeners = settings, listeners
         self.raft: EventRaft | None = None
+        self.address_of: Callable[[int], str] = settings.peers.__getitem__
         self.is_closed = False
         self.under_way = self.writes = self.reads = 0
 
@@ -43,7 +46,7 @@ class Intake:
         leader = None if self.raft is None else self.raft.leader_id
         if leader is None or (leader == self.settings.id and self.is_closed):
             return ""
-        return self.settings.peers[leader]
+        return self.address_of(leader)
 
     def problem(self, key: str, value: str | None) -> str:
         """Why `key` and `value` cannot be taken; "" if they can. `value` None: a get."""

@@ -22,16 +22,19 @@ from typing import Any, NamedTuple
 
 from kvraft.rpc import GetArgs, PutArgs
 from kvraft.service import kvraft_pb2 as pb
+from kvraft.service.consensus.entry_kinds import RESTORE, is_administrative
 from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.consensus.events import Listeners, SaveTimes
 from kvraft.service.consensus.log_store import LogStore
 from kvraft.service.consensus.transport import Transport
 from kvraft.service.node.admission_control import Intake
 from kvraft.service.node.batch_delay import WAIT_SECONDS, Company
+from kvraft.service.node.identity import FORMAT, check_identity, mark_format_2
+from kvraft.service.node.members import Members
 from kvraft.service.node.operations import Operation, decode_entry, encode_entry
 from kvraft.service.node.reads import Gets, Reads
-from kvraft.service.node.service_store import ServiceStore
-from kvraft.service.node.settings import Settings, check_identity
+from kvraft.service.node.service_store import RESTORING, ServiceStore
+from kvraft.service.node.settings import Settings
 from kvraft.service.node.snapshots import Snapshots
 from kvraft.service.node.status import status_of
 from labrpc.files import Files, RealFiles
@@ -65,6 +68,8 @@ class Node:
     Attributes:
         settings, transport, listeners: as given; `files` opens the log's directory.
         raft: its Raft; None before `start`.
+        members: who belongs to the cluster; None before `start`.
+        format: that of its data directory.
         store: the store, as far as it has applied the log.
         failed: completes with the error when the node cannot go on.
         writes, reads, saves: puts and gets answered, and fsyncs of the log, since the start.
@@ -92,6 +97,8 @@ class Node:
         # These are made by `start`.
         self.log_store: LogStore = None  # type: ignore[assignment]
         self.raft: EventRaft = None  # type: ignore[assignment]
+        self.format = 0
+        self.members: Members = None  # type: ignore[assignment]
         self.gets: Reads = None  # type: ignore[assignment]
         self.snapshots: Snapshots = None  # type: ignore[assignment]
         self.failed: asyncio.Future[BaseException]
@@ -116,7 +123,7 @@ class Node:
         loop = asyncio.get_running_loop()
         self.failed = loop.create_future()
         settings = self.settings
-        check_identity(settings)
+        self.format = check_identity(settings)
         self.log_store = LogStore(
             settings.log_folder,
             deliver=lambda function: _deliver(loop, function),
@@ -130,7 +137,7 @@ class Node:
             await self.store.load(self.log_store.snapshot.pieces(), self.log_store.last_included_index)
         options = Options(pre_vote=True, check_quorum=True, leases=True, no_op=True)
         self.raft = self.intake.raft = EventRaft(
-            len(settings.peers),
+            settings.founding_size,
             settings.id,
             self.log_store,
             self.transport,
@@ -139,6 +146,8 @@ class Node:
             settings.timing,
             self.listeners,
         )
+        self.members = Members(settings, self.raft)
+        self.intake.address_of = self.members.address_of
         self.gets = Reads(self.raft, self.store, self.intake)
         self.snapshots = Snapshots(self.raft, self.store, self.log_store, self.listeners, settings.snapshot_bytes)
         self.transport.start(self)
@@ -161,7 +170,7 @@ class Node:
     async def _hand_over(self) -> None:
         """Transfers the leadership to the follower that has most of the log."""
         raft = self.raft
-        successors = [peer for peer in raft.others if self.transport.is_connected(peer)]
+        successors = [peer for peer in raft.membership.voters if peer != raft.me and self.transport.is_connected(peer)]
         if raft.role is Role.LEADER and successors:
             target = max(successors, key=lambda peer: raft.match_index[peer])
             if raft.transfer_leadership(target):
@@ -218,6 +227,22 @@ class Node:
             self._company.asked(operation.client, operation.began)
             self._begin_batches_soon()
 
+    async def is_up_to_date(self) -> bool:
+        """Waits until the store has all that was committed before the call. False: this node does not lead."""
+        index = await self.raft.confirmed_index()
+        while index is not None and self.store.index < index and self.is_leading:
+            await asyncio.sleep(0.005)
+        return index is not None and self.is_leading
+
+    async def commit(self, command: bytes) -> Any:
+        """Puts an administrative command into an entry of its own, and returns its `Result`."""
+        done: asyncio.Future[Any] = self.raft.loop.create_future()
+        operation = Operation(done.set_result, "", "")
+        operation.began = time.monotonic()
+        self.intake.under_way += 1
+        self._propose(command, [operation])
+        return await asyncio.shield(done)
+
     def hung_up(self, client: object) -> None:
         """Drops the operations of `client` that are in no entry yet: nobody waits for their answers.
 
@@ -240,14 +265,17 @@ class Node:
             return  # the next operation calls again, or the timer
         while self._batch and len(self._waiting) < self.settings.batches:
             operations = self._take_batch()
-            place = self.raft.propose(encode_entry(operations))
-            if place is None:
-                for operation in operations:
-                    self._refuse(operation, started=False)
-            else:
-                index, term = place
-                self._waiting[index] = Waiting(term, operations)
-                self.listeners.tell("batch_proposed", index, len(operations))
+            self._propose(encode_entry(operations), operations)
+
+    def _propose(self, command: bytes, operations: list[Operation]) -> None:
+        place = self.raft.propose(command)
+        if place is None:
+            for operation in operations:
+                self._refuse(operation, started=False)
+        else:
+            index, term = place
+            self._waiting[index] = Waiting(term, operations)
+            self.listeners.tell("batch_proposed", index, len(operations))
 
     def _company_is_late(self) -> None:
         self._company_timer = None
@@ -304,6 +332,7 @@ class Node:
                 for message in messages:
                     if message.snapshot_valid:
                         await self.snapshots.install(message)
+                        self.members_changed()
                         continue
                     since_pause += self._apply(message.command_index, message.command)
                     if since_pause >= OPERATIONS_A_SLICE:
@@ -314,14 +343,22 @@ class Node:
     def _apply(self, index: int, command: bytes | None) -> int:
         """Applies one entry, answers those who wait for it, and returns how many operations it held."""
         waiting = self._waiting.pop(index, None)
-        operations = decode_entry(command)
         self.store.index = index
-        if waiting is None:  # nobody here wants to know the results
+        operations = []
+        results = []
+        if command is not None and is_administrative(command):
+            results = [self._administer(command)]
+        else:
+            operations = decode_entry(command)
+        if self.store.is_restoring:
+            results += [pb.Result(err=pb.BUSY, detail=RESTORING) for _ in operations]
+        elif waiting is None:  # nobody here wants to know the results
             for each in operations:
                 if each.value is not None:
                     self.store.put(PutArgs(each.key, each.value, each.version))
         else:
-            results = [self._do(each.key, each.value, each.version) for each in operations]
+            results += [self._do(each.key, each.value, each.version) for each in operations]
+        if waiting is not None:
             is_own = self.raft.log.last_included_index < index and self.raft.log.term_at(index) == waiting.term
             if is_own:
                 self._company.answered((each.client for each in waiting.operations), time.monotonic())
@@ -332,6 +369,16 @@ class Node:
                     self._refuse(operation, started=True)
         self.listeners.tell("applied", index, len(operations))
         return len(operations)
+
+    def _administer(self, command: bytes) -> Any:
+        """Applies a part of a backup or a membership, and returns its `Result`."""
+        if command.startswith(RESTORE):
+            problem = self.store.restore_part(pb.RestoreRequest.FromString(command.removeprefix(RESTORE)))
+            return pb.Result(err=pb.INVALID if problem else pb.OK, detail=problem)
+        members = self.raft.memberships.at(self.store.index)
+        log.info("node %d: voters %s, learners %s", self.settings.id, list(members.voters), list(members.learners))
+        self.members_changed()
+        return pb.Result(err=pb.OK)
 
     def _applied(self) -> None:
         """The store has moved on: gets may be answered, the next entry proposed, and a snapshot taken."""
@@ -356,6 +403,20 @@ class Node:
             self._last_role = role  # type: ignore[assignment]
             log.info("node %d: %s in term %d, leader %s", self.settings.id, *role)
             self.listeners.tell("role_changed", *role)
+
+    def members_changed(self) -> None:
+        """Tells listeners, among them the transport."""
+        self.listeners.tell("members_changed")
+
+    def needs_format_2(self) -> None:
+        """Marks the data directory. That happens once in its life, so the event loop may wait for the disk."""
+        if self.format < FORMAT:
+            self.format = FORMAT
+            try:
+                mark_format_2(self.settings)
+            except OSError as error:
+                self.log_store.close()  # so that the entry is not saved
+                self.raft.loop.call_soon(self.fail, error)
 
     def commit_moved(self) -> None:
         """Wakes the applier."""

@@ -15,7 +15,7 @@ from typing import Any
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.node.admission_control import Intake
-from kvraft.service.node.service_store import ServiceStore
+from kvraft.service.node.service_store import RESTORING, ServiceStore
 
 __all__ = ["READ_MODES", "Gets", "Reads"]
 
@@ -131,6 +131,9 @@ class Reads:
 
     def _answer(self, gets: list[Gets]) -> None:
         for each in gets:
+            if self._store.is_restoring:
+                self._without(each, [RESTORING] * len(each.ids), pb.BUSY)
+                continue
             values, versions = self._store.look(each.keys)
             missing = versions.count(0)
             self._count_answers(each, len(versions) - missing, pb.OK)

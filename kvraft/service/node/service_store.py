@@ -1,22 +1,30 @@
-"""The lab's `Store` with watchers, and with snapshots that are encoded in pieces so that the node goes on."""
+"""The lab's `Store` with watchers, backups, and snapshots that are encoded in pieces so that the node goes on."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Iterator
+from typing import Any
 
 import msgspec
 
 from kvraft.rpc import Err, PutArgs, PutReply
+from kvraft.service import kvraft_pb2 as pb
 from kvraft.store import Store
 from labrpc.errors import HarnessError
 
-__all__ = ["ServiceStore"]
+__all__ = ["KEYS_A_PIECE", "PIECE_CHARACTERS", "RESTORING", "ServiceStore", "parts_of"]
 
 KEYS_A_PIECE = 2000
 PIECE_CHARACTERS = 1 << 20
 """A piece ends at so many keys, or with the value that makes it so long. Encoding it takes about a millisecond, during
 which nothing else runs."""
+
+RESTORING = "a backup is being restored; if that was interrupted, run kvraft restore again"
+
+_PROGRESS = ""
+"""While a backup is restored, this key, which no client can use, holds (the attempt, the number of its next part). So
+snapshots hold that too."""
 
 _LENGTH = 4
 _NOTHING = ("", 0)
@@ -33,6 +41,22 @@ def _piece(part: dict[str, tuple[str, int]]) -> bytes:
     return len(encoded).to_bytes(_LENGTH, "big") + encoded
 
 
+def parts_of(keys: Iterable[tuple[str, str, int]]) -> Iterator[Any]:
+    """Yields (key, value, version)s as `Part`s of a backup. There is always a last one."""
+    part, length = pb.Part(), 0
+    for key, value, version in keys:
+        size = len(key) + len(value)
+        if len(part.keys) == KEYS_A_PIECE or (length and length + size > PIECE_CHARACTERS // 4):
+            yield part
+            part, length = pb.Part(), 0
+        part.keys.append(key)
+        part.values.append(value)
+        part.versions.append(version)
+        length += size
+    part.is_last = True
+    yield part
+
+
 class ServiceStore(Store):
     """The lab's store, which also tells watchers of changes.
 
@@ -43,6 +67,8 @@ class ServiceStore(Store):
     def __init__(self) -> None:
         super().__init__()
         self.index = 0
+        # The attempt at a restore that has ended last. It only decides what a repeated part is told.
+        self._restored = ""
         # Watchers, by the key or by the prefix that they watch.
         self._watchers: dict[str, set[Watcher]] = {}
         self._prefixes: dict[str, set[Watcher]] = {}
@@ -80,6 +106,8 @@ class ServiceStore(Store):
             del registry[key]
 
     def _matching(self, key: str, is_prefix: bool) -> list[tuple[str, str, int]]:
+        if self.is_restoring:
+            return []
         if is_prefix:
             return [(name, *entry) for name, entry in self._entries.items() if name.startswith(key)]
         return [(key, *self._entries[key])] if key in self._entries else []
@@ -92,6 +120,38 @@ class ServiceStore(Store):
             if key.startswith(prefix):
                 for watcher in tuple(watchers):
                     watcher(key, value, version, self.index)
+
+    # -------------------------------------------------------------- a backup, in parts
+
+    @property
+    def is_restoring(self) -> bool:
+        """Whether the store holds the beginning of a backup, which nobody may see or change."""
+        return _PROGRESS in self._entries
+
+    def why_not_restore(self, request: Any) -> str:
+        """Why this `RestoreRequest` is refused; "" if it is the next part, or one that has been taken before."""
+        return "" if request.attempt == self._restored else self._obstacle(request)
+
+    def restore_part(self, request: Any) -> str:
+        """Applies a `RestoreRequest`. Returns what `why_not_restore` says of it."""
+        if self._obstacle(request):
+            return self.why_not_restore(request)
+        if self._entries.get(_PROGRESS, _NOTHING)[0] != request.attempt:
+            self._entries = {_PROGRESS: (request.attempt, 0)}  # without what an interrupted attempt has left
+        if self._entries[_PROGRESS][1] == request.number:
+            part = request.part
+            self._entries.update(zip(part.keys, zip(part.values, part.versions, strict=True), strict=True))
+            self._entries[_PROGRESS] = request.attempt, request.number + 1
+            if part.is_last:
+                self._restored = self._entries.pop(_PROGRESS)[0]
+                self._tell_all()
+        return ""
+
+    def _obstacle(self, request: Any) -> str:
+        if self._entries and not self.is_restoring:
+            return f"the store is not empty (keys: {len(self)}), and versions never go back; restore into a new cluster"
+        attempt, number = self._entries.get(_PROGRESS, _NOTHING)
+        return "another restore has begun" if request.number > (number if attempt == request.attempt else 0) else ""
 
     # -------------------------------------------------------------- snapshots, in pieces
 
@@ -137,6 +197,9 @@ class ServiceStore(Store):
         if data:
             raise HarnessError(f"a snapshot of the store ends inside a piece, with {len(data)} bytes of it")
         self._entries, self.index = entries, index
+        self._tell_all()
+
+    def _tell_all(self) -> None:
         for registry, is_prefix in ((self._watchers, False), (self._prefixes, True)):
             for key, watchers in tuple(registry.items()):
                 for watcher in tuple(watchers):

@@ -1,18 +1,19 @@
-"""How a node is configured, with checks, and the file that says which node a data directory belongs to."""
+"""How a node is configured, with checks."""
 
 from __future__ import annotations
 
-import json
-import os
+import ssl
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
+
+import grpc
 
 from kvraft.service.consensus.timing import Timing
 from labrpc.errors import UsageError
-from labrpc.files import RealFiles
 
-__all__ = ["Limits", "Settings", "Tls", "check_identity", "parse_peers", "read_token"]
+__all__ = ["Limits", "Settings", "Tls", "check_pem_files", "parse_peers", "read_token"]
 
 ADMITTED = "admitted"
 """The key of the metadata by which a node admits a client's stream. Other metadata may come before a refusal."""
@@ -24,8 +25,6 @@ CLIENT_MESSAGE_BYTES = 2 << 20
 """Most bytes that clients put into one message, unless a single operation is larger."""
 
 READS = ("index", "lease", "log")
-_IDENTITY = "identity.json"
-_FORMAT = 1
 
 
 @dataclass(frozen=True)
@@ -77,12 +76,38 @@ class Tls:
     authority: Path | None = None
 
     def read(self) -> tuple[bytes, bytes, bytes | None]:
-        """The contents of (certificate, key, authority). Raises: UsageError: a file cannot be read."""
+        """The contents of (certificate, key, authority). Raises: UsageError: see `check_pem_files`."""
+        check_pem_files(self.certificate, self.key, self.authority)
+        authority = self.authority.read_bytes() if self.authority else None
+        return self.certificate.read_bytes(), self.key.read_bytes(), authority
+
+    def channel_credentials(self) -> Any:
+        """The credentials with which this node calls another."""
+        certificate, key, authority = self.read()
+        return grpc.ssl_channel_credentials(authority, key, certificate)
+
+
+def check_pem_files(certificate: Path | None, key: Path | None, authority: Path | None) -> None:
+    """Raises: UsageError: a file cannot be read, is of another kind, or the key is not that of the certificate."""
+    kinds = (
+        ("--tls-cert", certificate, "CERTIFICATE"),
+        ("--tls-key", key, "PRIVATE KEY"),
+        ("--tls-ca", authority, "CERTIFICATE"),
+    )
+    for option, file, kind in kinds:
         try:
-            authority = self.authority.read_bytes() if self.authority else None
-            return self.certificate.read_bytes(), self.key.read_bytes(), authority
+            if file is not None and f"{kind}-----".encode() not in file.read_bytes():
+                raise UsageError(f"{file} holds no {kind.lower()} in PEM format, which {option} needs")
         except OSError as error:
-            raise UsageError(f"cannot read {error.filename}: {error.strerror}") from None
+            raise UsageError(f"cannot read {file}: {error.strerror} ({option})") from None
+    if certificate is not None and key is not None:
+        try:
+            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(certificate, key, password="")
+        except ssl.SSLError as error:
+            if error.reason in ("KEY_VALUES_MISMATCH", "NO_CERTIFICATE_ASSIGNED", None):  # gRPC judges their strength
+                raise UsageError(
+                    f"--tls-key {key} is not the key of --tls-cert {certificate}, has a password, or one is damaged"
+                ) from None
 
 
 @dataclass(frozen=True)
@@ -96,7 +121,7 @@ class Settings:
         cluster: the cluster's name. Nodes of a cluster with another name are refused.
         listen: the address to listen on, if it is not the node's own in `peers`.
         client_listen: a second address to listen on, for clients, who need no certificate there.
-        dial: the addresses of peers that are reached elsewhere than `peers` says: through a proxy, for instance.
+        dial: where to connect instead, by a peer's number or address: to a proxy, for instance.
         reads: how a get is answered that does not say how: index, lease or log.
         token: what clients, and other nodes, must show; None: nothing.
         snapshot_bytes: the size of the log at which a snapshot is taken.
@@ -105,6 +130,7 @@ class Settings:
         metrics_port: the port at which Prometheus gets metrics, over HTTP and without a token; 0: none.
         metrics_host: the address of that port.
         drain_seconds: how long a node that stops waits for the operations under way.
+        founders: for a node that was added: how many of `peers` the cluster began with. 0: this node is a founder.
     """
 
     id: int
@@ -113,7 +139,7 @@ class Settings:
     cluster: str = "kvraft"
     listen: str | None = None
     client_listen: str | None = None
-    dial: Mapping[int, str] = field(default_factory=dict)
+    dial: Mapping[Any, str] = field(default_factory=dict)
     reads: str = "index"
     token: str | None = None
     tls: Tls | None = None
@@ -124,6 +150,7 @@ class Settings:
     metrics_port: int = 0
     metrics_host: str = "127.0.0.1"
     drain_seconds: float = 5.0
+    founders: int = 0
 
     def __post_init__(self) -> None:
         if not 0 <= self.id < len(self.peers):
@@ -131,7 +158,7 @@ class Settings:
         if self.reads not in READS:
             raise UsageError(f"reads must be one of {', '.join(READS)}, not {self.reads!r}")
         for peer in self.dial:
-            if not 0 <= peer < len(self.peers):
+            if isinstance(peer, int) and not 0 <= peer < len(self.peers):
                 raise UsageError(f"dial names peer {peer}, which is not in 0..{len(self.peers) - 1}")
         if self.snapshot_bytes < 1 or self.batches < 1:
             raise UsageError("snapshot_bytes and batches must be at least 1")
@@ -143,9 +170,20 @@ class Settings:
         """The address that the node listens on."""
         return self.listen or self.peers[self.id]
 
-    def address_of(self, peer: int) -> str:
-        """The address at which the node reaches `peer`."""
-        return self.dial.get(peer, self.peers[peer])
+    def address_of(self, peer: int, listed: str = "") -> str:
+        """The address at which the node reaches `peer`, whose own is `listed`, or else the one in `peers`."""
+        listed = listed or self.peers[peer]
+        return self.dial.get(peer) or self.dial.get(listed, listed)
+
+    @property
+    def founding_size(self) -> int:
+        """How many nodes the cluster began with."""
+        return self.founders or len(self.peers)
+
+    @property
+    def has_joined(self) -> bool:
+        """Whether this node was added to a running cluster."""
+        return self.id >= self.founding_size
 
     @property
     def log_folder(self) -> Path:
@@ -162,6 +200,13 @@ def parse_peers(text: str) -> list[str]:
     peers = [part.strip() for part in text.split(",") if part.strip()]
     for peer in peers:
         host, colon, port = peer.rpartition(":")
+        if "://" in peer:
+            bare = peer.partition("://")[2].partition("/")[0]
+            raise UsageError(f"{peer!r} is a URL; write host:port alone, as in {bare}. --tls-ca switches TLS on")
+        if any(mark in peer for mark in " ;"):
+            raise UsageError(f"{peer!r} is no address; separate addresses with commas")
+        if ":" in host and not host.startswith("["):
+            raise UsageError(f"{peer!r} looks like IPv6, which needs brackets: write [host]:port, as in [::1]:7000")
         if not (host and colon and port.isdigit() and 0 < int(port) < 65536):
             raise UsageError(f"{peer!r} is no address; write host:port, with a port of 1..65535")
     if not peers:
@@ -176,68 +221,9 @@ def read_token(file: Path | None) -> str | None:
     if file is None:
         return None
     try:
-        token = file.read_text().strip()
+        token = file.read_text(encoding="utf-8-sig").strip()
     except (OSError, UnicodeDecodeError) as error:
         raise UsageError(f"cannot read the token file {file}: {error}") from None
     if not token or not token.isascii() or not token.isprintable() or " " in token:
         raise UsageError(f"the token file {file} must hold one line of printable characters without blanks")
     return token
-
-
-def check_identity(settings: Settings) -> None:
-    """Checks that the data directory belongs to this node. An empty one is marked as this node's.
-
-    Raises:
-        UsageError: it belongs to another node or cluster, to a cluster of another size, or to another version of this
-            program; or a part of it is missing.
-        OSError: of the file system.
-    """
-    path, log = settings.data / _IDENTITY, settings.log_folder
-    own = {"format": _FORMAT, "cluster": settings.cluster, "id": settings.id, "nodes": len(settings.peers)}
-    RealFiles(settings.data).close()  # creates it, durably
-    try:
-        found = json.loads(path.read_bytes())
-    except FileNotFoundError:
-        if log.exists() and any(log.iterdir()):
-            raise UsageError(
-                f"{settings.data} holds a log and no {_IDENTITY}, which says whose it is; put that file back, or "
-                f"choose another directory"
-            ) from None
-        RealFiles(log).close()  # before the identity: from then on the log must be there
-        _write(path, own)
-        return
-    except (ValueError, UnicodeDecodeError):
-        raise UsageError(
-            f"{path} is damaged: it is not JSON; put back what this node wrote: {json.dumps(own)}"
-        ) from None
-    if not isinstance(found, dict) or found.get("format") != _FORMAT:
-        raise UsageError(
-            f"{path} says {json.dumps(found)[:200]}: the directory is of another version; this program reads format "
-            f"{_FORMAT}. Start it with the program that wrote it, or choose another directory"
-        )
-    if found != own:
-        raise UsageError(
-            f"{settings.data} belongs to node {found.get('id')} of {found.get('nodes')} in cluster "
-            f"{found.get('cluster')!r}, not to node {settings.id} of {len(settings.peers)} in cluster "
-            f"{settings.cluster!r}: a node that starts from another's state may vote twice or lose what it "
-            f"acknowledged. Name the right directory, or an empty one"
-        )
-    if not log.is_dir():
-        raise UsageError(
-            f"{settings.data} has lost its log, {log}: a node that starts without it may vote twice, or lack what it "
-            f"acknowledged. Put it back; if it is lost, so is the node"
-        )
-
-
-def _write(path: Path, content: dict[str, object]) -> None:
-    temporary = path.with_suffix(".tmp")
-    with open(temporary, "w") as file:
-        json.dump(content, file)
-        file.flush()
-        os.fsync(file.fileno())
-    os.rename(temporary, path)
-    handle = os.open(path.parent, os.O_RDONLY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)

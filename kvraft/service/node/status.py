@@ -24,12 +24,12 @@ def status_of(node: Node) -> Any:
     peers = [
         pb.PeerStatus(
             id=peer,
-            address=node.settings.peers[peer],
+            address=node.members.address_of(peer),
             is_connected=peer == node.settings.id or node.transport.is_connected(peer),
             match_index=raft.match_index[peer] if is_leader and peer != node.settings.id else 0,
             silent_seconds=now - raft.answered_at[peer] if is_leader and peer != node.settings.id else 0,
         )
-        for peer in range(len(node.settings.peers))
+        for peer in raft.membership.members
     ]
     return pb.StatusResponse(
         id=node.settings.id,
@@ -49,4 +49,5 @@ def status_of(node: Node) -> Any:
         uptime_seconds=now - node.started_at,
         version=VERSION,
         peers=peers,
+        members=node.members.as_message(),
     )

@@ -1,6 +1,10 @@
 """The service as processes: the commands of `kvraft`, and how they start, show and end.
 
 commands.py     the command line of kvraft serve, cluster, get, put, watch, status, transfer
+admin_commands.py   that of kvraft member, backup, restore
+options.py      the options that they share
+joining.py      how a node that was added finds its cluster
+temporary_folder.py   a folder that is removed even after SIGKILL
 serve.py        runs one node
 cluster.py      runs all nodes of a cluster on this machine
 display.py      the state of a cluster as text

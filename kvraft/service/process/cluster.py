@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shutil
 import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from collections.abc import Iterator, Sequence
@@ -23,6 +21,7 @@ from rich.text import Text
 from kvraft.service.client import Client, Refused, Unavailable
 from kvraft.service.process.display import status_lines, status_table
 from kvraft.service.process.signals import stopped_by_signals
+from kvraft.service.process.temporary_folder import temporary_folder
 from labrpc.errors import UsageError
 
 __all__ = ["free_ports", "node_ports", "node_processes", "run_cluster"]
@@ -50,10 +49,9 @@ def run_cluster(
     stop = threading.Event()
     with stopped_by_signals(stop), contextlib.ExitStack() as stack:
         if data is None:
-            folder = Path(tempfile.mkdtemp(prefix="kvraft-"))
-            stack.callback(shutil.rmtree, folder, ignore_errors=True)
+            folder, holds = stack.enter_context(temporary_folder("kvraft-"))
         else:
-            folder = data
+            folder, holds = data, []
             folder.mkdir(parents=True, exist_ok=True)
             there = [path for path in folder.glob("node-*") if path.is_dir()]
             if there and len(there) != nodes:
@@ -61,7 +59,7 @@ def run_cluster(
             for number in range(nodes):  # here, since the cluster may be ended before its last node has started
                 (folder / f"node-{number}").mkdir(mode=0o700, exist_ok=True)
         peers = [f"127.0.0.1:{port}" for port in stack.enter_context(node_ports(nodes))]
-        processes = stack.enter_context(node_processes(folder, peers, ["--reads", reads], metrics_ports))
+        processes = stack.enter_context(node_processes(folder, peers, ["--reads", reads], metrics_ports, holds))
         client = stack.enter_context(Client(peers))
         return _show(client, peers, processes, folder, seconds, metrics_ports, stop)
 
@@ -100,7 +98,11 @@ def node_ports(count: int) -> Iterator[list[int]]:
 
 @contextlib.contextmanager
 def node_processes(
-    folder: Path, peers: list[str], options: Sequence[str] = (), metrics_ports: range = range(0)
+    folder: Path,
+    peers: list[str],
+    options: Sequence[str] = (),
+    metrics_ports: range = range(0),
+    holds: Sequence[int] = (),
 ) -> Iterator[list[subprocess.Popen[bytes]]]:
     """Runs a node for each address, with its data and output in `folder`. At the end it stops them and waits.
 
@@ -109,6 +111,7 @@ def node_processes(
     Args:
         options: for `kvraft serve`.
         metrics_ports: one for each node, or none at all.
+        holds: file descriptors for the nodes to inherit; see `temporary_folder`.
     """
     processes: list[subprocess.Popen[bytes]] = []
     try:
@@ -120,7 +123,12 @@ def node_processes(
                 # A process group of its own: Ctrl-C reaches only this process, which stops the nodes in order.
                 processes.append(
                     subprocess.Popen(
-                        command, stdin=subprocess.PIPE, stdout=output, stderr=output, start_new_session=True
+                        command,
+                        stdin=subprocess.PIPE,
+                        stdout=output,
+                        stderr=output,
+                        start_new_session=True,
+                        pass_fds=holds,
                     )
                 )
         yield processes
@@ -159,7 +167,7 @@ def _show(
     live = Live(console=console, auto_refresh=False) if console.is_terminal else None
     with live or contextlib.nullcontext():
         while not stop.is_set() and (end is None or time.monotonic() < end):
-            ended = [number for number, process in enumerate(processes) if process.poll() is not None]
+            ended = [number for number, process in enumerate(processes) if process.poll()]  # a removed node ends with 0
             if ended:
                 log = (folder / f"node-{ended[0]}.log").read_text(errors="replace").strip().splitlines()
                 console.print(f"node {ended[0]} has ended: {log[-1] if log else 'its log is empty'}", highlight=False)

@@ -2,67 +2,70 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import logging
+import re
 import sys
 from pathlib import Path
 from typing import Annotated, Any
 
 import typer
+import typer.core
 from rich.console import Console
 
 from kvraft.rpc import Err
 from kvraft.service.client import Client, Unavailable
 from kvraft.service.consensus.timing import Timing
-from kvraft.service.node.settings import Limits, Settings, Tls, parse_peers, read_token
+from kvraft.service.node.settings import MOST_OPERATION_BYTES, Limits, Settings, Tls, parse_peers, read_token
 from kvraft.service.process.cluster import run_cluster
-from kvraft.service.process.display import status_table
+from kvraft.service.process.display import latest_members, status_table
 from kvraft.service.process.event_loop import run
 from kvraft.service.process.exits import DONE, FAILED, NOT_DONE
 from kvraft.service.process.exits import one_line_errors as _errors
+from kvraft.service.process.joining import join as ask_to_join
+from kvraft.service.process.options import AsJson, Authority, Certificate, Key, Nodes, Timeout, TokenFile, connect
 from kvraft.service.process.serve import serve as serve_node
 from kvraft.service.process.signals import end_with_stdin
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
 
-NODES_VARIABLE = "KVRAFT_NODES"
 
-Nodes = Annotated[
-    str,
-    typer.Option(
-        "--nodes",
-        "-n",
-        envvar=NODES_VARIABLE,
-        help="Addresses of the nodes: host:port,host:port,…",
-        metavar="ADDRESSES",
-    ),
-]
-TokenFile = Annotated[
-    Path | None, typer.Option(envvar="KVRAFT_TOKEN_FILE", help="A file with the token that clients must show.")
-]
-Authority = Annotated[
-    Path | None, typer.Option("--tls-ca", help="PEM file of the authority that signed the certificates.")
-]
-Certificate = Annotated[Path | None, typer.Option("--tls-cert", help="PEM file of this program's own certificate.")]
-Key = Annotated[Path | None, typer.Option("--tls-key", help="PEM file of the key of --tls-cert.")]
-Timeout = Annotated[float, typer.Option(help="Seconds that the operation may take, retries included.")]
-AsJson = Annotated[bool, typer.Option("--json", help="Print one JSON object a line, for programs.")]
+class _TakesText(typer.core.TyperCommand):
+    """A command whose arguments are the user's own text: -5 is a value, and -x is told how to become one."""
+
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        options = {name: each for each in self.get_params(ctx) for name in (*each.opts, *each.secondary_opts)}
+        words = itertools.takewhile(lambda word: word != "--", args)
+        for word in words:
+            if not re.match(r"-(?![\d.]*$)", word):
+                continue
+            name = word.partition("=")[0] if word.startswith("--") else word[:2]
+            if name not in options:
+                ctx.fail(
+                    f"No such option: {word[:40]}. If it is a key or a value, write the options, then --, then both"
+                )
+            if name == word and not getattr(options[name], "is_flag", False):
+                next(words, None)  # its value
+        ctx.ignore_unknown_options = True
+        return super().parse_args(ctx, args)
 
 
 def register(app: typer.Typer) -> None:
     """Adds the commands to `app`."""
     for command in (serve, cluster, get, put, watch, status, transfer):
-        app.command()(command)
+        app.command(cls=_TakesText if command in (get, put, watch) else None)(command)
 
 
 def serve(
     id: Annotated[
-        int, typer.Option("--id", help="This node's number: its place in --peers, from 0.", show_default=False)
-    ],
-    peers: Annotated[
-        str,
-        typer.Option(help="Addresses of all nodes, this one included, in the same order on each.", show_default=False),
+        int,
+        typer.Option(
+            "--id",
+            help="This node's number: its place in --peers, from 0, or what kvraft member add has said.",
+            show_default=False,
+        ),
     ],
     data: Annotated[
         Path,
@@ -70,6 +73,13 @@ def serve(
             help="This node's own directory, on a disk that does not lose what was synced.", show_default=False
         ),
     ],
+    peers: Annotated[
+        str | None,
+        typer.Option(help="Addresses of the nodes that the cluster begins with, in the same order on each of them."),
+    ] = None,
+    join: Annotated[
+        str | None, typer.Option(help="Instead of --peers, for a node that was added: addresses of some members.")
+    ] = None,
     cluster_name: Annotated[
         str, typer.Option("--cluster", help="The cluster's name. Nodes of other clusters are refused.")
     ] = "kvraft",
@@ -79,7 +89,8 @@ def serve(
         typer.Option(help="Second address, for clients. They need no certificate there, even with --tls-ca."),
     ] = None,
     dial: Annotated[
-        list[str] | None, typer.Option(help="ID=host:port: connect to peer ID at this address, for instance a proxy's.")
+        list[str] | None,
+        typer.Option(help="PEER=host:port: connect there instead of to the peer with this number or address."),
     ] = None,
     reads: Annotated[
         str,
@@ -125,23 +136,31 @@ def serve(
 
         kvraft serve --id 0 --peers a:7000,b:7000,c:7000 --data /var/lib/kvraft
 
-    Exit codes: 0 ended by a signal; 1 failed: a full disk, damaged data; 2 misuse: a taken port, another node's data.
+    Exit codes: 0 ended by a signal, or removed; 1 failed: a full disk, damaged
+    data; 2 misuse: a taken port, another node's data.
     """
     _log(verbose)
     if attached:
         end_with_stdin()
     with _errors():
+        if (peers is None) == (join is None):
+            raise UsageError("give either --peers, for a node that the cluster begins with, or --join, for a later one")
+        token, tls = read_token(token_file), _tls(tls_cert, tls_key, tls_ca)
+        addresses, founders = parse_peers(peers or join or ""), 0
+        if join is not None:
+            addresses, founders = run(ask_to_join(id, addresses, data, cluster_name, token, tls))
         settings = Settings(
             id=id,
-            peers=parse_peers(peers),
+            peers=addresses,
+            founders=founders,
             data=data,
             cluster=cluster_name,
             listen=listen,
             client_listen=client_listen,
             dial=_dial(dial or []),
             reads=reads,
-            token=read_token(token_file),
-            tls=_tls(tls_cert, tls_key, tls_ca),
+            token=token,
+            tls=tls,
             limits=Limits(max_key, max_value, max_message, max_operations, max_clients, max_connections, max_idle),
             timing=_timing(heartbeat, election),
             snapshot_bytes=snapshot_bytes,
@@ -179,6 +198,7 @@ def get(
     key: Annotated[str, typer.Argument(help="The key.", show_default=False)],
     nodes: Nodes,
     reads: Annotated[str | None, typer.Option(help="index, lease or log; default: as the nodes were started.")] = None,
+    raw: Annotated[bool, typer.Option("--raw", help="Print no line end after the value.")] = False,
     timeout: Timeout = 10.0,
     as_json: AsJson = False,
     token_file: TokenFile = None,
@@ -187,12 +207,12 @@ def get(
     tls_key: Key = None,
 ) -> None:
     """Prints the value of a key, and on stderr its version. Exit code 3: there is no such key."""
-    with _errors(), _client(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with _errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
         value, version, err = client.get(key, reads=reads)
     if as_json:
         print(json.dumps({"key": key, "value": value, "version": version, "err": err.value}))
     elif err is Err.OK:
-        print(value, flush=True)
+        _write(value if raw else f"{value}\n")
         print(f"version {version}", file=sys.stderr)
     else:
         print(f"kvraft: no key {key!r}", file=sys.stderr)
@@ -201,8 +221,11 @@ def get(
 
 def put(
     key: Annotated[str, typer.Argument(help="The key.", show_default=False)],
-    value: Annotated[str, typer.Argument(help="Its new value.", show_default=False)],
     nodes: Nodes,
+    value: Annotated[
+        str | None, typer.Argument(help="Its new value, unless --file has it.", show_default=False)
+    ] = None,
+    file: Annotated[Path | None, typer.Option(help="A file with the value, in UTF-8; -: the standard input.")] = None,
     version: Annotated[
         int | None,
         typer.Option(min=0, help="Version that the key must have, 0: it must not exist; default: any."),
@@ -220,7 +243,8 @@ def put(
     (NO_KEY), or an answer was lost, so that the put may have been done or not
     (MAYBE).
     """
-    with _errors(), _client(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with _errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+        value = _value(value, file)
         while True:
             expected = client.get(key)[1] if version is None else version
             err = client.put(key, value, expected)
@@ -247,13 +271,15 @@ def watch(
     tls_key: Key = None,
 ) -> None:
     """Prints the value of a key, and each new one, until Ctrl-C."""
-    with _errors(), _client(nodes, 10.0, token_file, tls_ca, tls_cert, tls_key) as client:
-        for number, event in enumerate(client.watch(key, prefix=prefix), 1):
-            if as_json:
-                print(json.dumps(event._asdict()), flush=True)
-            else:
-                print(f"{event.key} = {event.value} (version {event.version})", flush=True)
-            if number == count:
+    logging.basicConfig(format="kvraft: %(message)s")
+    with _errors(), connect(nodes, 10.0, token_file, tls_ca, tls_cert, tls_key) as client:
+        for batch in client.watch_batches(key, prefix=prefix):
+            lines = [
+                json.dumps(event._asdict()) if as_json else f"{event.key} = {event.value} (version {event.version})"
+                for event in batch[:count]
+            ]
+            _write("\n".join(lines) + "\n")
+            if count is not None and not (count := count - len(lines)):
                 break
 
 
@@ -268,16 +294,11 @@ def status(
     """Shows the role, term, log and counts of every node. Exit code 1: no majority answers, or no node leads."""
     from google.protobuf.json_format import MessageToDict
 
-    with _errors(), _client(nodes, 2.0, token_file, tls_ca, tls_cert, tls_key) as client:
-        found: dict[str, Any] = {}
-        for node in parse_peers(nodes):
-            try:
-                found[node] = client.status(node)
-            except Unavailable as error:
-                found[node] = None
-                if as_json:
-                    print(json.dumps({"address": node, "error": str(error)}))
+    with _errors(), connect(nodes, 2.0, token_file, tls_ca, tls_cert, tls_key) as client:
+        found, errors = _statuses(client, parse_peers(nodes))
         if as_json:
+            for node, error in errors.items():
+                print(json.dumps({"address": node, "error": error}))
             for node, each in found.items():
                 if each is not None:
                     print(
@@ -286,9 +307,30 @@ def status(
         else:
             width = None if sys.stdout.isatty() else 200  # a pipe gets whole addresses
             Console(width=width).print(status_table(found))
-    up = [each for each in found.values() if each is not None]
-    is_well = 2 * len(up) > len(found) and any(each.role == "leader" for each in up)
+            for error in errors.values():
+                print(f"kvraft: {error}", file=sys.stderr)
+    learners = {member.address for member in latest_members(found).members if not member.is_voter}
+    voters = [each for node, each in found.items() if node not in learners]
+    up = [each for each in voters if each is not None]
+    is_well = 2 * len(up) > len(voters) and any(each.role == "leader" for each in up)
     raise typer.Exit(DONE if is_well else FAILED)
+
+
+def _statuses(client: Client, nodes: list[str]) -> tuple[dict[str, Any], dict[str, str]]:
+    """The status of each node, or None, and the errors. Nodes that were added are asked too, removed ones left out."""
+    found: dict[str, Any] = {}
+    errors = {}
+    while missing := [node for node in nodes if node not in found]:
+        try:
+            found[missing[0]] = client.status(missing[0])
+        except Unavailable as error:
+            found[missing[0]], errors[missing[0]] = None, str(error)
+        known = latest_members(found)
+        removed = set(known.addresses) - {member.address for member in known.members}
+        answered = {each.id for each in found.values() if each is not None}
+        added = [each.address for each in known.members if each.id >= known.founders and each.id not in answered]
+        nodes = [node for node in nodes if node not in removed] + (added if len(missing) == 1 else [])
+    return {node: found[node] for node in nodes}, {node: errors[node] for node in nodes if node in errors}
 
 
 def transfer(
@@ -300,8 +342,8 @@ def transfer(
     tls_key: Key = None,
 ) -> None:
     """Has the leader hand over to another node. Exit code 1: no leader was found, or it refused."""
-    with _errors(), _client(nodes, 2.0, token_file, tls_ca, tls_cert, tls_key) as client:
-        for node in parse_peers(nodes):
+    with _errors(), connect(nodes, 2.0, token_file, tls_ca, tls_cert, tls_key) as client:
+        for node in _statuses(client, parse_peers(nodes))[0]:
             try:
                 if client.transfer_leadership(node, to, timeout=5.0):
                     print(f"{node} hands over to node {to}")
@@ -312,25 +354,37 @@ def transfer(
     raise typer.Exit(FAILED)
 
 
-# -------------------------------------------------------------- options that several commands have
+# -------------------------------------------------------------- reading options
 
 
-def _client(
-    nodes: str,
-    timeout: float,
-    token_file: Path | None,
-    authority: Path | None,
-    certificate: Path | None,
-    key: Path | None,
-) -> Client:
-    return Client(
-        parse_peers(nodes),
-        timeout=timeout,
-        token=read_token(token_file),
-        authority=authority,
-        certificate=certificate,
-        key=key,
-    )
+def _value(given: str | None, file: Path | None) -> str:
+    """The value of a put: `given`, or exactly what `file` holds."""
+    if (given is None) == (file is None):
+        raise UsageError("give either a value or --file FILE; --file - reads the standard input")
+    if given == "-":
+        print("kvraft: the value is a dash; --file - would read the standard input", file=sys.stderr)
+    if file is None:
+        return given or ""
+    try:
+        with open(0 if str(file) == "-" else file, "rb") as source:
+            data = source.read(MOST_OPERATION_BYTES + 1)
+        if len(data) > MOST_OPERATION_BYTES:
+            raise UsageError(f"--file {file} has more than {MOST_OPERATION_BYTES} bytes, which no cluster takes")
+        return data.decode()
+    except OSError as error:
+        raise UsageError(f"cannot read --file {file}: {error.strerror}") from None
+    except UnicodeDecodeError as error:
+        raise UsageError(f"--file {file} is not UTF-8 at byte {error.start}; convert it, or store its base64") from None
+
+
+def _write(text: str) -> None:
+    """Prints values. If the output's encoding cannot hold them, a terminal gets escapes and a program gets UTF-8."""
+    try:
+        data = text.encode(sys.stdout.encoding, "backslashreplace" if sys.stdout.isatty() else "strict")
+    except UnicodeEncodeError:
+        data = text.encode()
+    sys.stdout.buffer.write(data)
+    sys.stdout.buffer.flush()
 
 
 def _tls(certificate: Path | None, key: Path | None, authority: Path | None) -> Tls | None:
@@ -351,13 +405,13 @@ def _timing(heartbeat: float, election: str) -> Timing:
         ) from None
 
 
-def _dial(options: list[str]) -> dict[int, str]:
-    dial = {}
+def _dial(options: list[str]) -> dict[int | str, str]:
+    dial: dict[int | str, str] = {}
     for option in options:
         peer, equals, address = option.partition("=")
-        if not equals or not peer.isdigit():
+        if not equals or not (peer.isdigit() or ":" in peer):
             raise UsageError(f"--dial {option!r}: write ID=host:port")
-        dial[int(peer)] = parse_peers(address)[0]
+        dial[int(peer) if peer.isdigit() else peer] = parse_peers(address)[0]
     return dial
 
 

@@ -5,11 +5,20 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from rich.markup import escape
 from rich.table import Table
 
-__all__ = ["status_lines", "status_table"]
+from kvraft.service import kvraft_pb2 as pb
+
+__all__ = ["latest_members", "status_lines", "status_table"]
 
 _STYLES = {"leader": "bold green", "candidate": "yellow", "follower": ""}
+
+
+def latest_members(found: Mapping[str, Any]) -> Any:
+    """The newest `Members` that one of these nodes knows."""
+    known = (each.members for each in found.values() if each is not None)
+    return max(known, key=lambda members: members.index, default=pb.Members())
 
 
 def status_table(found: Mapping[str, Any], rates: Mapping[str, float] | None = None) -> Table:
@@ -23,14 +32,16 @@ def status_table(found: Mapping[str, Any], rates: Mapping[str, float] | None = N
     for title in ("node", "address", "role", "term", "commit", "applied", "lag", "log MB", "keys", "op/s"):
         table.add_column(title, justify="left" if title in ("address", "role") else "right")
     newest = max((each.commit_index for each in found.values() if each is not None), default=0)
-    for number, (address, each) in enumerate(found.items()):
+    members = {member.address: member for member in latest_members(found).members}
+    for place, (address, each) in enumerate(found.items()):
+        member = members.get(address, pb.Member(id=place, is_voter=True))
         if each is None:
-            table.add_row(str(number), address, "does not answer", style="red")
+            table.add_row(str(member.id), escape(address), "does not answer", style="red")
             continue
         table.add_row(
             str(each.id),
-            address,
-            each.role,
+            escape(address),
+            each.role if member.is_voter else "learner",
             str(each.term),
             str(each.commit_index),
             str(each.applied_index),

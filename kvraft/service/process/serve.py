@@ -1,4 +1,4 @@
-"""`kvraft serve`: runs one node until a signal or a failure ends it."""
+"""`kvraft serve`: runs one node until a signal, a failure or its removal from the cluster ends it."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ async def serve(
     listeners: Any = (),
     files: Callable[[Path], Files] = RealFiles,
 ) -> int:
-    """Runs a node until SIGTERM or SIGINT. Returns the exit code: 0, or 1 if the node failed.
+    """Runs a node until SIGTERM, SIGINT or its removal. Returns the exit code: 0, or 1 if the node failed.
 
     Args:
         on_ready: called with the node once it takes part in the cluster.
@@ -65,10 +65,10 @@ async def _run(node: Node, server: Server, stopping: asyncio.Event, on_ready: Ca
     log.info("node %d listens on %s, data in %s", settings.id, settings.address, settings.data)
     if on_ready is not None:
         on_ready(node)
-    waiting = loop.create_task(stopping.wait())
-    either: list[asyncio.Future[Any]] = [waiting, node.failed]
-    await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
-    waiting.cancel()
+    waiting: list[asyncio.Future[Any]] = [loop.create_task(event.wait()) for event in (stopping, node.members.removed)]
+    await asyncio.wait([*waiting, node.failed], return_when=asyncio.FIRST_COMPLETED)
+    for task in waiting:
+        task.cancel()
     if node.failed.done():
         await server.stop(0)
         await node.transport.close()

@@ -23,6 +23,7 @@ from kvraft.service.client.route import MOST_PATIENCE_SECONDS
 from kvraft.service.consensus.timing import Timing
 from kvraft.service.net.links import Links
 from kvraft.service.process.cluster import node_ports
+from kvraft.service.process.joining import join
 from labrpc.files import Files, RealFiles
 from tests.harness.conftest import ROOT
 
@@ -107,6 +108,15 @@ class LocalCluster:
                 raise
 
         on_loop(start())
+
+    def spare_address(self) -> str:
+        return f"127.0.0.1:{self._ports.enter_context(node_ports(1))[0]}"
+
+    def join(self, number: int, **options: Any) -> None:
+        """Starts a node that was added, as `kvraft serve --join` does."""
+        running = [node.settings.address for node, _ in self.running.values()]
+        peers, founders = on_loop(join(number, running, self.folder / str(number), self.settings(0).cluster))
+        self.start(number, peers=peers, founders=founders, **options)
 
     def stop(self, number: int, *, graceful: bool = True) -> None:
         node, server = self.running.pop(number)

@@ -11,7 +11,7 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tests.harness.kvraft.conftest import LocalCluster
+from tests.harness.kvraft.conftest import LocalCluster, eventually
 
 ARCHIVE = Path(__file__).with_name("release-0.1.0.tar.xz")
 
@@ -35,11 +35,24 @@ def run_tester(*arguments: object) -> str:
 @pytest.mark.parametrize(
     ("data", "name", "value", "version"), [("store", "local", "v257", 6), ("snap", "kvraft", "v1457" * 5, 30)]
 )
-def test_the_service_opens_its_data(stored, tmp_path, data, name, value, version):
+def test_the_service_opens_its_data_and_migrates_it_when_a_node_is_replaced(
+    stored, tmp_path, data, name, value, version
+):
     folder = Path(shutil.copytree(stored / data, tmp_path / data))
     cluster = LocalCluster(tmp_path, places={number: folder / f"node-{number}" for number in range(3)}, cluster=name)
     try:
         with cluster.client(timeout=60) as client:
+            assert client.get("k7")[:2] == (value, version)
+            identity = folder / "node-0" / "identity.json"
+            assert identity.read_bytes() == (stored / data / "node-0" / "identity.json").read_bytes()
+            cluster.stop(2)
+            client.change_members(remove=2, add=cluster.peers[2])
+            cluster.join(3)
+            eventually(lambda: all(member.is_voter for member in client.change_members()))
+            assert '"format": 2' in identity.read_text()
+            cluster.stop(1)
+            cluster.stop(0)
+            cluster.start(0)
             assert client.get("k7")[:2] == (value, version)
     finally:
         cluster.close()

@@ -82,7 +82,7 @@ def test_with_leases_clocks_differ_by_less_than_those_allow():
 
 def test_mixed_has_every_fault_in_some_plan():
     plans = [make_plan(SCENARIOS["mixed"], seed=seed, seconds=60, nodes=5, reads="index") for seed in range(30)]
-    assert {step.fault for plan in plans for step in plan} == set(FAULTS)
+    assert {step.fault for plan in plans for step in plan} == set(FAULTS) - {"upgrade"}
 
 
 @pytest.mark.parametrize(

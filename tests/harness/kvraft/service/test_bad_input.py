@@ -21,7 +21,8 @@ from kvraft.service import AsyncClient, Client, Limits, Listener, Refused
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.consensus.timing import Timing
-from kvraft.service.node.settings import Settings, check_identity, parse_peers, read_token
+from kvraft.service.node.identity import check_identity
+from kvraft.service.node.settings import Settings, parse_peers, read_token
 from labrpc.errors import UsageError
 from tests.harness.kvraft.conftest import eventually, kvraft, on_loop
 
@@ -89,7 +90,7 @@ def test_the_directory_of_another_node_cluster_or_version(tmp_path):
         check_identity(Settings(id=1, peers=peers, data=tmp_path))
     identity = tmp_path / "identity.json"
     identity.write_text(json.dumps({"format": 9}))
-    with pytest.raises(UsageError, match="of another version; this program reads format 1"):
+    with pytest.raises(UsageError, match="of another version; this program reads formats 1 and 2"):
         check_identity(Settings(id=1, peers=peers, data=tmp_path))
     identity.write_text("{")
     with pytest.raises(UsageError, match="is damaged"):

@@ -198,7 +198,7 @@ def test_watchers_see_the_present_and_every_change(local):
 
 
 def test_a_watcher_that_reads_nothing_is_given_up_by_length_too(local, monkeypatch):
-    monkeypatch.setattr("kvraft.service.net.clients.MOST_WATCHED", 3_000_000)
+    monkeypatch.setattr("kvraft.service.net.watches.MOST_WATCHED", 3_000_000)
     cluster = local(1)
 
     async def begin() -> Any:
@@ -339,7 +339,7 @@ def test_a_snapshot_that_is_cut_short_is_not_installed(local):
     piece = b"".join(ServiceStore.pieces({"a": ("1", 1)}))
 
     async def send(*frames: Any) -> None:
-        async with leader.transport.connect(peer) as channel:  # type: ignore[attr-defined]
+        async with leader.transport.connect(cluster.peers[peer]) as channel:  # type: ignore[attr-defined]
             call = rpc.RaftStub(channel).InstallSnapshot(metadata=leader.transport.metadata(peer))  # type: ignore[attr-defined]
             for frame in (pb.Frame(payload=encode(request)), *frames):
                 await call.write(frame)

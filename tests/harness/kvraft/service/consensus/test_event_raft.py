@@ -38,7 +38,7 @@ class Disk:
         self.term, self.voted_for = 0, None
         self.last_included_index = self.last_included_term = 0
         self.entries: list[Any] = []
-        self.snapshot = None
+        self.snapshot = self.membership = None
         self.saves: list[tuple[Save, Change]] = []
 
     def save(self, change: Change, snapshot: Any, rest: Any = None) -> Save:

@@ -1,0 +1,73 @@
+"""What an operator does when members change: removes and adds nodes, and waits until the new ones vote.
+
+One fault at a time changes the members. If a second disk were lost before the first is replaced, a majority might be.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections.abc import Callable, Iterator
+
+from kvraft.scenarios.nodes import Nodes
+from kvraft.service.client import Client, Member, Refused, Unavailable
+from labrpc.errors import HarnessError
+
+__all__ = ["lost", "removed"]
+
+CHANGE_SECONDS = 60.0
+"""A change is asked for again and again for so long: other faults may keep the cluster from making it."""
+
+
+@contextlib.contextmanager
+def lost(nodes: Nodes, place: int) -> Iterator[None]:
+    """Destroys a node. After the block a new member replaces it. Raises: HarnessError: that took too long."""
+    with nodes.changing:
+        member = nodes.retire(place)
+        nodes.destroy(place)
+        try:
+            yield
+        finally:
+            _add(nodes, [place], instead_of=member)
+
+
+@contextlib.contextmanager
+def removed(nodes: Nodes, places: list[int]) -> Iterator[None]:
+    """Removes nodes and lets them run. After the block new members take their places. Raises: HarnessError."""
+    with nodes.changing:
+        for place in places:
+            _change(nodes, nodes.retire(place), "")
+        try:
+            yield
+        finally:
+            for place in places:
+                nodes.destroy(place)
+            _add(nodes, places)
+
+
+def _add(nodes: Nodes, places: list[int], instead_of: int | None = None) -> None:
+    for place in places:
+        address = nodes.addresses[place]
+        nodes.ids[place] = next(each.id for each in _change(nodes, instead_of, address) if each.address == address)
+        nodes.start(place)
+    _until(lambda: all(nodes.seen[place].state == "up" and nodes.seen[place].is_voter for place in places))
+
+
+def _change(nodes: Nodes, remove: int | None, add: str) -> list[Member]:
+    deadline = time.monotonic() + CHANGE_SECONDS
+    with Client(nodes.addresses) as client:
+        while True:
+            try:
+                return client.change_members(remove=remove, add=add)
+            except (Unavailable, Refused) as error:
+                if time.monotonic() > deadline:
+                    raise HarnessError(f"the members did not change within {CHANGE_SECONDS:g} s: {error}") from None
+                time.sleep(0.1)
+
+
+def _until(all_vote: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + CHANGE_SECONDS
+    while not all_vote():
+        if time.monotonic() > deadline:
+            raise HarnessError(f"a new member does not vote after {CHANGE_SECONDS:g} s")
+        time.sleep(0.02)

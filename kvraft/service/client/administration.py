@@ -1,0 +1,121 @@
+"""What operators ask of the leader: changes of members, backup and restore. Each request may be sent again."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import secrets
+import time
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import grpc.aio
+
+from kvraft.service import kvraft_pb2 as pb
+from kvraft.service import kvraft_pb2_grpc as rpc
+from kvraft.service.client.backup_file import read_backup, writing_backup
+from kvraft.service.client.calls import Refused, Unavailable
+from kvraft.service.client.connections import Connections, raise_if_final
+from kvraft.service.client.route import Route
+from kvraft.service.node.service_store import parts_of
+
+__all__ = ["Administration", "Member", "members_in"]
+
+
+class Member(NamedTuple):
+    """A node of the cluster. One that is no voter has been added, and has not caught up yet."""
+
+    id: int
+    address: str
+    is_voter: bool
+
+
+def members_in(message: Any) -> list[Member]:
+    """The members in a message `Members`."""
+    return [Member(each.id, each.address, each.is_voter) for each in message.members]
+
+
+class Administration:
+    """The operator's side of an `AsyncClient`, which describes the methods. `timeout` bounds each wait."""
+
+    def __init__(self, route: Route, connections: Connections, metadata: Any) -> None:
+        self._route, self._connections, self._metadata = route, connections, metadata
+
+    async def change_members(self, remove: int | None, add: str, timeout: float) -> Any:
+        """Returns the message `Members`."""
+        call = functools.partial(self._unary, "ChangeMembers", pb.ChangeRequest(remove=remove, add=add))
+        members = (await self._ask_leader(call, timeout)).members
+        self._route.learn(members)
+        return members
+
+    async def backup(self, file: Path, timeout: float) -> int:
+        """Returns the number of keys."""
+        count = 0
+
+        async def fetch(stub: Any, seconds: float) -> Any:
+            nonlocal count
+            call, count = stub.Backup(pb.BackupRequest(), metadata=self._metadata), 0
+            answer = await _next(call, seconds)
+            if answer.err != pb.OK:
+                return answer
+            with writing_backup(file) as add:
+                while True:
+                    part = answer.part
+                    add(zip(part.keys, part.values, part.versions, strict=True))
+                    count += len(part.keys)
+                    if part.is_last:
+                        return answer
+                    answer = await _next(call, timeout)
+
+        await self._ask_leader(fetch, timeout)
+        return count
+
+    async def restore(self, file: Path, timeout: float) -> int:
+        """Returns the number of keys."""
+        count = await asyncio.to_thread(lambda: sum(1 for _ in read_backup(file)))  # before anything is changed
+        attempt = secrets.token_hex(8)
+        for number, part in enumerate(parts_of(read_backup(file))):
+            request = pb.RestoreRequest(attempt=attempt, number=number, part=part)
+            await self._ask_leader(functools.partial(self._unary, "Restore", request), timeout)
+        return count
+
+    async def _unary(self, method: str, request: Any, stub: Any, seconds: float) -> Any:
+        return await getattr(stub, method)(request, timeout=seconds, metadata=self._metadata)
+
+    async def _ask_leader(self, call: Callable[[Any, float], Awaitable[Any]], timeout: float) -> Any:
+        """Makes `call`, with a stub and the seconds that are left, until a node answers OK."""
+        route, deadline, detail = self._route, time.monotonic() + timeout, "no node has answered"
+        while (seconds := deadline - time.monotonic()) > 0:
+            node = route.target
+            try:
+                async with self._connections.open(node) as channel:
+                    stub = rpc.KVStub(channel)
+                    # The call itself may take long, so a node that hangs is found out first.
+                    await self._unary("Status", pb.StatusRequest(), stub, min(route.patience, seconds))
+                    answer = await call(stub, seconds)
+            except (grpc.aio.AioRpcError, TimeoutError) as error:
+                if isinstance(error, grpc.aio.AioRpcError):
+                    raise_if_final(error)
+                    if error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
+                        route.be_more_patient()
+                detail = f"{node}: {self._connections.explain(node, error)}"
+            else:
+                if answer.err == pb.OK:
+                    route.answered()
+                    return answer
+                if answer.err != pb.WRONG_LEADER:
+                    raise Refused(answer.detail)
+                detail, route.target = f"{node} does not lead", answer.leader or node
+            route.turn_away(node)
+            await route.pause()
+        raise Unavailable(f"no answer in time: {detail}")
+
+
+async def _next(call: Any, seconds: float) -> Any:
+    """The next message of a stream. Raises: TimeoutError: none comes."""
+    async with asyncio.timeout(seconds):
+        answer = await call.read()
+    if answer is grpc.aio.EOF:
+        raise TimeoutError
+    return answer

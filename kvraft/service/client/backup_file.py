@@ -1,0 +1,109 @@
+"""The file of a backup: JSON Lines, with a last line by which a file that is cut short or changed is noticed.
+
+{"format": "kvraft backup", "version": 1}
+["colour", "blue", 3]                            key, value, version
+{"keys": 1, "sha256": "…"}                       of the lines of the keys, without their ends
+"""
+
+from __future__ import annotations
+
+import codecs
+import contextlib
+import hashlib
+import os
+import tempfile
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+from typing import IO, Annotated, Any
+
+import msgspec
+
+from labrpc.errors import UsageError
+from labrpc.files import RealFiles
+
+__all__ = ["read_backup", "writing_backup"]
+
+Key = tuple[str, str, int]
+
+_HEAD = {"format": "kvraft backup", "version": 1}
+_decode = msgspec.json.Decoder(tuple[str, str, Annotated[int, msgspec.Meta(ge=1)]] | dict[str, Any]).decode
+
+
+@contextlib.contextmanager
+def writing_backup(path: Path) -> Iterator[Callable[[Iterable[Key]], None]]:
+    """Yields a function that adds keys. If the block ends well, the file takes the place of `path`, durably.
+
+    Raises:
+        UsageError: `path` is something else than an earlier backup, or its folder is missing.
+        OSError: of the file system.
+    """
+    if not path.parent.is_dir():
+        raise UsageError(f"there is no directory {path.parent}; create it, or name another file")
+    if path.exists() and not (path.is_file() and _may_be_replaced(path)):
+        raise UsageError(f"{path} exists and is no backup; name another file")
+    path = path.resolve()
+    digest, count = hashlib.sha256(), 0
+
+    def add(keys: Iterable[Key]) -> None:
+        nonlocal count
+        for line in map(msgspec.json.encode, keys):
+            digest.update(line)
+            file.write(line + b"\n")
+            count += 1
+
+    handle, temporary = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
+    try:
+        with open(handle, "wb") as file:
+            file.write(msgspec.json.encode(_HEAD) + b"\n")
+            yield add
+            file.write(msgspec.json.encode({"keys": count, "sha256": digest.hexdigest()}) + b"\n")
+            file.flush()
+            os.fsync(handle)
+        os.replace(temporary, path)
+    finally:
+        Path(temporary).unlink(missing_ok=True)
+    with contextlib.closing(RealFiles(path.parent)) as folder:
+        folder.fsync_directory()
+
+
+def read_backup(path: Path) -> Iterator[Key]:
+    """Yields the keys of a backup.
+
+    Raises:
+        UsageError: it is no backup, or not as it was written. That may show only after its last key.
+    """
+    if not path.is_file():
+        raise UsageError(f"{path} is no file; name one that kvraft backup has written")
+    digest, count, last = hashlib.sha256(), 0, None
+    with open(path, "rb") as file:
+        if (version := _version_of(file)) is None:
+            raise UsageError(f"{path} is no backup; name a file as kvraft backup has written it, not compressed")
+        if version != _HEAD["version"]:
+            raise UsageError(f"{path} is a backup of version {version}; this program reads version 1")
+        for number, line in enumerate(map(bytes.strip, file), 2):
+            try:
+                found = _decode(line) if line else last
+            except (msgspec.DecodeError, UnicodeDecodeError) as error:
+                raise UsageError(f"{path} is damaged in line {number} ({error}); use another copy") from None
+            if isinstance(found, tuple):
+                digest.update(line)
+                count += 1
+                yield found
+            else:
+                last = found
+    if last != {"keys": count, "sha256": digest.hexdigest()}:
+        raise UsageError(f"{path} {'is cut short' if last is None else 'has been changed'}; use another copy")
+
+
+def _may_be_replaced(path: Path) -> bool:
+    with open(path, "rb") as file:
+        return _version_of(file) is not None or not file.tell()
+
+
+def _version_of(file: IO[bytes]) -> Any:
+    """The version in the first line of a backup; None if it is no backup."""
+    try:
+        head = msgspec.json.decode(file.readline(1000).removeprefix(codecs.BOM_UTF8), type=dict)
+    except (msgspec.DecodeError, UnicodeDecodeError):
+        return None
+    return head.get("version") if head.get("format") == _HEAD["format"] else None

@@ -1,0 +1,32 @@
+"""The log entries that hold no operations of clients. They need format 2 of the data directory.
+
+A command with operations is a MessagePack array. The others begin with a byte that MessagePack never uses.
+"""
+
+from __future__ import annotations
+
+import msgspec
+
+from raft.membership import Membership
+
+__all__ = ["MEMBERSHIP", "RESTORE", "is_administrative", "membership_command", "membership_in"]
+
+_MARK = b"\xc1"
+MEMBERSHIP, RESTORE = _MARK + b"M", _MARK + b"R"
+
+
+def is_administrative(command: bytes | None) -> bool:
+    """Whether `command` holds a membership or a part of a backup."""
+    return command is not None and command.startswith(_MARK)
+
+
+def membership_command(membership: Membership) -> bytes:
+    """The command that holds `membership`."""
+    return MEMBERSHIP + msgspec.msgpack.encode(membership)
+
+
+def membership_in(command: bytes | None) -> Membership | None:
+    """The membership that `command` holds; None if it holds something else."""
+    if command is None or not command.startswith(MEMBERSHIP):
+        return None
+    return msgspec.msgpack.decode(command.removeprefix(MEMBERSHIP), type=Membership)

@@ -1,0 +1,72 @@
+"""The calls of service KV that operators make: changes of members, backup and restore. The leader answers them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from kvraft.service import kvraft_pb2 as pb
+from kvraft.service.consensus.entry_kinds import RESTORE
+from kvraft.service.net.authentication import Admission
+from kvraft.service.net.streams import until_the_caller_leaves
+from kvraft.service.node import Node
+from kvraft.service.node.service_store import RESTORING, parts_of
+from labrpc.errors import UsageError
+
+__all__ = ["Administration"]
+
+
+class Administration:
+    """A part of the servicer of `kvraft.KV`: the methods have the names and arguments that gRPC gives them."""
+
+    def __init__(self, node: Node, admission: Admission) -> None:
+        self.node, self.admission = node, admission
+
+    async def ChangeMembers(self, request: Any, context: Any) -> Any:
+        is_change = request.HasField("remove") or request.add
+        await (self.admission.admit_operator if is_change else self.admission.admit_client)(context)
+        members = self.node.members
+        try:
+            is_done = await members.change(request.remove if request.HasField("remove") else None, request.add)
+        except (UsageError, ValueError) as error:
+            return pb.AdminResponse(err=pb.INVALID, detail=str(error))
+        return pb.AdminResponse(err=pb.OK, members=members.as_message()) if is_done else self._not_leading()
+
+    async def Backup(self, request: Any, context: Any) -> None:
+        await self.admission.admit_client(context)
+        store = self.node.store
+        with until_the_caller_leaves():
+            if not await self.node.is_up_to_date():
+                await context.write(self._not_leading())
+            elif store.is_restoring:
+                await context.write(pb.AdminResponse(err=pb.INVALID, detail=RESTORING))
+            else:
+                for part in parts_of((key, *entry) for key, entry in store.frozen().items()):
+                    await context.write(pb.AdminResponse(err=pb.OK, part=part))
+
+    async def Restore(self, request: Any, context: Any) -> Any:
+        await self.admission.admit_operator(context)
+        if not await self.node.is_up_to_date():
+            return self._not_leading()
+        try:
+            self._check(request)
+        except UsageError as error:
+            return pb.AdminResponse(err=pb.INVALID, detail=str(error))
+        result = await self.node.commit(RESTORE + request.SerializeToString())
+        return pb.AdminResponse(err=result.err, leader=result.leader, detail=result.detail)
+
+    def _check(self, request: Any) -> None:
+        """Raises: UsageError: this part of a backup must not get into the log."""
+        node, part = self.node, request.part
+        if not (request.attempt and len(part.keys) == len(part.values) == len(part.versions) and all(part.versions)):
+            raise UsageError("a part of a backup needs an attempt, and for each key a value and a version above 0")
+        if request.ByteSize() > (most := min(node.settings.limits.message_bytes, 12 << 20)):
+            raise UsageError(f"a part of the backup has {request.ByteSize()} bytes, more than {most} (--max-message)")
+        for key, value in zip(part.keys, part.values, strict=True):
+            if problem := node.problem(key, value):
+                raise UsageError(f"key {key[:80]!r}: {problem} (--max-key, --max-value)")
+        if problem := node.store.why_not_restore(request):
+            raise UsageError(problem)
+        node.members.check_programs(node.raft.membership)
+
+    def _not_leading(self) -> Any:
+        return pb.AdminResponse(err=pb.WRONG_LEADER, leader=self.node.leader_address)

@@ -1,0 +1,75 @@
+"""How nodes and clients connect to a node, and what to tell the operator when that fails."""
+
+from __future__ import annotations
+
+import ipaddress
+import os
+from typing import Any
+
+__all__ = ["MESSAGE_BYTES", "PINGS", "channel_options", "is_loopback", "proxy_advice", "tls_advice"]
+
+MESSAGE_BYTES = 16 << 20
+"""The longest message between nodes."""
+
+PINGS = [
+    ("grpc.keepalive_time_ms", 8_000),
+    ("grpc.keepalive_timeout_ms", 5_000),
+    ("grpc.http2.ping_timeout_ms", 5_000),  # it decides, and is a minute by default
+    ("grpc.http2.max_pings_without_data", 0),  # no limit: a watcher sends no data
+    ("grpc.keepalive_permit_without_calls", 1),
+]
+"""gRPC options with which either end notices within 13 s that the other hangs."""
+
+_TLS_ADVICE = {
+    "WRONG_VERSION_NUMBER": "that node has no TLS: leave out --tls-ca, or start it with --tls-cert and --tls-key",
+    "certificate has expired": "the node's certificate has expired: start it with a new --tls-cert",
+    "CERTIFICATE_VERIFY_FAILED": "--tls-ca must name the authority that signed the node's certificate",
+    "Hostname Verification": "the node's --tls-cert must have this host in its subjectAltName",
+    "is not in peer certificate": "the node's --tls-cert must have this host in its subjectAltName",
+}
+_HUNG_UP = ("Socket closed", "reset by peer", "Broken pipe", "End of TCP stream", "Unwrap failed", "SETTINGS frame")
+
+
+def channel_options(message_bytes: int = MESSAGE_BYTES, *, may_use_proxy: bool = False) -> list[tuple[str, Any]]:
+    """gRPC options for a connection that is not shared, and that notices when the other side is gone."""
+    return [
+        *PINGS,
+        ("grpc.enable_http_proxy", int(may_use_proxy)),
+        ("grpc.use_local_subchannel_pool", 1),
+        ("grpc.max_receive_message_length", message_bytes),
+        ("grpc.max_send_message_length", message_bytes),
+        ("grpc.initial_reconnect_backoff_ms", 50),
+        ("grpc.min_reconnect_backoff_ms", 4_000),  # despite its name: how long it may take to connect
+        ("grpc.max_reconnect_backoff_ms", 500),
+        ("grpc.enable_retries", 0),
+    ]
+
+
+def is_loopback(address: str) -> bool:
+    """Whether "host:port" means this machine, whatever a name server says."""
+    host = address.rpartition(":")[0].strip("[]").rstrip(".").lower()
+    try:
+        number = ipaddress.ip_address(host)
+    except ValueError:
+        return host == "localhost" or host.endswith(".localhost")
+    return number.is_loopback or number.is_unspecified
+
+
+def proxy_advice(address: str) -> str:
+    """Names the variable that may send a client's connection to `address` through a proxy; "" if there is none."""
+    names = [name for name in ("grpc_proxy", "https_proxy", "http_proxy") if os.environ.get(name)]
+    if not names or is_loopback(address):
+        return ""
+    return f"{names[0]} is set: to connect without the proxy, have {address.rpartition(':')[0]} in no_proxy"
+
+
+def tls_advice(detail: str, *, has_tls: bool) -> str:
+    """The option that helps with the error that gRPC describes by `detail`; "" if TLS is not to blame."""
+    for sign, advice in _TLS_ADVICE.items():
+        if sign in detail:
+            return advice
+    if not any(sign in detail for sign in _HUNG_UP):
+        return ""
+    if has_tls:
+        return "the node hangs up: it may want --tls-cert and --tls-key of its authority, or have no TLS (no --tls-ca)"
+    return "the node hangs up: it may want TLS (--tls-ca), or have reached its --max-connections"

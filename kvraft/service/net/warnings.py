@@ -1,0 +1,29 @@
+"""Warnings about lasting mistakes, which would fill the log if they were written at each attempt."""
+
+from __future__ import annotations
+
+import logging
+import time
+
+__all__ = ["Warnings"]
+
+log = logging.getLogger("kvraft")
+
+QUIET_SECONDS = 3600.0
+MOST_TEXTS = 100
+
+
+class Warnings:
+    """Logs each text once an hour, and at most `MOST_TEXTS` different ones."""
+
+    def __init__(self) -> None:
+        self._said: set[str] = set()
+        self._since = time.monotonic()
+
+    def warn(self, text: str) -> None:
+        """Logs `text`, unless it has been logged in this hour."""
+        if time.monotonic() > self._since + QUIET_SECONDS:
+            self._said, self._since = set(), time.monotonic()
+        if text not in self._said and len(self._said) < MOST_TEXTS:
+            self._said.add(text)
+            log.warning("%s", text)

@@ -1,0 +1,157 @@
+"""The commands `kvraft member`, `backup` and `restore`."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from kvraft.service.client import Client, Member
+from kvraft.service.node.settings import parse_peers
+from kvraft.service.process.exits import one_line_errors
+from kvraft.service.process.options import AsJson, Authority, Certificate, Key, Nodes, Timeout, TokenFile, connect
+from labrpc.errors import UsageError
+
+__all__ = ["register"]
+
+Address = Annotated[str, typer.Argument(help="Where the new node will be reached: host:port.", show_default=False)]
+Id = Annotated[
+    int, typer.Argument(min=0, help="The node's number, as kvraft member list shows it.", show_default=False)
+]
+File = Annotated[Path, typer.Argument(help="The file of the backup.", show_default=False)]
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the commands to `app`."""
+    member = typer.Typer(help="Lists, adds, removes and replaces nodes while clients go on.", no_args_is_help=True)
+    member.command("list")(list_members)
+    for change in (add, remove, replace):
+        member.command()(change)
+    app.add_typer(member, name="member")
+    for command in (backup, restore):
+        app.command()(command)
+
+
+def list_members(
+    nodes: Nodes,
+    timeout: Timeout = 10.0,
+    as_json: AsJson = False,
+    token_file: TokenFile = None,
+    tls_ca: Authority = None,
+    tls_cert: Certificate = None,
+    tls_key: Key = None,
+) -> None:
+    """Lists the members, as the leader knows them. Without a leader, use kvraft status."""
+    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+        _show(client.change_members(), as_json)
+
+
+def add(
+    address: Address,
+    nodes: Nodes,
+    timeout: Timeout = 10.0,
+    as_json: AsJson = False,
+    token_file: TokenFile = None,
+    tls_ca: Authority = None,
+    tls_cert: Certificate = None,
+    tls_key: Key = None,
+) -> None:
+    """Adds a node, and says how to start it. It votes once it has caught up."""
+    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+        _add(client, None, address, as_json)
+
+
+def remove(
+    id: Id,
+    nodes: Nodes,
+    timeout: Timeout = 10.0,
+    as_json: AsJson = False,
+    token_file: TokenFile = None,
+    tls_ca: Authority = None,
+    tls_cert: Certificate = None,
+    tls_key: Key = None,
+) -> None:
+    """Removes a node for good. If it runs, it hands over if it leads, and ends."""
+    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+        _show(client.change_members(remove=id), as_json)
+
+
+def replace(
+    id: Id,
+    address: Address,
+    nodes: Nodes,
+    timeout: Timeout = 10.0,
+    as_json: AsJson = False,
+    token_file: TokenFile = None,
+    tls_ca: Authority = None,
+    tls_cert: Certificate = None,
+    tls_key: Key = None,
+) -> None:
+    """Removes a node that is lost, adds a new one, and says how to start that.
+
+    The new node gets a new number, and needs an empty directory. It may have the
+    address of the lost one.
+
+        kvraft member replace 2 c:7000
+    """
+    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+        _add(client, id, address, as_json)
+
+
+def backup(
+    file: File,
+    nodes: Nodes,
+    timeout: Timeout = 10.0,
+    as_json: AsJson = False,
+    token_file: TokenFile = None,
+    tls_ca: Authority = None,
+    tls_cert: Certificate = None,
+    tls_key: Key = None,
+) -> None:
+    """Writes all keys with their values and versions, as of one moment, to a file. Clients go on."""
+    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+        keys = client.backup(file)
+    print(json.dumps({"file": str(file), "keys": keys}) if as_json else f"keys saved in {file}: {keys:,}")
+
+
+def restore(
+    file: File,
+    nodes: Nodes,
+    timeout: Timeout = 10.0,
+    as_json: AsJson = False,
+    token_file: TokenFile = None,
+    tls_ca: Authority = None,
+    tls_cert: Certificate = None,
+    tls_key: Key = None,
+) -> None:
+    """Puts a backup into a running cluster that is empty. Clients wait until all of it is there."""
+    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+        keys = client.restore(file)
+    print(json.dumps({"file": str(file), "keys": keys}) if as_json else f"keys restored from {file}: {keys:,}")
+
+
+def _add(client: Client, instead_of: int | None, text: str, as_json: bool) -> None:
+    address, *more = parse_peers(text)
+    if more:
+        raise UsageError(f"{text!r} is not one address; add one node at a time")
+    members = client.change_members(remove=instead_of, add=address)
+    _show(members, as_json)
+    if as_json:
+        return
+    new = next(member for member in members if member.address == address)
+    if new.is_voter:
+        print(f"nothing was added: {address} is node {new.id}. If it is lost: kvraft member replace {new.id} {address}")
+        return
+    voters = ",".join(member.address for member in members if member.is_voter)
+    print(f"start node {new.id} at {address}, with the --cluster, --election, token and TLS options of the others:")
+    print(f"  kvraft serve --id {new.id} --join {shlex.quote(voters)} --data EMPTY-DIRECTORY")
+
+
+def _show(members: list[Member], as_json: bool) -> None:
+    width = max(len(member.address) for member in members)
+    for member in members:
+        kind = "voter" if member.is_voter else "learner: it votes once it runs and has caught up"
+        print(json.dumps(member._asdict()) if as_json else f"node {member.id}  {member.address:{width}}  {kind}")

@@ -1,0 +1,45 @@
+"""`kvraft serve --join`: a node that was added learns its address, and those of the others, from the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from kvraft.service.client import AsyncClient
+from kvraft.service.node.identity import joined_with
+from kvraft.service.node.settings import Tls
+from labrpc.errors import UsageError
+
+__all__ = ["join"]
+
+JOIN_SECONDS = 60.0
+
+
+async def join(
+    id: int, nodes: Sequence[str], data: Path, cluster: str, token: str | None = None, tls: Tls | None = None
+) -> tuple[list[str], int]:
+    """The `peers` and `founders` of the `Settings` of node `id`. Only at its first start is one of `nodes` asked.
+
+    Raises:
+        UsageError: the cluster waits for no such node, or `data` is another node's.
+        Unavailable, Refused: as `AsyncClient.change_members`.
+    """
+    if (known := joined_with(data)) is not None:
+        if id >= len(known[0]):
+            raise UsageError(f"{data} belongs to an earlier node than {id}; a new node needs an empty directory")
+        return known
+    async with AsyncClient(nodes, token=token) as client:
+        if tls is not None:
+            client.connections.credentials = tls.channel_credentials()
+        found = await client.administration.change_members(None, "", JOIN_SECONDS)
+    member = next((each for each in found.members if each.id == id), None)
+    if found.cluster != cluster:
+        raise UsageError(f"--join leads to cluster {found.cluster!r}, and --cluster says {cluster!r}")
+    if member is None:
+        raise UsageError(f"node {id} is no member of the cluster; kvraft member add ADDRESS tells the --id to use")
+    if member.is_voter:
+        raise UsageError(
+            f"node {id} is a voter, and {data} does not hold what it has promised. Name its directory; if that is "
+            f"lost: kvraft member replace {id} {member.address}"
+        )
+    return list(found.addresses), found.founders

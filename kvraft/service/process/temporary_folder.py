@@ -1,0 +1,27 @@
+"""A folder for a local cluster, which is removed even if the command that made it is killed."""
+
+from __future__ import annotations
+
+import contextlib
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+__all__ = ["temporary_folder"]
+
+_REMOVER = "import shutil, sys; sys.stdin.read(); shutil.rmtree(sys.argv[1], ignore_errors=True)"
+
+
+@contextlib.contextmanager
+def temporary_folder(prefix: str) -> Iterator[tuple[Path, list[int]]]:
+    """Yields a new folder, and file descriptors for the processes that write to it.
+
+    Another process removes the folder when the block has ended, and so have all that have inherited the descriptors.
+    """
+    folder = tempfile.mkdtemp(prefix=prefix)
+    command = [sys.executable, "-I", "-S", "-c", _REMOVER, folder]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, start_new_session=True) as remover:
+        assert remover.stdin is not None
+        yield Path(folder), [remover.stdin.fileno()]

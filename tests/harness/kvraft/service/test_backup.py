@@ -1,0 +1,115 @@
+"""A backup is of one moment and keeps versions, and a restore shows all of it or nothing."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from kvraft.rpc import Err, PutArgs
+from kvraft.service import Refused, Unavailable
+from kvraft.service import kvraft_pb2 as pb
+from kvraft.service.client.backup_file import read_backup, writing_backup
+from kvraft.service.consensus.entry_kinds import RESTORE
+from kvraft.service.net import administration
+from kvraft.service.node.service_store import ServiceStore, parts_of
+from labrpc.errors import UsageError
+from tests.harness.kvraft.conftest import kvraft, on_loop
+
+KEYS = [(f"key {number}", f'ü\n"{number}\u2028', number + 1) for number in range(4500)]
+PARTS = [pb.RestoreRequest(attempt="a", number=number, part=part) for number, part in enumerate(parts_of(KEYS))]
+
+
+@pytest.fixture
+def file(tmp_path):
+    with writing_backup(tmp_path / "backup") as add:
+        add(KEYS)
+    return tmp_path / "backup"
+
+
+def test_what_is_restored_outlives_the_leader_and_is_backed_up_as_it_was(local, file, tmp_path):
+    cluster = local()
+    nodes = ["--nodes", ",".join(cluster.peers)]
+    assert kvraft("restore", str(file), *nodes).stdout == f"keys restored from {file}: 4,500\n"
+    cluster.stop(cluster.leader(), graceful=False)
+    assert kvraft("backup", str(tmp_path / "again"), *nodes).returncode == 0
+    assert (tmp_path / "again").read_bytes() == file.read_bytes()
+    with cluster.client() as client:
+        assert client.put("key 9", "next", 10) is Err.OK
+        with pytest.raises(Refused, match="not empty"):
+            client.restore(file)
+        assert len(next(client.watch_batches("", prefix=True))) > 1000
+
+
+def test_a_backup_holds_nothing_that_is_written_while_it_is_sent(local, file, monkeypatch):
+    def parts_with_a_write_between(keys):
+        for part in parts_of(keys):
+            yield part
+            cluster.node(0).store.put(PutArgs("key 4499", "late", 4500))
+
+    cluster = local(1)
+    monkeypatch.setattr(administration, "parts_of", parts_with_a_write_between)
+    with cluster.client() as client:
+        assert client.restore(file) == client.backup(file) == 4500
+        assert client.get("key 4499")[0] == "late"
+    assert list(read_backup(file)) == KEYS
+
+
+def test_nobody_sees_an_interrupted_restore_and_the_next_one_begins_anew(local, file):
+    cluster = local(1)
+    left = pb.RestoreRequest(attempt="b", part=pb.Part(keys=["left"], values=["over"], versions=[1]))
+    assert on_loop(cluster.node(cluster.leader()).commit(RESTORE + left.SerializeToString())).err == pb.OK
+    with cluster.client() as client:
+        for asked in (client.get_later("left", timeout=2), client.put_later("new", "v", 0, timeout=2)):
+            with pytest.raises(Unavailable, match="run kvraft restore again"):
+                asked.result()
+        with pytest.raises(Refused, match="being restored"):
+            client.backup(file)
+        client.restore(file)
+        assert [client.get(key)[1] for key in ("left", "new", "key 1")] == [0, 0, 2]
+
+
+def test_parts_may_come_twice_and_a_snapshot_between_them():
+    before, store, told = ServiceStore(), ServiceStore(), []
+    assert before.restore_part(PARTS[1]) == "another restore has begun"
+    before.restore_part(PARTS[0])
+    store.watch("", True, lambda *event: told.append(event[:3]))
+    asyncio.run(store.load(before.pieces(before.frozen()), 1))
+    assert [store.restore_part(PARTS[number]) for number in (1, 0, 1)] == [""] * 3
+    assert not told
+    assert [store.restore_part(PARTS[number]) for number in (2, 2, 0)] == [""] * 3
+    assert told == KEYS
+    assert len(store) == len(KEYS)
+
+
+@pytest.mark.parametrize(
+    ("harm", "told"),
+    [
+        (lambda data: data[: data.rindex(b"{")], "is cut short"),
+        (lambda data: data[:-200], "damaged in line"),
+        (lambda data: data.replace(b"key 77", b"key 78"), "has been changed"),
+        (lambda data: data.replace(b'"version":1', b'"version":2'), "of version 2"),
+        (lambda data: b"\x1f\x8b\xff", "is no backup"),
+    ],
+)
+def test_a_damaged_backup_is_refused_before_anything_is_changed(local, file, harm, told):
+    file.write_bytes(harm(file.read_bytes()))
+    cluster = local(1)
+    with cluster.client() as client, pytest.raises(UsageError, match=told):
+        client.restore(file)
+    assert not len(cluster.node(0).store)
+
+
+def test_a_backup_that_has_been_through_windows_is_the_same(file):
+    file.write_bytes(b"\xef\xbb\xbf" + file.read_bytes().replace(b"\n", b"\r\n") + b"\r\n")
+    assert list(read_backup(file)) == KEYS
+
+
+def test_a_backup_replaces_only_a_backup_and_only_when_it_is_whole(file):
+    with pytest.raises(TimeoutError), writing_backup(file):
+        raise TimeoutError
+    assert list(read_backup(file)) == KEYS
+    assert list(file.parent.iterdir()) == [file]
+    file.write_text("a thesis")
+    with pytest.raises(UsageError, match="is no backup"), writing_backup(file):
+        pass
