@@ -13,6 +13,7 @@ import io
 import json
 import runpy
 import sqlite3
+import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -129,6 +130,14 @@ def checking_register(folder: Path) -> Measured:
     return _checking("cas", 3, values=5)
 
 
+def writes(folder: Path) -> Measured:
+    """wall time of 10,000 puts: 3 nodes, 50 clients"""
+    with TemporaryDirectory() as out:
+        command = [sys.executable, "-m", "kvraft", "bench", "--nodes=3", "--clients=50", "--seconds=30"]
+        subprocess.run([*command, f"--json={out}/result"], check=True, capture_output=True)
+        return 10_000 / json.loads(Path(out, "result").read_bytes())["throughput"], None
+
+
 def grading(folder: Path) -> Measured:
     """Grading six Rafts, of which one spins and one votes twice: a test of each of 2A to 2D, 20 seeds."""
     from tester.cli import app
@@ -158,6 +167,7 @@ WORKS = {
         reading_log,
         checking_kv,
         checking_register,
+        writes,
         grading,
     )
 }

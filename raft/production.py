@@ -424,7 +424,9 @@ class ProductionRaft(Raft):
 
     def _may_lead_locked(self) -> bool:
         """Whether this server votes, or its removal is not committed: no other may have that entry (§4.2.2)."""
-        return self.me in self.membership.voters or self.me in self.memberships.at(self.commit_index).voters
+        # All changes but the last are committed, even if a restart has set commit_index back.
+        committed = self.memberships.at(max(self.commit_index, self.memberships.changed_at - 1))
+        return self.me in self.membership.voters or self.me in committed.voters
 
     def _decides_alone_locked(self) -> bool:
         return self.membership.voters == (self.me,)

@@ -73,10 +73,12 @@ class Administration:
 
     async def restore(self, file: Path, timeout: float) -> int:
         """Returns the number of keys."""
-        count = await asyncio.to_thread(lambda: sum(1 for _ in read_backup(file)))  # before anything is changed
+        count, key_bytes, value_bytes = await asyncio.to_thread(_measure, file)  # before anything is changed
         attempt = secrets.token_hex(8)
         for number, part in enumerate(parts_of(read_backup(file))):
-            request = pb.RestoreRequest(attempt=attempt, number=number, part=part)
+            request = pb.RestoreRequest(
+                attempt=attempt, number=number, part=part, key_bytes=key_bytes, value_bytes=value_bytes
+            )
             await self._ask_leader(functools.partial(self._unary, "Restore", request), timeout)
         return count
 
@@ -92,7 +94,8 @@ class Administration:
                 async with self._connections.open(node) as channel:
                     stub = rpc.KVStub(channel)
                     # The call itself may take long, so a node that hangs is found out first.
-                    await self._unary("Status", pb.StatusRequest(), stub, min(route.patience, seconds))
+                    status = await self._unary("Status", pb.StatusRequest(), stub, min(route.patience, seconds))
+                    route.learn(status.members)  # a leader that removes itself cannot name its successor
                     answer = await call(stub, seconds)
             except (grpc.aio.AioRpcError, TimeoutError) as error:
                 if isinstance(error, grpc.aio.AioRpcError):
@@ -110,6 +113,15 @@ class Administration:
             route.turn_away(node)
             await route.pause()
         raise Unavailable(f"no answer in time: {detail}")
+
+
+def _measure(file: Path) -> tuple[int, int, int]:
+    """The number of keys in a backup, and the bytes of its longest key and value. Raises: UsageError: it is damaged."""
+    count = key_bytes = value_bytes = 0
+    for key, value, _ in read_backup(file):
+        count += 1
+        key_bytes, value_bytes = max(key_bytes, len(key.encode())), max(value_bytes, len(value.encode()))
+    return count, key_bytes, value_bytes
 
 
 async def _next(call: Any, seconds: float) -> Any:

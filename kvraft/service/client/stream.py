@@ -20,7 +20,7 @@ from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.client.calls import Call
 from kvraft.service.client.connections import Connections
-from kvraft.service.node.settings import ADMITTED
+from kvraft.service.node.settings import ADMITTED, TAKES_MEMBERS
 
 __all__ = ["Stream"]
 
@@ -61,7 +61,7 @@ class Stream:
 
     async def open(self) -> None:
         """Opens the stream. Raises: AioRpcError: the node cannot be reached, or refuses this client."""
-        self._call = rpc.KVStub(self._channel).Pipeline(metadata=self._metadata)
+        self._call = rpc.KVStub(self._channel).Pipeline(metadata=(*self._metadata, TAKES_MEMBERS))
         if ADMITTED not in dict(await self._call.initial_metadata() or ()):
             await self._call.read()  # raises why
         self._reader = asyncio.get_running_loop().create_task(self._read())

@@ -61,6 +61,12 @@ class Administration:
             raise UsageError("a part of a backup needs an attempt, and for each key a value and a version above 0")
         if request.ByteSize() > (most := min(node.settings.limits.message_bytes, 12 << 20)):
             raise UsageError(f"a part of the backup has {request.ByteSize()} bytes, more than {most} (--max-message)")
+        limits = node.settings.limits
+        if request.key_bytes > limits.key_bytes or request.value_bytes > limits.value_bytes:
+            raise UsageError(
+                f"the backup needs nodes with --max-key {request.key_bytes} and --max-value {request.value_bytes} or "
+                f"more; these have {limits.key_bytes} and {limits.value_bytes}"
+            )
         for key, value in zip(part.keys, part.values, strict=True):
             if problem := node.problem(key, value):
                 raise UsageError(f"key {key[:80]!r}: {problem} (--max-key, --max-value)")

@@ -18,7 +18,7 @@ from kvraft.service.net.streams import Outbox, Streams
 from kvraft.service.net.watches import Watch
 from kvraft.service.node import Node, Operation
 from kvraft.service.node.reads import READ_MODES, Gets
-from kvraft.service.node.settings import ADMITTED, CLIENT_MESSAGE_BYTES
+from kvraft.service.node.settings import ADMITTED, CLIENT_MESSAGE_BYTES, TAKES_MEMBERS
 
 __all__ = ["Clients"]
 
@@ -87,7 +87,8 @@ class Clients(Administration, Listener):
         try:
             with self.streams.one(), contextlib.ExitStack() as stack:
                 await context.send_initial_metadata(((ADMITTED, "yes"),))
-                stack.enter_context(self._telling_members(lambda new: outbox.announce(pb.ResultBatch(members=new))))
+                if TAKES_MEMBERS in dict(context.invocation_metadata() or ()).items():
+                    stack.enter_context(self._telling_members(lambda new: outbox.announce(pb.ResultBatch(members=new))))
                 self.node.listeners.tell("client_connected", len(self.streams))
                 while (batch := await context.read()) is not grpc.aio.EOF:
                     size, most = batch.ByteSize(), limits.message_bytes

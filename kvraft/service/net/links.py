@@ -188,6 +188,7 @@ class Link:
                 async with self.links.connect(self.address) as channel:
                     await self._exchange(channel)
             except (grpc.RpcError, TimeoutError, asyncio.CancelledError) as error:
+                self.links.node.members.outdated.discard(self.peer)
                 self._complain(error)
                 if isinstance(error, TimeoutError):
                     self._patience = min(2 * self._patience, CONNECT_SECONDS[1])

@@ -12,12 +12,14 @@ import grpc.aio
 
 __all__ = ["Outbox", "Streams", "until_the_caller_leaves"]
 
-_GONE = (grpc.RpcError, asyncio.InvalidStateError, grpc.aio.UsageError, grpc.aio.InternalError)
 
-
-def until_the_caller_leaves() -> contextlib.AbstractContextManager[None]:
-    """Ends its block without an error if a write fails because the other side is gone."""
-    return contextlib.suppress(*_GONE)
+@contextlib.contextmanager
+def until_the_caller_leaves() -> Iterator[None]:
+    """Ends a handler as cancelled if the caller is gone at a write. gRPC logs a traceback at any other end."""
+    try:
+        yield
+    except grpc.aio.InternalError:
+        raise asyncio.CancelledError from None
 
 
 class Streams:
@@ -108,7 +110,7 @@ class Outbox:
                     await self._context.write(message)
                 self.expected -= count
                 self._said.set()
-        except _GONE:
+        except (grpc.RpcError, asyncio.InvalidStateError, grpc.aio.UsageError, grpc.aio.InternalError):
             pass  # the other side is gone
         finally:
             self._said.set()

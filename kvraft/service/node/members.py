@@ -26,7 +26,7 @@ class Members:
     """Knows who the members are and where, and changes that if the node leads.
 
     Attributes:
-        outdated: peers whose program knew only format 1 when they were last reached.
+        outdated: peers that can be reached, and whose program knows only format 1.
         removed: set when this node has learnt that it is no member any more.
     """
 

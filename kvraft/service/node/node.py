@@ -412,6 +412,8 @@ class Node:
         """Marks the data directory. That happens once in its life, so the event loop may wait for the disk."""
         if self.format < FORMAT:
             self.format = FORMAT
+            for peer in self.members.outdated:  # it gets no new stream
+                self.raft.loop.call_soon(self.transport.reset, peer)
             try:
                 mark_format_2(self.settings)
             except OSError as error:

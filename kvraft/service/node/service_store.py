@@ -149,6 +149,8 @@ class ServiceStore(Store):
 
     def _obstacle(self, request: Any) -> str:
         if self._entries and not self.is_restoring:
+            if request.number:
+                return "a restore has ended, this one or another; compare a new backup with the file to see which"
             return f"the store is not empty (keys: {len(self)}), and versions never go back; restore into a new cluster"
         attempt, number = self._entries.get(_PROGRESS, _NOTHING)
         return "another restore has begun" if request.number > (number if attempt == request.attempt else 0) else ""

@@ -18,6 +18,9 @@ __all__ = ["Limits", "Settings", "Tls", "check_pem_files", "parse_peers", "read_
 ADMITTED = "admitted"
 """The key of the metadata by which a node admits a client's stream. Other metadata may come before a refusal."""
 
+TAKES_MEMBERS = ("takes-members", "yes")
+"""The metadata of a client that wants to be told the members on its stream."""
+
 MOST_OPERATION_BYTES = 8 << 20
 """Most bytes of a key with its value that a cluster can be configured to take."""
 

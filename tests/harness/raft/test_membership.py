@@ -207,6 +207,18 @@ def test_a_server_whose_removal_is_not_committed_still_stands_without_its_own_vo
     assert servers.stand(0, 1)
 
 
+def test_an_added_server_stands_then_too_though_it_has_forgotten_what_was_committed(led_by_0):
+    servers = led_by_0(1)
+    servers[0].start("x")
+    servers[0].change_members(Membership.adding)
+    servers.send(0, 1, times=4)
+    assert servers.stand(1, 0)
+    servers.send(1, 0)
+    assert servers.remove(1, 1)
+    servers.restart(1)
+    assert servers.stand(1, 0)
+
+
 def test_a_removed_server_deposes_nobody(led_by_0):
     """§4.2.3."""
     servers = led_by_0()

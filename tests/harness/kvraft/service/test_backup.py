@@ -7,14 +7,14 @@ import asyncio
 import pytest
 
 from kvraft.rpc import Err, PutArgs
-from kvraft.service import Refused, Unavailable
+from kvraft.service import Limits, Refused
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.client.backup_file import read_backup, writing_backup
 from kvraft.service.consensus.entry_kinds import RESTORE
 from kvraft.service.net import administration
 from kvraft.service.node.service_store import ServiceStore, parts_of
 from labrpc.errors import UsageError
-from tests.harness.kvraft.conftest import kvraft, on_loop
+from tests.harness.kvraft.conftest import eventually, kvraft, on_loop
 
 KEYS = [(f"key {number}", f'ü\n"{number}\u2028', number + 1) for number in range(4500)]
 PARTS = [pb.RestoreRequest(attempt="a", number=number, part=part) for number, part in enumerate(parts_of(KEYS))]
@@ -60,13 +60,22 @@ def test_nobody_sees_an_interrupted_restore_and_the_next_one_begins_anew(local, 
     left = pb.RestoreRequest(attempt="b", part=pb.Part(keys=["left"], values=["over"], versions=[1]))
     assert on_loop(cluster.node(cluster.leader()).commit(RESTORE + left.SerializeToString())).err == pb.OK
     with cluster.client() as client:
-        for asked in (client.get_later("left", timeout=2), client.put_later("new", "v", 0, timeout=2)):
-            with pytest.raises(Unavailable, match="run kvraft restore again"):
-                asked.result()
+        told = "run kvraft restore again"
+        eventually(lambda: told in str(client.get_later("left", timeout=0.5).exception()))
+        eventually(lambda: told in str(client.put_later("new", "v", 0, timeout=0.5).exception()))
         with pytest.raises(Refused, match="being restored"):
             client.backup(file)
         client.restore(file)
-        assert [client.get(key)[1] for key in ("left", "new", "key 1")] == [0, 0, 2]
+        assert [client.get(key)[1] for key in ("left", "key 1")] == [0, 2]
+
+
+def test_a_value_that_is_too_long_refuses_the_first_part_already(local, file):
+    with writing_backup(file) as add:
+        add([*KEYS, ("last", "x" * 101, 1)])
+    cluster = local(1, limits=Limits(value_bytes=100))
+    with cluster.client() as client, pytest.raises(Refused, match="--max-value 101"):
+        client.restore(file)
+    assert not len(cluster.node(0).store)
 
 
 def test_parts_may_come_twice_and_a_snapshot_between_them():

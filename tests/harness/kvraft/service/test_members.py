@@ -73,6 +73,14 @@ def test_changes_that_would_do_harm_are_refused_and_the_others_may_be_repeated(l
         eventually(cluster.node(2).members.removed.is_set)
 
 
+def test_a_client_that_knows_only_the_leader_removes_it(local):
+    cluster = local()
+    leader = cluster.leader()
+    eventually(lambda: cluster.node(leader).raft.commit_index)
+    with Client([cluster.peers[leader]], timeout=60) as client:
+        assert {member.id for member in client.change_members(remove=leader)} == {0, 1, 2} - {leader}
+
+
 def test_a_client_without_a_certificate_changes_no_members(local, tmp_path):
     authority = make_authority(tmp_path)
     cluster = local(1, tls=Tls(*make_certificate(authority, "node"), authority))
@@ -129,8 +137,8 @@ def test_a_node_of_the_first_release_works_with_new_ones_and_holds_changes_back(
                     operator.change_members(remove=1)
             finally:
                 old.terminate()
-        cluster.start(2)
         eventually(lambda: not cluster.node(0).members.outdated)
+        cluster.start(2)
         client.change_members(remove=1)
         assert client.get("k7")[:2] == ("by both", 31)
     cluster.stop(2)
