@@ -92,7 +92,8 @@ class Admission:
         elif shown.get("nodes") != str(settings.founding_size):
             problem = f"this cluster has {settings.founding_size} nodes, the caller's {shown.get('nodes')} (--peers)"
         elif shown.get("election") != settings.timing.text:
-            problem = f"this node's election timeout is {settings.timing.text} s, the caller's {shown.get('election')}"
+            timeouts = f"{settings.timing.text} s, the caller's {shown.get('election')}"
+            problem = f"node {settings.id}'s election timeout is {timeouts} (--election)"
         elif to != str(settings.id) and to not in predecessors:
             problem = f"this is node {settings.id}, not {to}: the caller's list of peers differs, or --id is wrong"
         elif is_possible and self._node.is_started and self._node.members.committed.has_removed(int(sender)):

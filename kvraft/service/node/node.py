@@ -376,7 +376,9 @@ class Node:
             problem = self.store.restore_part(pb.RestoreRequest.FromString(command.removeprefix(RESTORE)))
             return pb.Result(err=pb.INVALID if problem else pb.OK, detail=problem)
         members = self.raft.memberships.at(self.store.index)
-        log.info("node %d: voters %s, learners %s", self.settings.id, list(members.voters), list(members.learners))
+        log.info(
+            "from entry %d on: voters %s, learners %s", self.store.index, list(members.voters), list(members.learners)
+        )
         self.members_changed()
         return pb.Result(err=pb.OK)
 

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
-from kvraft.service.client import AsyncClient
+from kvraft.service.client import AsyncClient, Unavailable
 from kvraft.service.node.identity import joined_with
 from kvraft.service.node.settings import Tls
 from labrpc.errors import UsageError
 
 __all__ = ["join"]
 
-JOIN_SECONDS = 60.0
+log = logging.getLogger("kvraft")
+
+QUIET_SECONDS, JOIN_SECONDS = 2.0, 60.0
 
 
 async def join(
@@ -31,15 +35,23 @@ async def join(
     async with AsyncClient(nodes, token=token) as client:
         if tls is not None:
             client.connections.credentials = tls.channel_credentials()
-        found = await client.administration.change_members(None, "", JOIN_SECONDS)
+        found = await _members(client)
     member = next((each for each in found.members if each.id == id), None)
     if found.cluster != cluster:
         raise UsageError(f"--join leads to cluster {found.cluster!r}, and --cluster says {cluster!r}")
     if member is None:
-        raise UsageError(f"node {id} is no member of the cluster; kvraft member add ADDRESS tells the --id to use")
+        raise UsageError(f"node {id} is no member of the cluster; see kvraft member list, or kvraft member add")
     if member.is_voter:
         raise UsageError(
             f"node {id} is a voter, and {data} does not hold what it has promised. Name its directory; if that is "
             f"lost: kvraft member replace {id} {member.address}"
         )
     return list(found.addresses), found.founders
+
+
+async def _members(client: AsyncClient) -> Any:
+    try:
+        return await client.administration.change_members(None, "", QUIET_SECONDS)
+    except Unavailable as error:
+        log.warning("--join tries on for %g s: %s", JOIN_SECONDS, error)
+    return await client.administration.change_members(None, "", JOIN_SECONDS)

@@ -28,10 +28,16 @@ TokenFile = Annotated[
     Path | None, typer.Option(envvar="KVRAFT_TOKEN_FILE", help="A file with the token that clients must show.")
 ]
 Authority = Annotated[
-    Path | None, typer.Option("--tls-ca", help="PEM file of the authority that signed the certificates.")
+    Path | None,
+    typer.Option("--tls-ca", envvar="KVRAFT_TLS_CA", help="PEM file of the authority that signed the certificates."),
 ]
-Certificate = Annotated[Path | None, typer.Option("--tls-cert", help="PEM file of this program's own certificate.")]
-Key = Annotated[Path | None, typer.Option("--tls-key", help="PEM file of the key of --tls-cert.")]
+Certificate = Annotated[
+    Path | None,
+    typer.Option("--tls-cert", envvar="KVRAFT_TLS_CERT", help="PEM file of this program's own certificate."),
+]
+Key = Annotated[
+    Path | None, typer.Option("--tls-key", envvar="KVRAFT_TLS_KEY", help="PEM file of the key of --tls-cert.")
+]
 Timeout = Annotated[float, typer.Option(help="Seconds that the operation may take, retries included.")]
 AsJson = Annotated[bool, typer.Option("--json", help="Print one JSON object a line, for programs.")]
 
