@@ -14,7 +14,7 @@ from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.events import Listener
 from kvraft.service.net.administration import Administration
 from kvraft.service.net.authentication import Admission
-from kvraft.service.net.streams import Outbox, Streams
+from kvraft.service.net.streams import Outbox, Streams, greet
 from kvraft.service.net.watches import Watch
 from kvraft.service.node import Node, Operation
 from kvraft.service.node.reads import READ_MODES, Gets
@@ -86,7 +86,7 @@ class Clients(Administration, Listener):
         outbox = Outbox(context, self._gather)
         try:
             with self.streams.one(), contextlib.ExitStack() as stack:
-                await context.send_initial_metadata(((ADMITTED, "yes"),))
+                await greet(context, (ADMITTED, "yes"))
                 if TAKES_MEMBERS in dict(context.invocation_metadata() or ()).items():
                     stack.enter_context(self._telling_members(lambda new: outbox.announce(pb.ResultBatch(members=new))))
                 self.node.listeners.tell("client_connected", len(self.streams))
@@ -157,6 +157,7 @@ class Clients(Administration, Listener):
         await self._admit_one_more(self.watches, "watches are open", context, is_final=True)
         watch, most = Watch(self.node, request, context), self.node.settings.limits.watch_events
         with self.watches.one(), self._telling_members(watch.tell_members):
+            await greet(context)
             await watch.run()
             await context.abort(
                 grpc.StatusCode.RESOURCE_EXHAUSTED, f"more than {most} changes, or too long ones, waited; watch again"

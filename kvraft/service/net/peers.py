@@ -19,7 +19,7 @@ import grpc.aio
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.events import Listener
 from kvraft.service.net.authentication import Admission, host_of
-from kvraft.service.net.streams import Outbox, Streams
+from kvraft.service.net.streams import Outbox, Streams, greet
 from kvraft.service.net.warnings import Warnings
 from kvraft.service.node import Node
 from kvraft.service.node.identity import FORMAT
@@ -62,7 +62,7 @@ class Peers(Listener):
         check = self.node.raft.loop.call_later(CALL_BACK_SECONDS, self._check_way_back, peer, host_of(context))
         try:
             with self.streams.one(), self._streams_of[peer].one():
-                await context.send_initial_metadata((("format", str(FORMAT)),))
+                await greet(context, ("format", str(FORMAT)))
                 while (frame := await context.read()) is not grpc.aio.EOF:
                     try:
                         self.node.raft.on_request(

@@ -10,7 +10,7 @@ from typing import Any
 import grpc
 import grpc.aio
 
-__all__ = ["Outbox", "Streams", "until_the_caller_leaves"]
+__all__ = ["Outbox", "Streams", "greet", "until_the_caller_leaves"]
 
 
 @contextlib.contextmanager
@@ -20,6 +20,15 @@ def until_the_caller_leaves() -> Iterator[None]:
         yield
     except grpc.aio.InternalError:
         raise asyncio.CancelledError from None
+
+
+async def greet(context: Any, *metadata: tuple[str, str]) -> None:
+    """Sends the initial metadata, even if the handler is cancelled meanwhile: gRPC would send it again, and fail."""
+    sending = asyncio.ensure_future(context.send_initial_metadata(metadata))
+    try:
+        await asyncio.shield(sending)
+    finally:
+        await sending
 
 
 class Streams:

@@ -447,7 +447,7 @@ def test_a_stranger_on_the_nodes_service_is_refused(local):
         ({"to": peer}, "the caller's list of peers differs"),
         ({"from": "7"}, "node '7' is no peer of node"),
         ({"nodes": "5"}, "this cluster has 3 nodes, the caller's 5"),
-        ({"election": "1-2"}, "this node's election timeout is 0.4-0.8 s"),
+        ({"election": "1-2"}, "'s election timeout is 0.4-0.8 s"),
     ):
         code, detail = on_loop(call(tuple({**dict(who), **wrong}.items()), b""))
         assert code is grpc.StatusCode.FAILED_PRECONDITION

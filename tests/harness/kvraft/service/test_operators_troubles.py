@@ -16,6 +16,7 @@ from kvraft.rpc import Err
 from kvraft.service import AsyncClient, Client, Limits, Listener, Refused, Tls, Unavailable
 from kvraft.service.client.background_loop import background_loop
 from kvraft.service.client.connections import Connections
+from kvraft.service.net.streams import Streams, greet
 from kvraft.service.node.settings import parse_peers
 from kvraft.service.process.cluster import node_ports
 from labrpc.errors import UsageError
@@ -178,3 +179,21 @@ def _runs(process):
         return process.status() != psutil.STATUS_ZOMBIE
     except psutil.NoSuchProcess:
         return False
+
+
+def test_a_stream_that_is_ended_while_it_greets_finishes_its_greeting():
+    streams, sent = Streams(), []
+
+    class Context:
+        async def send_initial_metadata(self, metadata):
+            streams.end()
+            await asyncio.sleep(0.01)
+            sent.append(metadata)
+
+    async def handler():
+        with streams.one():
+            await greet(Context(), ("a", "b"))
+            sent.append("more")
+
+    asyncio.run(handler())
+    assert sent == [(("a", "b"),)]
