@@ -50,7 +50,7 @@ def _add(nodes: Nodes, places: list[int], instead_of: int | None = None) -> None
         address = nodes.addresses[place]
         nodes.ids[place] = next(each.id for each in _change(nodes, instead_of, address) if each.address == address)
         nodes.start(place)
-    _until(lambda: all(nodes.seen[place].state == "up" and nodes.seen[place].is_voter for place in places))
+    _until(lambda: all(nodes.seen[place].commit and nodes.seen[place].is_voter for place in places))
 
 
 def _change(nodes: Nodes, remove: int | None, add: str) -> list[Member]:

@@ -63,7 +63,7 @@ def _demonstrate(console: Console, runs: int, mutant_name: str) -> int:
 
     _title(console, f"2. A Raft that {mutant.title}")
     console.print(Text(f"“{mutant.misconception}” ({mutant.section} says otherwise)"))
-    console.print(Syntax(mutant.difference(root), "diff", background_color="default"))
+    console.print(Syntax(mutant.difference(root), "diff", background_color="default", word_wrap=True))
     broken = ["-m", "2A", "--runs", str(_BROKEN_RUNS), "-n", "0", "-x", "-q", "--solution", str(solution)]
     results = _FOLDER / "results.xml"
     if _pytest(console, here, [labs, *broken, f"--junitxml={results}"]) != 1:

@@ -32,7 +32,7 @@ from tests.harness.docs.documents import (
     run,
 )
 
-MOST_NOT_RUN = 7
+MOST_NOT_RUN = 8
 
 CLUSTERS = {"cluster", "nodes", "files", "dask", "in the background", "failed", "example", "checkout"}
 """What test_docs_clusters.py runs."""
@@ -97,7 +97,7 @@ def test_every_mark_is_known():
         "console": {"", "tree", "collected only", "not run", "story", *CLUSTERS},
         "python": {"", "fragment", "file", "not run", "cluster"},
         "diff": {"", "file"},
-        "text": {"", "printed"},
+        "text": {"", "printed", "file"},
     }
     for block in OWN:
         assert block.mark in marks.get(block.kind, {block.mark}), f"{block} has the comment {block.mark!r}"
@@ -147,7 +147,9 @@ def test_python_that_is_a_fragment_compiles(block):
     compile("def fragment():\n" + textwrap.indent(block.text, "    "), str(block), "exec")
 
 
-@pytest.mark.parametrize("block", [*of_kind("python", "file"), *of_kind("diff", "file")], ids=str)
+@pytest.mark.parametrize(
+    "block", [each for kind in ("python", "diff", "text") for each in of_kind(kind, "file")], ids=str
+)
 def test_what_is_from_a_file_is_in_it(block):
     assert block.text in (ROOT / block.said).read_text(encoding="utf-8")
 

@@ -517,11 +517,18 @@ def test_nodes_in_every_kind_of_trouble_come_back(tmp_path, monkeypatch):
         )
         for number, fault in enumerate(FAULTS)
     ]
-    options = Options(nodes=3, seconds=plan[-1].at + 2, clients=4, rate=100, election=(0.4, 0.8))
+    options = Options(nodes=3, seconds=100, clients=4, rate=100, election=(0.4, 0.8))
     run = Run(SCENARIOS["mixed"], options, tmp_path)
     run.plan = plan
     monkeypatch.setenv("PYTHONPATH", str(ROOT), prepend=os.pathsep)
-    outcome = run.run()
+
+    def stop_at_an_answer_after_the_faults():  # a change of members takes as long as the machine needs
+        happened = run.progress.happened
+        is_over = len(happened) == len(plan) and all(each.ended for each in happened)
+        if is_over and run.recording.next_answer(max(each.ended for each in happened)) is not None:
+            run.stop.set()
+
+    outcome = run.run(stop_at_an_answer_after_the_faults)
     assert outcome.held, outcome.promises
     assert {each.step.fault for each in outcome.happened} == set(FAULTS)
     assert not [note for note in outcome.notes if "failed" in note]

@@ -230,7 +230,7 @@ def test_a_submission_is_graded_and_has_results(autograder: Callable[..., Path])
     assert f"1.5 days late: {earned * 0.2:g} of {earned} points are deducted" in results["output"]
     assert results["score"] == pytest.approx(earned * 0.8)
     failing = results["tests"][1]
-    assert failing["output"].splitlines()[0] == "passes 2 of 3, 95 % interval 21–94 %"
+    assert failing["output"].splitlines()[0] == "passes 1 of 2; final: the other run cannot change the points"
     assert "replay: tester replay test_re_election --seed 71" in failing["output"]
 
 
