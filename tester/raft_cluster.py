@@ -93,6 +93,10 @@ class RaftCluster(Cluster):
         Raises:
             AssertionError: two reachable servers lead the same term, or there is no leader after the last round.
         """
+        return self.leader_and_term()[0]
+
+    def leader_and_term(self) -> tuple[int, int]:
+        """As `one_leader`, but also returns the term that the server leads."""
         for _ in range(10):
             self.sleep(self.random.between(0.45, 0.55))
             leaders: dict[int, list[int]] = {}
@@ -107,7 +111,7 @@ class RaftCluster(Cluster):
                         f"servers {_and(found)} both lead term {term} (§5.2: at most one leader a term)"
                     )
             if leaders:
-                return leaders[max(leaders)][0]
+                return leaders[max(leaders)][0], max(leaders)
         # For a student who has only begun to write Raft, the timeline is still empty: give a hint here.
         silence = (
             "" if self.rpc_count() else "; no server has called another yet (§5.2: a candidate asks all for votes)"

@@ -157,16 +157,14 @@ def test_rejoin(raft_cluster):
     cluster.connect(second)
     cluster.one(105, 3, retry=True)
 
-    def client(server: int) -> None:
+    def client(server: int, later_term: int) -> None:
         """Starts commands at `server` until it is deposed. It may lead again, in a later term, a moment after that."""
-        first = None
         patience = cluster.now + 2 * ELECTION_TIMEOUT
         while (started := cluster.server(server).start(cluster.command())) is not None and started[2]:
-            first = started[1] if first is None else first
-            if started[1] != first:
+            if (term := started[1]) >= later_term:
                 return
             assert cluster.now < patience, (
-                f"server {server} still leads term {first}, {2 * ELECTION_TIMEOUT:g} s after it was connected again to "
+                f"server {server} still leads term {term}, {2 * ELECTION_TIMEOUT:g} s after it was connected again to "
                 "the leader of a later term (§5.1: who hears of a later term becomes a follower)"
             )
             cluster.sleep(cluster.random.between(0, 0.005))
@@ -174,8 +172,8 @@ def test_rejoin(raft_cluster):
     for _ in range(5):
         deposed = cluster.one_leader()
         cluster.disconnect(deposed)
-        cluster.one_leader()
-        clients = [cluster.spawn(lambda deposed=deposed: client(deposed)) for _ in range(20)]
+        _, term = cluster.leader_and_term()
+        clients = [cluster.spawn(lambda deposed=deposed, term=term: client(deposed, term)) for _ in range(20)]
         cluster.connect(deposed)
         for task in clients:
             task.join()

@@ -32,7 +32,7 @@ from tests.harness.docs.documents import (
     run,
 )
 
-MOST_NOT_RUN = 8
+MOST_NOT_RUN = 7
 
 CLUSTERS = {"cluster", "nodes", "files", "dask", "in the background", "failed", "example", "checkout"}
 """What test_docs_clusters.py runs."""
