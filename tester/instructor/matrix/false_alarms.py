@@ -221,7 +221,7 @@ def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Ta
     for name, trial in _failed(tallies):
         verdict += f"\n\n- {name}, `{trial.test}` under seed {trial.seed}: {trial.verdict}"
     links = {name: f"[{name}](../raft/raft.py)" if name == REFERENCE else
-             f"[{name}](../{CORRECT.as_posix()}/{name})" for name in designs}  # fmt: skip
+             f"[{name}](../{CORRECT.as_posix()}/{name}/variant.toml)" for name in designs}  # fmt: skip
     lacks = "".join(
         f"`{test}` is not run on {name}: it demands something that a correct solution need not have.\n\n"
         for name, variant in designs.items()
