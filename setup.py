@@ -19,7 +19,7 @@ RELEASE = Path("tester", "instructor", "release", "release.toml")
 
 GITIGNORE = Path(".gitignore")
 
-PACKAGES = ("kvraft", "labrpc", "raft", "raftlab", "tester")
+PACKAGES = ("kvraft", "labrpc", "mapreduce", "raft", "raftlab", "shardkv", "tester")
 
 
 def material() -> list[str]:

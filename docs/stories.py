@@ -35,11 +35,13 @@ from typing import Any
 from unittest import mock
 
 from labrpc.errors import InvariantViolation, UsageError
-from tester.attempts.attempt import attempt
+from tester.attempts.attempt import Attempt, attempt
 from tester.attempts.graded import GradedTest, graded_test
 from tester.failures.evidence import Evidence, verdict
 from tester.instructor import mutants
 from tester.run import Options, Run
+from tester.shrink.delta_debugging import parse_budget
+from tester.shrink.run import shrink_run
 from tester.timeline import terminal
 from tester.timeline.journal_reader import read
 from tester.timeline.run_elements import Reading
@@ -73,6 +75,8 @@ class Block:
         full: whether it has `--full`.
         without: leaves out the rows that match this pattern.
         picture: whether to draw the rows as a picture.
+        shrunk: whether the report is that of `--shrink`. Such a block must be the story's last.
+        only: leaves out the rows that do not match this pattern.
     """
 
     name: str
@@ -83,6 +87,11 @@ class Block:
     full: bool = False
     without: str = ""
     picture: bool = False
+    shrunk: bool = False
+    only: str = ""
+
+    def shows(self, row: str) -> bool:
+        return bool(re.search(self.only, row)) and not (self.without and re.search(self.without, row))
 
     @property
     def command(self) -> str:
@@ -174,7 +183,9 @@ def told(story: Story) -> dict[str, str]:
             reading = read(run.clusters[-1].journal)
             made = {}
             for block in story.blocks:
-                if block.rows is not None:
+                if block.shrunk:
+                    text = _shrunk(story, test, ended, block)
+                elif block.rows is not None:
                     text = _report(story, test, run, error, block)
                 else:
                     text = _timeline(reading, error, block)
@@ -214,6 +225,16 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
     return _console(command, ["…", *head, *left, *kept, "…"])
 
 
+def _shrunk(story: Story, test: GradedTest, ended: Attempt, block: Block) -> str:
+    """What pytest prints with --shrink, from the decisions that remain on."""
+    shrunk = shrink_run(ended, budget=parse_budget("300runs"))
+    with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
+        lines = Evidence(ended.run, shrunk.error, story.test).report(place="", shrunk_from=shrunk.before).splitlines()
+    begins = next(number for number, each in enumerate(lines) if " remain" in each)
+    shown = [line if block.shows(line) else "…" for line in lines[begins:]]
+    return _console(f"pytest {test.file}::{story.test} --seed {story.seed} --shrink", ["…", *shown, "…"])
+
+
 def _rows(reading: Reading, error: Exception, block: Block) -> list[Any]:
     rows = terminal.lines(
         reading,
@@ -230,7 +251,7 @@ def _rows(reading: Reading, error: Exception, block: Block) -> list[Any]:
 def _timeline(reading: Reading, error: Exception, block: Block) -> str:
     shown = ["…"]
     for row in _rows(reading, error, block):
-        if block.without and re.search(block.without, row.plain):
+        if not block.shows(row.plain):
             shown += [] if shown[-1] == "…" else ["…"]
         else:
             shown.append(row.plain.rstrip())

@@ -13,12 +13,17 @@ from labrpc.disk_persister import DiskPersister
 from labrpc.errors import HarnessError, InvariantViolation, UsageError
 from labrpc.persister import MemoryPersister, Persister
 from labrpc.server_api import Annotation, ClientEnd, annotate, rpc
+from labrpc.sharding import SHARDS, Configuration, shard_of
+from labrpc.value_disk import Disk
 from labrpc.wal import DiskCorruption
 
 __all__ = [
+    "SHARDS",
     "Annotation",
     "ClientEnd",
     "CodecError",
+    "Configuration",
+    "Disk",
     "DiskCorruption",
     "DiskPersister",
     "HarnessError",
@@ -31,4 +36,5 @@ __all__ = [
     "encode",
     "message",
     "rpc",
+    "shard_of",
 ]

@@ -20,6 +20,7 @@ from labrpc.codec import decode_record, encode
 from labrpc.disturbance import Disturbance
 from labrpc.errors import CodeFault, HarnessError, UsageError
 from labrpc.event_loop import EventLoop, HarnessTask
+from labrpc.host_names import host_order, host_title
 from labrpc.journal import (
     Annotated,
     AnnotationEnded,
@@ -38,7 +39,7 @@ from labrpc.journal import (
     Sent,
     Stopped,
 )
-from labrpc.network import Network, host_title, is_clerk
+from labrpc.network import Network
 from labrpc.persister import MemoryPersister
 from labrpc.random_streams import Streams
 from labrpc.run_state import Node, Rpc
@@ -163,7 +164,7 @@ class Coordinator(EventLoop):
     @property
     def hosts(self) -> list[str]:
         """All hosts that have ever been started: servers by number, then clerks by number."""
-        return sorted(self._nodes, key=lambda name: (is_clerk(name), int(name.removeprefix("c"))))
+        return sorted(self._nodes, key=host_order)
 
     def threads_of(self, name: str) -> str:
         """The threads of host `name` after the run has ended and before it is closed, one block each; "" if it is down.

@@ -4,7 +4,7 @@
 
 Two runs are the same run if their journals' hashes are equal. What servers print or annotate, and the texts of
 diagnoses, are in the journal but not in the hash: they may hold addresses and paths.
-`at` is nanoseconds of the run's own time since it began. Hosts are named as in `labrpc.network`.
+`at` is nanoseconds of the run's own time since it began. Hosts are named as in `labrpc.host_names`.
 
 A journal's file begins with a line that names the format and its version. Frames follow: each is a length of four bytes
 (big-endian) and an event in MessagePack. An empty frame ends the file. docs/journal.md lists the events and their

@@ -7,18 +7,18 @@ about the n-th message of a link is decision n of a named stream, such as `net/0
 beginning of a fault is an event of its kind, such as `event/cut`, which a shrunk run can leave out. The end of a fault
 does no harm and is never left out.
 
-Hosts are named: servers "0", "1", …, clerks "c0", "c1", …; methods take a server's number or a name.
+Methods take a server's number or a host's name; see `labrpc.host_names`.
 """
 
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from labrpc.errors import UsageError
+from labrpc.host_names import host_order, host_title, is_clerk
 from labrpc.network_climate import Climate
 from labrpc.random_streams import Events, Stream, Streams
 
@@ -128,6 +128,8 @@ class Network:
         """Whether any link may be closed. False lets the common case skip the look-ups."""
         self._counts: dict[str, Counts] = {}
         self.total = Counts()
+        self.name_of: Callable[[int | str], str] = str
+        """Gives the name of the host that a test means. A cluster whose servers have names replaces it."""
         self.listeners: list[Listener] = []
         """Called with (kind, detail) when a fault begins or ends, for the journal."""
         self.clock_listeners: list[Callable[[str, int, int], None]] = []
@@ -201,31 +203,31 @@ class Network:
 
     def disconnect(self, host: int | str) -> None:
         """Cuts `host` from everybody, both ways."""
-        if not self._events.happens("disconnect", _name(host)):
+        if not self._events.happens("disconnect", self.name_of(host)):
             return
-        self._isolated.add(_name(host))
-        self._changed("disconnect", _name(host))
+        self._isolated.add(self.name_of(host))
+        self._changed("disconnect", self.name_of(host))
 
     def connect(self, host: int | str) -> None:
         """Ends `disconnect`. Cuts and partitions stay."""
-        self._isolated.discard(_name(host))
-        self._changed("connect", _name(host))
+        self._isolated.discard(self.name_of(host))
+        self._changed("connect", self.name_of(host))
 
     def is_connected(self, host: int | str) -> bool:
         """Whether `host` is neither disconnected nor deleted."""
-        return _name(host) not in self._isolated and _name(host) not in self._deleted
+        return self.name_of(host) not in self._isolated and self.name_of(host) not in self._deleted
 
     def cut(self, source: int | str, target: int | str) -> None:
         """Loses everything that `source` sends to `target`. The other direction stays open."""
-        if not self._events.happens("cut", f"{_name(source)}->{_name(target)}"):
+        if not self._events.happens("cut", f"{self.name_of(source)}->{self.name_of(target)}"):
             return
-        self._cut.add((_name(source), _name(target)))
-        self._changed("cut", f"{_name(source)}->{_name(target)}")
+        self._cut.add((self.name_of(source), self.name_of(target)))
+        self._changed("cut", f"{self.name_of(source)}->{self.name_of(target)}")
 
     def mend(self, source: int | str, target: int | str) -> None:
         """Ends `cut`."""
-        self._cut.discard((_name(source), _name(target)))
-        self._changed("mend", f"{_name(source)}->{_name(target)}")
+        self._cut.discard((self.name_of(source), self.name_of(target)))
+        self._changed("mend", f"{self.name_of(source)}->{self.name_of(target)}")
 
     def enable(self, source: int | str, target: int | str, enabled: bool) -> None:
         """Opens or closes both directions between `source` and `target`, for requests and for replies."""
@@ -239,7 +241,7 @@ class Network:
             UsageError: a host is in two groups.
         """
         assigned: dict[str, int] = {}
-        named = [[_name(host) for host in group] for group in groups]
+        named = [[self.name_of(host) for host in group] for group in groups]
         for number, group in enumerate(named):
             for host in group:
                 if assigned.setdefault(host, number) != number:
@@ -262,14 +264,14 @@ class Network:
 
         `add_server` ends this.
         """
-        self._deleted.add(_name(server))
-        self._changed("delete", _name(server))
+        self._deleted.add(self.name_of(server))
+        self._changed("delete", self.name_of(server))
 
     def add_server(self, server: int | str) -> None:
         """Puts a deleted server back on the network. Called when it restarts."""
-        if _name(server) in self._deleted:
-            self._deleted.discard(_name(server))
-            self._changed("add", _name(server))
+        if self.name_of(server) in self._deleted:
+            self._deleted.discard(self.name_of(server))
+            self._changed("add", self.name_of(server))
 
     def is_open(self, source: str, target: str) -> bool:
         """Whether the network would let a message from `source` to `target` pass now."""
@@ -293,17 +295,17 @@ class Network:
 
     def pause(self, host: int | str) -> None:
         """Stops `host`: it does nothing, and messages for it wait. Time goes on elsewhere."""
-        if not self._events.happens("pause", _name(host)):
+        if not self._events.happens("pause", self.name_of(host)):
             return
-        self._tell("pause", _name(host))
+        self._tell("pause", self.name_of(host))
         for listener in self.pause_listeners:
-            listener(_name(host), True)
+            listener(self.name_of(host), True)
 
     def resume(self, host: int | str) -> None:
         """Ends `pause`. The host finds the messages that have arrived, and its timers overdue."""
-        self._tell("resume", _name(host))
+        self._tell("resume", self.name_of(host))
         for listener in self.pause_listeners:
-            listener(_name(host), False)
+            listener(self.name_of(host), False)
 
     def set_clock(self, host: int | str, *, offset: float = 0.0, drift: float = 0.0) -> None:
         """Sets `host`'s own clock `offset` seconds ahead and makes it run fast by `drift` (0.01 is one per cent).
@@ -315,12 +317,12 @@ class Network:
             raise UsageError(f"offset {offset} is not a number of seconds")
         if not -0.9 <= drift <= 1.0:
             raise UsageError(f"drift {drift} is not in -0.9..1.0")
-        change = f"{_name(host)} offset {offset:g} s, drift {drift:g}"
+        change = f"{self.name_of(host)} offset {offset:g} s, drift {drift:g}"
         if (offset or drift) and not self._events.happens("clock", change):
             return
         self._tell("clock", change)
         for listener in self.clock_listeners:
-            listener(_name(host), round(offset * 1e9), round(drift * 1e6))
+            listener(self.name_of(host), round(offset * 1e9), round(drift * 1e6))
 
     # -------------------------------------------------------------- traffic
 
@@ -375,7 +377,7 @@ class Network:
 
     def counts(self, host: int | str) -> Counts:
         """The traffic sent to `host` so far."""
-        return self._counts.setdefault(_name(host), Counts())
+        return self._counts.setdefault(self.name_of(host), Counts())
 
     def _new_link(self, source: str, target: str) -> _Link:
         jitter_ns = self.latency_ns // 2 + self.climate.spread_ns
@@ -389,11 +391,13 @@ class Network:
         other = (host + 1 + self._streams.stream("slow-link").at(0, 2)) % 3
         match self.climate.slow:
             case "host":
-                return lambda source, target: str(host) in (source, target)
+                return lambda source, target: str(host) in (_number(source), _number(target))
             case "link":
-                return lambda source, target: (source, target) == (str(host), str(other))
+                return lambda source, target: (_number(source), _number(target)) == (str(host), str(other))
             case "way":
-                return lambda source, target: not (is_clerk(source) or is_clerk(target)) and int(source) < int(target)
+                return lambda source, target: (
+                    not (is_clerk(source) or is_clerk(target)) and host_order(source) < host_order(target)
+                )
         return lambda source, target: False
 
     def _changed(self, kind: str, detail: str) -> None:
@@ -413,27 +417,6 @@ def _upper(stream: Stream, number: int, per_thousand: int, most_ns: int) -> int 
     return None if value < harmless else (value - harmless) * most_ns // share
 
 
-def is_clerk(host: str) -> bool:
-    """Whether `host` is a client of the service, not a server."""
-    return host.startswith("c")
-
-
-def host_title(name: str) -> str:
-    """The host's name in texts for people: `server 2` or `clerk 1`."""
-    return f"clerk {name[1:]}" if is_clerk(name) else f"server {name}"
-
-
-def host_named(text: str) -> str:
-    """The name of the host that people call `text`: `2` or `server 2`, and `c1`, `clerk 1` or `client 1`.
-
-    Raises:
-        UsageError: `text` is no name of a host.
-    """
-    found = re.fullmatch(r"(server|clerk|client|) *(c?)(\d+)", text.strip())
-    if found is None:
-        raise UsageError(f"{text!r} is no server; write its number, as in 2, or c1 for clerk 1")
-    return f"{'c' if found[2] or found[1] in ('clerk', 'client') else ''}{int(found[3])}"
-
-
-def _name(host: int | str) -> str:
-    return str(host)
+def _number(host: str) -> str:
+    """The name of `host` within its group: each group has the same slow links."""
+    return host.rpartition(".")[2]

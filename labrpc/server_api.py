@@ -153,4 +153,5 @@ def _named_classes(function: Any) -> dict[str, Any]:
 
 
 def _checkable(hint: Any) -> type | None:
-    return hint if isinstance(hint, type) and typing.get_origin(hint) is None else None
+    is_class = isinstance(hint, type) and typing.get_origin(hint) is None
+    return hint if is_class and hint not in (Any, object) else None

@@ -21,6 +21,7 @@ from types import ModuleType
 import pytest
 
 from raftlab import PATH_OPTIONS, lab_above, use_lab
+from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
 from raftlab.used_fixtures import UsedFixtures, files_of_tests, has_other_tests
 
 __all__ = ["OPTIONS", "PART", "pytest_load_initial_conftests"]
@@ -36,7 +37,7 @@ OPTIONS = frozenset(
 _VARIABLES = frozenset(option.lstrip("-").replace("-", "_") for option in OPTIONS)
 """The names of their values in `config.option`."""
 
-PART = re.compile(r"\b(2[A-D]|3[AB]|4[AB])\b", re.IGNORECASE)
+PART = re.compile(r"\b(1A|2[A-D]|3[AB]|4[AB]|5[A-C])\b", re.IGNORECASE)
 """The name of a part in an expression for `-m`."""
 
 
@@ -70,7 +71,10 @@ def pytest_load_initial_conftests(
     if is_worker or "raftlab" in known.plugins or (is_used and _are_free(parser, early_config)):
         if not (known.help or known.version):
             _choose_lab(tests)
+        early_config.stash[HAS_OWN_SERVERS_ONLY] = used.names - {"lab_run"} == {"own_cluster"}
         early_config.pluginmanager.import_plugin("tester.plugin")
+    elif not known.help:
+        add_settings(parser)  # the project may have them for tests that do not run now
 
 
 def _check_there_is_a_lab(config: pytest.Config, tests: list[Path]) -> None:

@@ -20,7 +20,18 @@ import pytest
 
 __all__ = ["FIXTURES", "UsedFixtures", "files_of_tests", "has_other_tests"]
 
-FIXTURES = frozenset({"kv_cluster", "lab_run", "raft_cluster", "replicated_kv_cluster", "rsm_cluster"})
+FIXTURES = frozenset(
+    {
+        "kv_cluster",
+        "lab_run",
+        "mapreduce_cluster",
+        "own_cluster",
+        "raft_cluster",
+        "replicated_kv_cluster",
+        "rsm_cluster",
+        "shard_cluster",
+    }
+)
 """The lab's fixtures, without `run_number`, which is of no use alone."""
 
 _COMMON_TO_ALL = (b"_cluster", b"lab_run")

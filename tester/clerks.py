@@ -7,23 +7,20 @@ clerk.put("x", "1", 0) --control call--> Clerk on its host --KV.put--> servers
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from labrpc.errors import CodeFault, UsageError
-from labrpc.network import host_title
+from labrpc.host_names import host_title
 from tester.clues.operation_story import OperationStory
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import ClerkRules
 from tester.judge.control_results import checked
+from tester.judge.linearizability import NotLinearizable, in_seconds, why_not_linearizable
 from tester.judge.log_place import effect_time, log_place
 from tester.porcupine import (
-    CheckResult,
     KvInput,
     KvOutput,
     Operation,
-    check_operations,
-    check_operations_verbose,
     kv_model,
 )
 from tester.porcupine.explain import where
@@ -39,10 +36,6 @@ PATIENCE = 30.0
 
 _LONGEST = 40
 """Characters of a value that an error message shows."""
-
-
-class NotLinearizable(AssertionError):
-    """A history is not linearizable. The text names the operation that has no place in any order, if one is known."""
 
 
 class Clerk:
@@ -121,7 +114,7 @@ class Clerk:
             raise UsageError(f"clerk {self.name} is in an operation: one client does one thing at a time")
         self._busy = True
         try:
-            value = self._clerks.coordinator.control(self.name, control, *args, limit_ns=round(PATIENCE * 1e9))
+            value = self._clerks.coordinator.control(self.name, control, *args, limit_ns=self._clerks.patience_ns)
             return checked(self.name, control, value)
         finally:
             self._busy = False
@@ -172,23 +165,36 @@ class Clerks:
 
     Args:
         cluster: whose servers the clients call.
+        program, config: what runs on a client's host.
+        patience: seconds that an operation may take.
+        unjudged: see `ClerkRules`.
     """
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(
+        self,
+        cluster: Cluster,
+        *,
+        program: str = "tester.programs.clerk",
+        config: dict[str, Any] | None = None,
+        patience: float = PATIENCE,
+        unjudged: str = "",
+    ) -> None:
+        self._program, self._config = program, config or {}
+        self.patience_ns = round(patience * 1e9)
         self.coordinator = cluster.coordinator
         self.history: list[Operation] = []
         """Operations in the order of their calls; times in ns of the run's clock."""
-        self.rules = ClerkRules(cluster.coordinator)
+        self.rules = ClerkRules(cluster.coordinator, unjudged)
         self._applied: AppliedLogs | None = getattr(cluster, "applied", None)
-        self._servers = [str(index) for index in range(cluster.n)]
+        self._servers = cluster.names
         self._count = 0
         cluster.journal.listeners.append(self.rules.observe)
 
-    def boot(self) -> Clerk:
-        """Starts one more client, on a host of its own."""
+    def boot(self, servers: list[str] | None = None) -> Clerk:
+        """Starts one more client, on a host of its own, with ends to `servers` or to all."""
         name = f"c{self._count}"
         self._count += 1
-        self.coordinator.boot(name, "tester.programs.clerk", self._servers, {})
+        self.coordinator.boot(name, self._program, servers or self._servers, self._config)
         return Clerk(self, name)
 
     def story(self) -> OperationStory:
@@ -241,10 +247,9 @@ class Clerks:
             NotLinearizable: it is not. The text names the operation that has no place in any order, and says why.
         """
         model = kv_model()
-        if check_operations(model, self.history) is not CheckResult.OK:
-            _, info = check_operations_verbose(model, [_in_seconds(operation) for operation in self.history])
-            why = info.explanation or ""
-            named = [each for each in self.history if where(_in_seconds(each), model.describe_operation) in why]
+        why = why_not_linearizable(model, self.history)
+        if why is not None:
+            named = [each for each in self.history if where(in_seconds(each), model.describe_operation) in why]
             accounts = "" if self._applied is None else self._accounts(named, self._applied)
             raise NotLinearizable(f"the history is not linearizable: {why}{accounts}")
 
@@ -280,9 +285,3 @@ def _ending(operation: Operation) -> str:
 def _short(value: str) -> str:
     text = repr(value)
     return text if len(text) <= _LONGEST else f"{text[: _LONGEST - 1]}…"
-
-
-def _in_seconds(operation: Operation) -> Operation:
-    """`operation` with its times in seconds, as the rest of the report gives them."""
-    end = operation.return_time
-    return replace(operation, call_time=operation.call_time / 1e9, return_time=None if end is None else end / 1e9)

@@ -10,17 +10,23 @@ Tests never touch the objects of a server, so the same test runs in every world.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from types import TracebackType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from labrpc.errors import UsageError
 from labrpc.event_loop import HarnessTask
+from labrpc.host_names import check_server_name, group_of, is_clerk
 from labrpc.journal import Journal
 from labrpc.random_streams import Events, Stream
 from labrpc.shutdown import Shutdown
 from tester.judge.control_results import checked
 from tester.run import Run
+
+if TYPE_CHECKING:
+    from tester.clues.clue import Clue
+    from tester.porcupine import Model, Operation
+    from tester.timeline.run_elements import Reading
 
 __all__ = ["Cluster", "Server", "Task"]
 
@@ -32,26 +38,27 @@ class Server:
 
     def __init__(self, cluster: Cluster, index: int) -> None:
         self.index = index
+        self.name = cluster.names[index]
         self._cluster = cluster
 
     def call(self, control: str, *args: Any) -> Any:
         """Calls a control of the server's program; see `Coordinator.control`."""
-        return self._cluster.coordinator.control(str(self.index), control, *args)
+        return self._cluster.coordinator.control(self.name, control, *args)
 
     def ask(self, control: str, *args: Any) -> Any:
         """As `call`; any result but those that `tester.judge.control_results` lists for `control` is a `CodeFault`."""
-        return checked(str(self.index), control, self.call(control, *args))
+        return checked(self.name, control, self.call(control, *args))
 
     @property
     def is_up(self) -> bool:
-        return self._cluster.coordinator.is_up(str(self.index))
+        return self._cluster.coordinator.is_up(self.name)
 
     def _happens(self, control: str, argument: Any) -> bool:
         """Whether to make this call, which gives the server work. A shrunk run may leave it out."""
-        return self._cluster.events.happens(control, f"{self.index} {argument!r}")
+        return self._cluster.events.happens(control, f"{self.name} {argument!r}")
 
     def __repr__(self) -> str:
-        return f"<server {self.index}>"
+        return f"<server {self.name}>"
 
 
 class Task:
@@ -71,11 +78,11 @@ class Task:
 
 
 class Cluster:
-    """Servers 0 to n-1, each running `program`.
+    """Servers 0 to n-1, each running `program`. Methods take a server's number or its name.
 
     Args:
         run: the run that the cluster belongs to.
-        servers: the number of servers.
+        servers: the number of servers, or their names; see `labrpc.host_names`.
         program: the module with `boot(host)`.
         config: entries of `host.config` for each server's program, besides `me` and `servers`.
         reliable: whether the network is reliable at first.
@@ -90,7 +97,7 @@ class Cluster:
     def __init__(
         self,
         run: Run,
-        servers: int,
+        servers: int | Sequence[str],
         *,
         program: str,
         config: dict[str, Any] | None = None,
@@ -99,23 +106,28 @@ class Cluster:
         latency: float | None = None,
         stalls: str = "",
     ) -> None:
-        if servers < 1:
-            raise UsageError(f"a cluster needs at least 1 server, not {servers}")
+        self.names = [str(index) for index in range(servers)] if isinstance(servers, int) else list(servers)
+        if not self.names:
+            raise UsageError(f"a cluster needs at least 1 server, not {servers or 0}")
+        for name in self.names:
+            check_server_name(name)
         self.run = run
-        self.n = servers
+        self.n = len(self.names)
         self.program = program
         self._config = config or {}
         self.coordinator, self.machines = run.world(time_limit=time_limit, latency=latency, stalls=stalls)
         run.clusters.append(self)
         self.network = self.coordinator.network
+        if not isinstance(servers, int):
+            self.network.name_of = self._host
         streams = self.coordinator.streams
         self.events = Events(streams)
-        self._spared: set[int] = set()
+        self._spared: set[str] = set()
         """Servers whose crash was left out, so that their next start is left out too."""
         self.random = _Choices(streams.stream("test"))
         if not reliable:
             self.network.reliable = False
-        self._servers = [self.server_class(self, index) for index in range(servers)]
+        self._servers = [self.server_class(self, index) for index in range(self.n)]
 
     # -------------------------------------------------------------- servers
 
@@ -124,49 +136,74 @@ class Cluster:
         for index in range(self.n):
             self.start(index)
 
-    def start(self, index: int) -> None:
+    def start(self, index: int | str) -> None:
         """Starts server `index` from the contents of its disk. It is connected, unless the test has cut it off.
 
         Raises:
             UsageError: the server is running.
         """
-        self._check(index)
-        if index in self._spared:
-            self._spared.discard(index)
-            if self.coordinator.is_up(str(index)):
+        name = self._name(index)
+        if name in self._spared:
+            self._spared.discard(name)
+            if self.coordinator.is_up(name):
                 return
-        ends = [str(peer) for peer in range(self.n)]
-        self.coordinator.boot(str(index), self.program, ends, {"me": index, "servers": self.n, **self._config})
+        self._boot(name)
 
-    def server(self, index: int) -> Any:
+    def _boot(self, name: str) -> None:
+        peers = self.peers_of(name)
+        config = {"me": peers.index(name), "servers": len(peers), **self._config}
+        self.coordinator.boot(name, self.program, peers, config)
+
+    def server(self, index: int | str) -> Any:
         """The object for server `index`."""
-        self._check(index)
-        return self._servers[index]
+        return self._servers[self.names.index(self._name(index))]
 
-    def crash(self, index: int, *, before_effect: int = 0) -> None:
+    def group(self, group: int | str) -> list[str]:
+        """The names of the servers of a group.
+
+        Raises:
+            UsageError: there is no such group.
+        """
+        members = [name for name in self.names if group_of(name) == str(group)]
+        if not members:
+            raise UsageError(f"there is no group {group}; the servers are {', '.join(self.names)}")
+        return members
+
+    def peers_of(self, name: str) -> list[str]:
+        """The servers of the group of server `name`, including itself; if it has none, all servers that have none."""
+        return self.group(group_of(name))
+
+    def crash(self, index: int | str, *, before_effect: int = 0) -> None:
         """Crashes server `index`, now or in place of its `before_effect`-th next effect; see `Coordinator.crash`.
 
-        A shrunk run may leave the crash out.
+        It also takes a client's name. A shrunk run may leave the crash out.
         """
-        self._check(index)
-        when = f"{index} before effect {before_effect}" if before_effect else str(index)
-        if self.coordinator.is_up(str(index)) and not self.events.happens("crash", when):
-            self._spared.add(index)
+        name = self._host(index)
+        when = f"{name} before effect {before_effect}" if before_effect else name
+        if self.coordinator.is_up(name) and not self.events.happens("crash", when):
+            self._spared.add(name)
             return
-        self.coordinator.crash(str(index), before_effect=before_effect)
+        self.coordinator.crash(name, before_effect=before_effect)
 
-    def shutdown(self, index: int) -> Shutdown:
+    def shutdown(self, index: int | str) -> Shutdown:
         """Cuts server `index` off and calls `kill()`; see `Coordinator.shutdown`."""
-        self._check(index)
-        return self.coordinator.shutdown(str(index))
+        return self.coordinator.shutdown(self._name(index))
 
-    def is_reachable(self, index: int) -> bool:
+    def is_reachable(self, index: int | str) -> bool:
         """Whether server `index` is up and not disconnected."""
-        return self.coordinator.is_up(str(index)) and self.network.is_connected(index)
+        return self.coordinator.is_up(self.network.name_of(index)) and self.network.is_connected(index)
 
-    def _check(self, index: int) -> None:
-        if not 0 <= index < self.n:
-            raise UsageError(f"server {index} is not in 0..{self.n - 1}")
+    def _host(self, host: int | str) -> str:
+        return host if isinstance(host, str) and is_clerk(host) else self._name(host)
+
+    def _name(self, index: int | str) -> str:
+        if isinstance(index, int):
+            if not 0 <= index < self.n:
+                raise UsageError(f"server {index} is not in 0..{self.n - 1}")
+            return self.names[index]
+        if index not in self.names:
+            raise UsageError(f"there is no server {index!r}; there are {', '.join(map(repr, self.names))}")
+        return index
 
     # -------------------------------------------------------------- time and tasks
 
@@ -179,6 +216,15 @@ class Cluster:
         """Lets time pass in the cluster."""
         self.coordinator.sleep_ns(round(seconds * 1e9))
 
+    def wait_until(self, condition: Callable[[], object], *, within: float, every: float = 0.05) -> bool:
+        """Lets time pass until `condition()` is true, for at most `within` seconds. Returns whether it became true."""
+        deadline = self.now + within
+        while not condition():
+            if self.now >= deadline:
+                return False
+            self.sleep(every)
+        return True
+
     def spawn(self, function: Callable[[], Any]) -> Task:
         """Runs `function` beside the rest of the test. An exception in it fails the test at once."""
         return Task(self, self.coordinator.spawn(function))
@@ -188,6 +234,14 @@ class Cluster:
     @property
     def journal(self) -> Journal:
         return self.coordinator.journal
+
+    def operations(self) -> tuple[Model, Sequence[Operation]] | None:
+        """The model and the history of its clients, for the pages of a failure; None if there is none."""
+        return None
+
+    def clues(self, reading: Reading, verdict: str) -> list[Clue]:
+        """What a failed run tells about the cause. Only a cluster that knows its servers' protocol finds any."""
+        return []
 
     def rpc_count(self, index: int | None = None) -> int:
         """Number of requests that servers have sent to server `index`, or to all servers."""

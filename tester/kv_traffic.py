@@ -9,9 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from tester.clerks import Clerk
+from tester.cluster import Cluster
 from tester.service_cluster import ReplicatedKVCluster
 
-__all__ = ["MOST_RAFT_STATES", "demand_short_logs", "demand_speed", "put_alone", "run_traffic"]
+__all__ = ["MOST_RAFT_STATES", "TrafficClient", "demand_short_logs", "demand_speed", "put_alone", "run_traffic"]
 
 ITERATIONS = 3
 WORK_TIME = 1.0
@@ -31,10 +32,10 @@ SLOWEST_PUT = 0.1 / 3
 for heartbeats."""
 
 
-class _Client:
+class TrafficClient:
     """One client of the traffic, which counts how its puts ended."""
 
-    def __init__(self, cluster: ReplicatedKVCluster, clerk: Clerk, keys: list[str], longest_pause: float) -> None:
+    def __init__(self, cluster: Cluster, clerk: Clerk, keys: list[str], longest_pause: float) -> None:
         self._cluster = cluster
         self._clerk = clerk
         self._keys = keys
@@ -90,7 +91,7 @@ def run_traffic(
     """
     keys = [f"k{number}" for number in range(100)] if random_keys else ["k"]
     observer = cluster.clerk()
-    workers = [_Client(cluster, cluster.clerk(), keys, PAUSE_PER_CLIENT * clients) for _ in range(clients)]
+    workers = [TrafficClient(cluster, cluster.clerk(), keys, PAUSE_PER_CLIENT * clients) for _ in range(clients)]
     for _ in range(ITERATIONS):
         _work(cluster, workers, partitions=partitions, crashes=crashes)
         cluster.network.heal()
@@ -104,7 +105,7 @@ def run_traffic(
             demand_short_logs(cluster, most_raft_state)
 
 
-def _work(cluster: ReplicatedKVCluster, workers: list[_Client], *, partitions: bool, crashes: bool) -> None:
+def _work(cluster: ReplicatedKVCluster, workers: list[TrafficClient], *, partitions: bool, crashes: bool) -> None:
     end = cluster.now + WORK_TIME
     faults = []
     if partitions:
@@ -157,7 +158,7 @@ def _restart_all(cluster: ReplicatedKVCluster) -> None:
         cluster.start(server)
 
 
-def _demand_versions(observer: Clerk, workers: list[_Client]) -> None:
+def _demand_versions(observer: Clerk, workers: list[TrafficClient]) -> None:
     _, version, _ = observer.get("k")
     ok, maybe = sum(worker.ok for worker in workers), sum(worker.maybe for worker in workers)
     assert ok <= version <= ok + maybe, (

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from labrpc.code.bundle import CodeBundle
+from labrpc.code.project import Project
 from labrpc.disturbance import Disturbance, check_schedule
 from labrpc.errors import UsageError
 from labrpc.fork_server import shared_fork_server
@@ -70,6 +71,7 @@ class Options:
         switch_interval: seconds that a thread may keep the interpreter's lock while others wait for it; None leaves
             Python's own.
         disturbance: preemption, disk speed and climate, if `schedule` is not to draw them from the seed.
+        project: the code under test, if it is no solution of the lab; see `tester.own_cluster`.
     """
 
     clock: str = "virtual"
@@ -81,6 +83,7 @@ class Options:
     bounds: Bounds = field(default_factory=Bounds)
     switch_interval: float | None = None
     disturbance: Disturbance | None = None
+    project: Project | None = None
 
     def __post_init__(self) -> None:
         if self.clock not in CLOCKS:
@@ -120,18 +123,20 @@ class Options:
         Raises:
             UsageError: the solution holds no server package.
         """
-        root = (self.solution or reference_root()).resolve()
-        return _bundle(root, tuple(sorted(self.programs.items())), instrumented)
+        code = self.project or (self.solution or reference_root()).resolve()
+        return _bundle(code, tuple(sorted(self.programs.items())), instrumented)
 
 
 @functools.lru_cache(maxsize=8)
-def _bundle(root: Path, extra: tuple[tuple[str, Path], ...], instrumented: bool) -> CodeBundle:
+def _bundle(code: Path | Project, extra: tuple[tuple[str, Path], ...], instrumented: bool) -> CodeBundle:
     programs = {
         f"tester.programs.{path.stem}": path for path in sorted(PROGRAMS.glob("*.py")) if path.stem != "__init__"
     }
     programs.update(extra)
-    has_service = (root / _SERVICE[0] / "kvraft_pb2.py").is_file()  # else these are folders of a student's own
-    return CodeBundle.build(root, programs, instrumented=instrumented, left_out=_SERVICE if has_service else ())
+    if isinstance(code, Project):
+        return CodeBundle.of_project(code, programs, instrumented=instrumented)
+    has_service = (code / _SERVICE[0] / "kvraft_pb2.py").is_file()  # else these are folders of a student's own
+    return CodeBundle.build(code, programs, instrumented=instrumented, left_out=_SERVICE if has_service else ())
 
 
 def protections() -> dict[str, str]:

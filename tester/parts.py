@@ -15,9 +15,10 @@ import pytest
 
 from labrpc.errors import UsageError
 
-__all__ = ["PARTS", "part"]
+__all__ = ["ELECTIVE", "PARTS", "part"]
 
 PARTS = {
+    "1A": "MapReduce",
     "2A": "leader election",
     "2B": "log",
     "2C": "persistence",
@@ -26,7 +27,13 @@ PARTS = {
     "3B": "replicated state machine",
     "4A": "fault-tolerant key/value service",
     "4B": "key/value service with snapshots",
+    "5A": "moving shards",
+    "5B": "a controller fails",
+    "5C": "controllers at once",
 }
+
+ELECTIVE = {"1A": "mapreduce", "5A": "shardkv", "5B": "shardkv", "5C": "shardkv"}
+"""The parts that are graded only in courses that name them, each with its package. A solution may lack these."""
 
 
 def part(name: str, *, points: int) -> Callable[[Any], Any]:

@@ -28,6 +28,7 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from labrpc.host_base import HostBase
+from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
 from tester.attempts import determinism, interrupts, points
 from tester.attempts.attempt import Attempt
 from tester.attempts.code_under_test import own_code
@@ -50,10 +51,14 @@ from tester.failures.pytest_report import (
     wants_colour,
 )
 from tester.histories.history_file import save_history
+from tester.mapreduce_cluster import MapReduceCluster
+from tester.own.find_project import ProjectSettings
+from tester.own_cluster import OwnCluster
 from tester.parts import PARTS
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
-from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
+from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster, WithClerks
+from tester.shard_cluster import ShardCluster
 from tester.shrink.progress import ShrinkProgress
 from tester.shrink.run import CannotShrink, shrink_run
 from tester.shrink.shrunk_run_file import ShrunkRun
@@ -88,6 +93,7 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     if isinstance(config, pytest.Config):
         find_settings_again(config)
     add_options(parser, FOLDER)
+    add_settings(parser)
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -114,9 +120,11 @@ def pytest_report_header(config: pytest.Config) -> list[str]:
     options = settings.options
     schedule = "" if options.schedule == Options.schedule else f"; schedule {options.schedule}"
     times = "one run" if settings.runs == 1 else f"{settings.runs} runs"
+    world = f"{options.clock} clock, servers as {options.servers}{schedule}"
+    if config.stash.get(HAS_OWN_SERVERS_ONLY, False):
+        return [f"raftlab: --seed {settings.seed}; {times} of each test with a cluster; {world}"]
     return [
-        f"raftlab: --seed {settings.seed}; {times} of each graded test; {options.clock} clock, "
-        f"servers as {options.servers}{schedule}",
+        f"raftlab: --seed {settings.seed}; {times} of each graded test; {world}",
         f"code under test: {options.solution or own_code()}; judged by the lab in {Path(__file__).parent.parent}",
     ]
 
@@ -189,6 +197,25 @@ def lab_run(request: pytest.FixtureRequest, run_number: int) -> Iterator[Run]:
 
 
 @pytest.fixture
+def own_cluster(lab_run: Run, request: pytest.FixtureRequest) -> Any:
+    """Starts servers of a class of one's own: `own_cluster(Replica, 3)`; see `tester.own_cluster.OwnCluster`."""
+    config = request.config
+    packages, imports = (
+        tuple(" ".join(config.getini(name)).replace(",", " ").split())
+        for name in ("raftlab_packages", "raftlab_imports")
+    )
+    settings = ProjectSettings(config.rootpath, packages, imports, request.module.__name__)
+    return functools.partial(OwnCluster, lab_run, settings=settings)
+
+
+@pytest.fixture
+def mapreduce_cluster(lab_run: Run) -> Any:
+    """Starts the coordinator and the storage of a job: `mapreduce_cluster(files, job="count", reduces=3)`."""
+    _skip_without("mapreduce", lab_run)
+    return functools.partial(MapReduceCluster, lab_run)
+
+
+@pytest.fixture
 def raft_cluster(lab_run: Run) -> Any:
     """Builds a Raft cluster: `raft_cluster(servers=3, reliable=True)`."""
 
@@ -211,6 +238,19 @@ def rsm_cluster(lab_run: Run) -> Any:
 def replicated_kv_cluster(lab_run: Run) -> Any:
     """Builds the replicated key/value service: `replicated_kv_cluster(servers=5, max_raft_state=-1)`."""
     return functools.partial(ReplicatedKVCluster, lab_run)
+
+
+@pytest.fixture
+def shard_cluster(lab_run: Run) -> Any:
+    """Builds the sharded store, with group 1 at work: `shard_cluster(groups=3, max_raft_state=-1)`."""
+    _skip_without("shardkv", lab_run)
+    return functools.partial(ShardCluster, lab_run)
+
+
+def _skip_without(package: str, run: Run) -> None:
+    """A solution of parts 2 to 4 is whole without the packages of the other parts."""
+    if not any(file.startswith(f"{package}/") for file in run.options.bundle().files.values()):
+        pytest.skip(f"the code under test has no {package}/")
 
 
 # ------------------------------------------------------------------ running
@@ -327,7 +367,7 @@ def _keep_journals(item: pytest.Item, run: Run) -> None:
             name = determinism.JOURNAL_FILE.format(test=test, seed=run.seed, number=number)
             with (Path(folder) / name).open("wb") as file:
                 cluster.journal.write(file)
-            if isinstance(cluster, KVCluster | ReplicatedKVCluster):
+            if isinstance(cluster, WithClerks):
                 save_history((Path(folder) / name).with_suffix(".history.jsonl"), "kv", cluster.clerks.history)
 
 

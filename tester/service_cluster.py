@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, ClassVar
 
 from labrpc.errors import UsageError
 from labrpc.journal import Booted, Saving
 from tester.clerks import Clerk, Clerks
+from tester.clues.clue import Clue
+from tester.clues.find_clues import find_clues
 from tester.cluster import Cluster
 from tester.judge.replica_records import ReplicaRecord, difference, unrestored
+from tester.porcupine import Model, Operation, kv_model
 from tester.raft_cluster import RaftCluster, RaftServer
 from tester.run import Run
+from tester.timeline.run_elements import Reading
 
-__all__ = ["KVCluster", "RSMCluster", "RSMServer", "ReplicatedKVCluster", "ReplicatedKVServer"]
+__all__ = ["KVCluster", "RSMCluster", "RSMServer", "ReplicatedKVCluster", "ReplicatedKVServer", "WithClerks"]
 
 
 SHORTENED = 0.9
@@ -159,7 +164,7 @@ class RSMCluster(_ServiceCluster):
         return {index: record for index, record in records.items() if record is not None}
 
 
-class _WithClerks:
+class WithClerks:
     """Adds clients to a cluster of a key/value service."""
 
     clerks: Clerks
@@ -172,8 +177,12 @@ class _WithClerks:
         """See `Clerks.assert_linearizable`."""
         self.clerks.assert_linearizable()
 
+    def operations(self) -> tuple[Model, Sequence[Operation]] | None:
+        """See `Cluster.operations`."""
+        return (kv_model(), self.clerks.history) if self.clerks.history else None
 
-class KVCluster(_WithClerks, Cluster):
+
+class KVCluster(WithClerks, Cluster):
     """One key/value server that keeps its state in memory, and its clients."""
 
     def __init__(self, run: Run, servers: int = 1, **options: Any) -> None:
@@ -182,6 +191,9 @@ class KVCluster(_WithClerks, Cluster):
         super().__init__(run, servers, program="tester.programs.kv_server", **options)
         self.clerks = Clerks(self)
         self.start_all()
+
+    def clues(self, reading: Reading, verdict: str) -> list[Clue]:
+        return find_clues(reading, verdict)
 
 
 class ReplicatedKVServer(RaftServer):
@@ -193,7 +205,7 @@ class ReplicatedKVServer(RaftServer):
         return size
 
 
-class ReplicatedKVCluster(_WithClerks, _ServiceCluster):
+class ReplicatedKVCluster(WithClerks, _ServiceCluster):
     """The replicated key/value service and its clients."""
 
     server_class = ReplicatedKVServer

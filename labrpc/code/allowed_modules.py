@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-__all__ = ["ALLOWED", "OVERLAYS", "PRIVATE", "REFUSED"]
+__all__ = ["ALLOWED", "ALLOWED_IN_PROJECTS", "OVERLAYS", "PRIVATE", "REFUSED"]
 
 ALLOWED = frozenset(
     """
@@ -16,6 +16,9 @@ ALLOWED = frozenset(
     + (["annotationlib"] if sys.version_info >= (3, 14) else [])
 )
 """Modules that server code gets unchanged, since they depend on neither time nor threads nor randomness."""
+
+ALLOWED_IN_PROJECTS = ("argparse", "configparser", "fnmatch", "shlex", "sqlite3", "urllib.parse", "xml")
+"""Further modules for the servers of one's own project. Their `sqlite3` has databases in memory only."""
 
 PRIVATE = frozenset(
     {

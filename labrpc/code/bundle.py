@@ -18,11 +18,12 @@ from types import CodeType
 from typing import Any, NamedTuple
 
 from labrpc.code.instrument import instrument, order_sets
+from labrpc.code.project import Project, modules_in
 from labrpc.errors import UsageError
 
 __all__ = ["SERVER_PACKAGES", "CodeBundle", "ModuleCode", "library_code", "parent_packages"]
 
-SERVER_PACKAGES = ("raft", "kvraft")
+SERVER_PACKAGES = ("raft", "kvraft", "shardkv", "mapreduce")
 """The packages of a submission. Each host loads its own copy of them."""
 
 
@@ -49,14 +50,22 @@ class CodeBundle:
         modules: code by full module name.
         files: for each file of the server packages, by full path, the short path to show.
         sources: their texts, by full path, for tracebacks in processes that cannot read the files.
+        project: what it was made of, if not of a solution of the lab.
     """
 
     def __init__(
-        self, modules: dict[str, ModuleCode], files: dict[str, str], sources: dict[str, str] | None = None
+        self,
+        modules: dict[str, ModuleCode],
+        files: dict[str, str],
+        sources: dict[str, str] | None = None,
+        project: Project | None = None,
     ) -> None:
         self.modules = modules
         self.files = files
         self.sources = sources or {}
+        self.project = project
+        self.under_test = SERVER_PACKAGES if project is None else tuple(name for name, _ in project.sources)
+        """The packages of which a host never gets the process's own copy."""
         self.packages = parent_packages(modules)
         """The packages that contain the modules."""
         self.dataclasses: dict[Any, Any] = {}
@@ -66,7 +75,7 @@ class CodeBundle:
     def build(
         cls, root: Path, programs: Mapping[str, Path], *, instrumented: bool = True, left_out: Sequence[Path] = ()
     ) -> CodeBundle:
-        """Compiles the server packages `root`/raft and `root`/kvraft, and the programs around them.
+        """Compiles the server packages in `root`, and the programs around them.
 
         Args:
             programs: the program modules, by module name. They get no step points.
@@ -74,38 +83,49 @@ class CodeBundle:
             left_out: folders to leave out because no server needs them, relative to `root`.
 
         Raises:
-            UsageError: `root` contains neither folder.
+            UsageError: `root` contains none of them.
         """
+        found = (module for package in SERVER_PACKAGES for module in modules_in(package, root / package))
+        wanted = [(name, path) for name, path in found if not any(map(path.relative_to(root).is_relative_to, left_out))]
+        if not wanted:
+            raise UsageError(f"no raft/ or kvraft/ package in {root}; --solution names the folder that holds them")
+        return cls._of(wanted, programs, instrumented, None)
+
+    @classmethod
+    def of_project(cls, project: Project, programs: Mapping[str, Path], *, instrumented: bool = True) -> CodeBundle:
+        """As `build`, for the modules of somebody's own project."""
+        return cls._of(project.modules(), programs, instrumented, project)
+
+    @classmethod
+    def _of(
+        cls,
+        found: Iterable[tuple[str, Path]],
+        programs: Mapping[str, Path],
+        instrumented: bool,
+        project: Project | None,
+    ) -> CodeBundle:
         modules: dict[str, ModuleCode] = {}
         files: dict[str, str] = {}
         sources: dict[str, str] = {}
-        for package in SERVER_PACKAGES:
-            folder = root / package
-            for path in sorted(folder.rglob("*.py")) if folder.is_dir() else ():
-                relative = path.relative_to(root)
-                if "__pycache__" in relative.parts or any(map(relative.is_relative_to, left_out)):
-                    continue
-                parts = relative.with_suffix("").parts
-                is_package = parts[-1] == "__init__"
-                name = ".".join(parts[:-1] if is_package else parts)
-                modules[name] = _compile(path, is_package, is_server=True, instrumented=instrumented)
-                files[str(path)] = relative.as_posix()
-                sources[str(path)] = path.read_bytes().decode("utf-8", "replace")
-        if not files:
-            raise UsageError(f"no raft/ or kvraft/ package in {root}; --solution names the folder that holds them")
+        for name, path in found:
+            is_package = path.stem == "__init__"
+            modules[name] = _compile(path, is_package, is_server=True, instrumented=instrumented)
+            files[str(path)] = "/".join(path.parts[-1 - is_package - name.count(".") + path.stem.count(".") :])
+            sources[str(path)] = path.read_bytes().decode("utf-8", "replace")
         for name, path in programs.items():
             modules[name] = _compile(path, is_package=False, is_server=False, instrumented=False)
-        return cls(modules, files, sources)
+        return cls(modules, files, sources, project)
 
     def to_bytes(self) -> bytes:
         """Encodes the bundle for `from_bytes` in a child process of the same interpreter."""
         modules = {name: tuple(each._replace(code=marshal.dumps(each.code))) for name, each in self.modules.items()}
-        return marshal.dumps((self.files, modules, self.sources))
+        return marshal.dumps((self.files, modules, self.sources, self.project and tuple(self.project)))
 
     @classmethod
     def from_bytes(cls, data: bytes) -> CodeBundle:
-        files, modules, sources = marshal.loads(data)
-        return cls({name: ModuleCode(*module) for name, module in modules.items()}, files, sources)
+        files, modules, sources, project = marshal.loads(data)
+        unpacked = {name: ModuleCode(*module) for name, module in modules.items()}
+        return cls(unpacked, files, sources, project and Project(*project))
 
     def show_sources(self) -> None:
         """Lets tracebacks in this process show source lines even if it cannot read the files."""

@@ -24,16 +24,17 @@ from typing import Any
 
 import labrpc
 from labrpc.code import dataclasses, stdlib
-from labrpc.code.allowed_modules import ALLOWED, OVERLAYS, PRIVATE, REFUSED
-from labrpc.code.bundle import SERVER_PACKAGES, CodeBundle, ModuleCode, library_code, parent_packages
+from labrpc.code.allowed_modules import ALLOWED, ALLOWED_IN_PROJECTS, OVERLAYS, PRIVATE, REFUSED
+from labrpc.code.bundle import CodeBundle, ModuleCode, library_code, parent_packages
 from labrpc.code.host_interface import CodeHost
+from labrpc.code.project import is_within
 from labrpc.code.stdlib import breakpoints, printing
 
 __all__ = ["Loader", "warm"]
 
 _SERVER_NAMES = (
-    "Annotation", "ClientEnd", "CodecError", "Persister", "UsageError", "annotate", "decode", "encode", "message",
-    "rpc",
+    "SHARDS", "Annotation", "ClientEnd", "CodecError", "Configuration", "Disk", "Persister", "UsageError", "annotate",
+    "decode", "encode", "message", "rpc", "shard_of",
 )  # fmt: skip
 
 _ANY_LOADER: Any = object()
@@ -167,7 +168,11 @@ class Loader:
             package.__path__ = []
             self.modules[full] = package
             return package
-        if full.partition(".")[0] in SERVER_PACKAGES:
+        project = self._bundle.project
+        if project is not None and is_within(full, project.imports):
+            sys.path += [folder for folder in project.search_path if folder not in sys.path]  # in a child process
+            return importlib.import_module(full)
+        if full.partition(".")[0] in self._bundle.under_test:
             raise ModuleNotFoundError(f"No module named {full!r}", name=full)
         if full == "dataclasses":
             return dataclasses.shared_module()
@@ -232,9 +237,13 @@ class Loader:
 
     def _check_allowed(self, full: str) -> None:
         top = full.partition(".")[0]
-        if full in self._bundle.modules or top in SERVER_PACKAGES or full == "labrpc":
+        if full in self._bundle.modules or top in self._bundle.under_test or full == "labrpc":
             return
         if full in ALLOWED or top in ALLOWED or self._is_covered(full) or full in OVERLAYS:
+            return
+        project = self._bundle.project
+        wider = () if project is None else (*ALLOWED_IN_PROJECTS, *project.imports)
+        if is_within(full, wider) or full in parent_packages(wider):
             return
         advice = REFUSED.get(full) or REFUSED.get(top)
         if advice is None and top == "labrpc":
@@ -245,6 +254,8 @@ class Loader:
         elif advice is None:
             advice = "only the standard library and labrpc"
             kind = ModuleNotFoundError  # as if it were not installed, so that `try: import orjson` can fall back
+        if project is not None and top != "labrpc":
+            advice += "; to allow it, add it to raftlab_imports in pytest's settings"
         raise kind(f"server code may not import {full}: {advice}", name=full)
 
     def _is_private(self, full: str) -> bool:

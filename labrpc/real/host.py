@@ -20,7 +20,7 @@ from labrpc.codec import CodecError, Registry, decode, encode
 from labrpc.context import HostEnded
 from labrpc.errors import UsageError
 from labrpc.host_base import HostBase, HostEnd
-from labrpc.network import host_title
+from labrpc.host_names import host_title
 from labrpc.persister import Persister
 from labrpc.random_streams import Streams
 from labrpc.real import diagnosis

@@ -35,7 +35,7 @@ from labrpc import frames
 from labrpc.code.bundle import CodeBundle
 from labrpc.errors import HarnessError, UsageError
 from labrpc.fork_server import ForkServer, describe_status, innermost_site
-from labrpc.network import host_title, is_clerk
+from labrpc.host_names import host_title, is_clerk
 from labrpc.persister import Contents, MemoryPersister
 from labrpc.real.mirrored_disk import advice, recovered
 from labrpc.real.thread_machines import Arrival, Mailbox

@@ -9,7 +9,7 @@ from typing import NamedTuple, Protocol
 from labrpc import frames
 from labrpc.code.bundle import CodeBundle
 from labrpc.code.loader import warm
-from labrpc.network import host_title
+from labrpc.host_names import host_title
 from labrpc.persister import MemoryPersister
 from labrpc.real import diagnosis
 from labrpc.real.host import RealHost

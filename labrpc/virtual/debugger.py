@@ -23,7 +23,7 @@ from labrpc import context, frames
 from labrpc.code.bundle import CodeBundle
 from labrpc.decision_ledger import Ledger
 from labrpc.errors import UsageError
-from labrpc.network import host_title
+from labrpc.host_names import host_title
 from labrpc.virtual import diagnosis
 from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.host import Host

@@ -23,7 +23,7 @@ from labrpc import frames
 from labrpc.code.bundle import CodeBundle
 from labrpc.errors import CodeFault, HarnessError
 from labrpc.fork_server import READY, ForkServer, describe_status, innermost_site
-from labrpc.network import host_title
+from labrpc.host_names import host_title
 from labrpc.sandbox import audit_hook
 from labrpc.socket_messages import receive, send
 from labrpc.virtual.step_machine import Step, StepFrame

@@ -22,6 +22,7 @@ from typing import IO, Any, NamedTuple
 import msgspec
 
 from labrpc import frames
+from labrpc.code.project import Project
 from labrpc.errors import UsageError
 from labrpc.virtual import interpreter_state, recursion_limit
 from labrpc.virtual.step_machine import Step, StepMachine, StepMachines
@@ -95,6 +96,7 @@ class InboxHead(msgspec.Struct, kw_only=True, frozen=True):
         host: the host's name.
         world: the options that, besides test and seed, determine the run.
         python: the Python version, since versions count nested calls differently.
+        project: the code under test, if it is no solution of the lab.
     """
 
     format: str = FORMAT
@@ -104,6 +106,7 @@ class InboxHead(msgspec.Struct, kw_only=True, frozen=True):
     host: str
     world: str
     python: str
+    project: Project | None = None
 
 
 class Inbox(NamedTuple):

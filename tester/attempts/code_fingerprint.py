@@ -55,9 +55,13 @@ def judge(*more: str) -> str:
     return _digest(((path.name, path) for path in labs), "".join(said))
 
 
-def solution(raft: Path, kvraft: Path, change: str = "") -> str:
-    """Of the packages in these two folders, and of a change that is made to them."""
-    files = (*sorted(raft.rglob("*.py")), *sorted(kvraft.glob("*.py")))
+def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
+    """Of the packages in these folders, and of a change that is made to them."""
+    files = (
+        *sorted(raft.rglob("*.py")),
+        *sorted(kvraft.glob("*.py")),
+        *sorted(path for each in more for path in each.rglob("*.py")),
+    )
     return _digest(((f"{path.parent.name}/{path.name}", path) for path in files), change)
 
 

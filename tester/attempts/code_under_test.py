@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
+from labrpc.code.bundle import SERVER_PACKAGES
 from labrpc.errors import UsageError
 from tester.run import reference_root
 
@@ -43,4 +44,4 @@ def _code_above(path: Path) -> Path | None:
 
 
 def _has_code(folder: Path) -> bool:
-    return any((folder / name / "__init__.py").is_file() for name in ("raft", "kvraft"))
+    return any((folder / name / "__init__.py").is_file() for name in SERVER_PACKAGES)

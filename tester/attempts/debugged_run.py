@@ -13,12 +13,13 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from labrpc.code.bundle import SERVER_PACKAGES, CodeBundle
 from labrpc.decision_ledger import Ledger
-from labrpc.virtual.debugger import Break, DebuggedMachines, Terminal
+from labrpc.virtual.debugger import Break, DebuggedMachines, Terminal, check_line
 from labrpc.virtual.step_machine import StepMachines
-from tester.run import Options, Plan, Run, reference_root
+from tester.run import Options, Plan, Run
 
-__all__ = ["DebuggedRun", "LeftDebugger", "calls_breakpoint"]
+__all__ = ["DebuggedRun", "LeftDebugger", "calls_breakpoint", "check_lines"]
 
 _CALL = re.compile(r"^[^#\n]*\b(breakpoint|set_trace)\(", re.MULTILINE)
 
@@ -27,15 +28,26 @@ class LeftDebugger(BaseException):
     """The user has quit pdb, which ends the run. It is no Exception, because tests may catch those."""
 
 
-def calls_breakpoint(root: Path | None) -> bool:
-    """Whether the code under test in `root` calls `breakpoint()`; None is the folder of this lab's own."""
-    folder = reference_root() if root is None else root
-    files = (file for package in ("raft", "kvraft") for file in (folder / package).rglob("*.py"))
-    return any(_CALL.search(file.read_text(encoding="utf-8", errors="replace")) for file in files)
+@functools.lru_cache(maxsize=8)
+def calls_breakpoint(code: CodeBundle | Path) -> bool:
+    """Whether the code under test calls `breakpoint()`. A path is the folder of a solution."""
+    if isinstance(code, Path):
+        files = (file for package in SERVER_PACKAGES for file in (code / package).rglob("*.py"))
+        texts = [file.read_text(encoding="utf-8", errors="replace") for file in files]
+    else:
+        texts = list(code.sources.values())
+    return any(_CALL.search(text) for text in texts if "breakpoint(" in text or "set_trace(" in text)
 
 
-_calls_breakpoint = functools.cache(calls_breakpoint)
-"""Code is compiled once in a process, too."""
+def check_lines(code: CodeBundle, breaks: Sequence[Break]) -> None:
+    """Checks the breakpoints that name a line.
+
+    Raises:
+        UsageError: the code under test has no such line.
+    """
+    for each in breaks:
+        if each.line:
+            check_line(code, each.file, each.line)
 
 
 class DebuggedRun(Run):
@@ -69,7 +81,8 @@ class DebuggedRun(Run):
         in_children = self.options.servers == "processes" and not self.options.is_real
         if self.is_repeated or in_children or not self._stops:
             return super().machines(ledger)
-        everywhere = _calls_breakpoint(self.options.solution)
+        check_lines(self.options.bundle(), self._breaks)
+        everywhere = calls_breakpoint(self.options.bundle())
         if not (self._breaks or everywhere):
             return super().machines(ledger)
         self.debugged = DebuggedMachines(

@@ -10,13 +10,14 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.material import LABS, material_root
 
-__all__ = ["find_test"]
+__all__ = ["find_graded_test", "find_test"]
 
+_TEST = re.compile(r"^def (test_\w+)\(", re.MULTILINE)
 _EXAMPLE = f"{LABS}/test_2a_election.py::test_re_election"
 
 
 def find_test(test: str) -> str:
-    """`test`, or the graded test of that name, as pytest has it.
+    """`test`, or the test of that name, as pytest has it: one of the project that one stands in, or a graded one.
 
     Raises:
         UsageError: there is none; for a test in a file of its own only that file is looked for.
@@ -26,12 +27,29 @@ def find_test(test: str) -> str:
         if not Path(file).is_file():
             raise UsageError(f"there is no test {test}: {file} is no file")
         return test
-    known = {}
-    for path in sorted((material_root() / LABS).glob("test_*.py")):
-        for name in re.findall(r"^def (test_\w+)\(", path.read_text(encoding="utf-8"), re.MULTILINE):
-            known[name] = path
+    own = _own_files_with(test)
+    if len(own) > 1:
+        raise UsageError(f"there is more than one {test}; write {' or '.join(f'{each}::{test}' for each in own)}")
+    return f"{own[0]}::{test}" if own else find_graded_test(test)
+
+
+def find_graded_test(test: str) -> str:
+    """The graded test of that name, as pytest has it.
+
+    Raises:
+        UsageError: there is none.
+    """
+    files = sorted((material_root() / LABS).glob("test_*.py"))
+    known = {name: path for path in files for name in _TEST.findall(path.read_text(encoding="utf-8"))}
     if test in known:
         return f"{os.path.relpath(known[test])}::{test}"
     near = difflib.get_close_matches(test, known, n=1, cutoff=0.8)
     hint = f"is {near[0]} meant?" if near else f"name one, or write it as pytest does: {_EXAMPLE}"
     raise UsageError(f"there is no graded test {test}; {hint}")
+
+
+def _own_files_with(test: str) -> list[Path]:
+    """The files here and in tests/ that test servers of one's own, and have a test of that name."""
+    files = sorted((*Path().glob("test_*.py"), *Path("tests").rglob("test_*.py")))
+    texts = {file: file.read_text(encoding="utf-8", errors="replace") for file in files if file.is_file()}
+    return [file for file, text in texts.items() if "own_cluster" in text and test in _TEST.findall(text)]

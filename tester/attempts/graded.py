@@ -18,13 +18,15 @@ from typing import Any
 import pytest
 
 from labrpc.errors import HarnessError, UsageError
-from tester.attempts.find_test import find_test
+from tester.attempts.find_test import find_graded_test
 from tester.cluster import Cluster
+from tester.mapreduce_cluster import MapReduceCluster
 from tester.material import LABS, material_root
 from tester.parts import PARTS
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
 from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
+from tester.shard_cluster import ShardCluster
 
 __all__ = ["CLUSTERS", "GradedTest", "graded_parts", "graded_test", "graded_tests"]
 
@@ -33,6 +35,8 @@ CLUSTERS: dict[str, type[Cluster]] = {
     "kv_cluster": KVCluster,
     "rsm_cluster": RSMCluster,
     "replicated_kv_cluster": ReplicatedKVCluster,
+    "shard_cluster": ShardCluster,
+    "mapreduce_cluster": MapReduceCluster,
 }
 """What a graded test names as its argument, and gets a builder of."""
 
@@ -88,7 +92,7 @@ def graded_test(name: str) -> GradedTest:
     Raises:
         UsageError: there is none.
     """
-    return _test_in(Path(find_test(name).partition("::")[0]).resolve(), name)
+    return _test_in(Path(find_graded_test(name).partition("::")[0]).resolve(), name)
 
 
 @functools.cache

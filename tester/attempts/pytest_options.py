@@ -21,7 +21,7 @@ from tester.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["Settings", "add_options", "settings_of"]
 
-_PART = re.compile(r"\b[2-4][a-d]\b")
+_PART = re.compile(r"\b[1-5][a-d]\b")
 _SEED_BITS = 48
 
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from itertools import pairwise
 
+from labrpc.host_names import host_order
 from tester.clues.clerk_run import ClerkRun, Exchange
 from tester.clues.leaders import who_led_instead
 from tester.clues.raft_run import RaftRun
@@ -121,8 +122,8 @@ def _tells(exchange: Exchange, result: KvOutput, op: str) -> bool:
 
 def _requests_to(servers: list[str]) -> str:
     """How many requests went to which servers."""
-    counts = Counter(map(int, servers))
-    each = ", ".join(f"{count} to server {server}" for server, count in sorted(counts.items()))
+    counts = Counter(sorted(servers, key=host_order))
+    each = ", ".join(f"{count} to server {server}" for server, count in counts.items())
     return (
         f"{len(servers)} requests: {each}"
         if len(counts) > 1

@@ -24,13 +24,12 @@ from labrpc.errors import CodeFault
 from labrpc.journal import Journal
 from tester.attempts.interrupts import TookTooLong
 from tester.clues.clue import Clue
-from tester.clues.find_clues import find_clues
 from tester.failures.last_moments import last_moments
 from tester.failures.shortened_journal import shortened
 from tester.histories.history_file import save_history
-from tester.porcupine import LinearizationInfo, Model, check_operations_verbose, kv_model, visualize
+from tester.porcupine import LinearizationInfo, Model, check_operations_verbose, visualize
 from tester.run import Run
-from tester.service_cluster import KVCluster, ReplicatedKVCluster
+from tester.service_cluster import WithClerks
 from tester.terminal_excerpt import clipped
 from tester.timeline import terminal
 from tester.timeline.decisions_in_words import tell, tell_how_many
@@ -119,16 +118,14 @@ class Evidence:
     @cached_property
     def clues(self) -> list[Clue]:
         """What else the failed run tells about the cause."""
-        return find_clues(self.reading, self.verdict) if self.error is not None and self.run.clusters else []
+        has_failed = self.error is not None and self.run.clusters
+        return self.run.clusters[-1].clues(self.reading, self.verdict) if has_failed else []
 
     @cached_property
     def history(self) -> tuple[Model, LinearizationInfo] | None:
         """The model of the clerks' operations and what the checker found; None: no clerk did anything."""
-        cluster = self.run.clusters[-1]
-        if not isinstance(cluster, KVCluster | ReplicatedKVCluster) or not cluster.clerks.history:
-            return None
-        model = kv_model()
-        return model, check_operations_verbose(model, cluster.clerks.history)[1]
+        found = self.run.clusters[-1].operations()
+        return None if found is None else (found[0], check_operations_verbose(*found)[1])
 
     @property
     def facts(self) -> dict[str, str]:
@@ -186,7 +183,7 @@ class Evidence:
         if shrunk_from is not None:
             _print_story(console, run, shrunk_from)
         if run.clusters:
-            section(console, f"timeline: {terminal.LEGEND}")
+            section(console, f"timeline: {terminal.legend(self.reading)}")
             shown = terminal.lines(
                 self.reading,
                 width=width,
@@ -222,8 +219,9 @@ class Evidence:
         cluster = self.run.clusters[-1]
         with (folder / JOURNAL).open("wb") as file:
             self.journal.write(file)
-        if self.history is not None and isinstance(cluster, KVCluster | ReplicatedKVCluster):
+        if self.history is not None and isinstance(cluster, WithClerks):
             save_history(folder / "history.jsonl", "kv", cluster.clerks.history)
+        if self.history is not None:
             visualize(*self.history, folder / "history.html", time_unit="ns")
         page = self.page(title=title, facts=facts)
         (folder / "timeline.html").write_text(page, encoding="utf-8", newline="\n")

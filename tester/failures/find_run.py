@@ -23,8 +23,8 @@ from rich.progress import BarColumn, DownloadColumn, Progress, TextColumn, TimeE
 from rich.text import Text
 
 from labrpc.errors import UsageError
+from labrpc.host_names import host_named
 from labrpc.journal import Journal
-from labrpc.network import host_named
 from tester.failures.folder import FOLDER, JOURNAL, Failure, failure_in, kept
 from tester.terminal_excerpt import clipped
 
@@ -89,7 +89,7 @@ def find_run(name: str | None, root: Path) -> KeptRun:
 
 
 def hosts_named(names: Iterable[str], known: Iterable[str]) -> list[str]:
-    """The hosts that people call `names`; see `labrpc.network.host_named`.
+    """The hosts that people call `names`; see `labrpc.host_names.host_named`.
 
     Args:
         known: the run's hosts.

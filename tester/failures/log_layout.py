@@ -12,7 +12,7 @@ from rich.cells import cell_len, set_cell_size
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.network import is_clerk
+from labrpc.host_names import host_title, is_clerk
 from tester.failures.log_lines import ESCAPES, LogLine, Survey
 
 __all__ = ["LogColumns", "LogList", "choose_layout"]
@@ -136,9 +136,7 @@ class LogColumns:
         """The width of a column's text."""
 
     def header(self) -> str:
-        names = [
-            _clipped(f"clerk {host[1:]}" if is_clerk(host) else f"server {host}", self.column) for host in self._hosts
-        ]
+        names = [_clipped(host_title(host), self.column) for host in self._hosts]
         return self._row(self._paint(f"{'time':>{self._time}}", 2), map(self._paint.server, names, self._hosts))
 
     def rows(self, line: LogLine) -> Iterator[str]:

@@ -17,8 +17,8 @@ from typing import Any
 from rich.cells import cell_len
 
 from labrpc.errors import UsageError
+from labrpc.host_names import host_order
 from labrpc.journal import Annotated, Booted, Printed, Reported
-from labrpc.network import is_clerk
 from tester.timeline.annotations import End, OpenAnnotations, duration_of
 
 __all__ = ["ESCAPES", "PRINTED", "LogLine", "Survey", "log_lines"]
@@ -98,7 +98,7 @@ class Survey:
             survey.ends[end.annotation] = end
         for host in survey.speakers - {""}:
             survey.hosts[host] = None
-        survey.hosts = dict.fromkeys(sorted(survey.hosts, key=lambda host: (is_clerk(host), len(host), host)))
+        survey.hosts = dict.fromkeys(sorted(survey.hosts, key=host_order))
         return survey
 
     @property

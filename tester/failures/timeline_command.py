@@ -74,7 +74,7 @@ def show_timeline(
         return 0
     if failure is not None:
         out.print(Text(found.headline, style="bold red"), soft_wrap=True)
-    out.print(Text(terminal.LEGEND, style="dim"), soft_wrap=True)
+    out.print(Text(terminal.legend(reading), style="dim"), soft_wrap=True)
     lines = terminal.lines(
         reading,
         width=max(40, out.width),

@@ -10,7 +10,7 @@ from rich.console import Console
 
 __all__ = ["ALL_RUNS", "PARTS", "names", "register"]
 
-PARTS = typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in course.toml, or all")
+PARTS = typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in course.toml, or 2A to 4B")
 ALL_RUNS = typer.Option("--all-runs", help="Go on when the points of a test are certain, to see how often it passes.")
 
 

@@ -23,7 +23,7 @@ from labrpc.errors import UsageError
 from tester.attempts.graded import graded_parts
 from tester.grade.grading_options import graded_here
 from tester.grade.text_files import decoded
-from tester.parts import PARTS
+from tester.parts import ELECTIVE, PARTS
 
 __all__ = ["FILE", "POLICIES", "VISIBILITIES", "Course", "LateRule", "TestRule", "load_course", "packages_of"]
 
@@ -212,6 +212,10 @@ def _rules_of(course: Mapping[str, Any], part: str) -> list[Any]:
 
 def packages_of(part: str) -> tuple[str, ...]:
     """The folders that a submission needs for a part."""
+    if part.startswith("1"):
+        return ("mapreduce",)
+    if part.startswith("5"):
+        return ("raft", "kvraft", "shardkv")
     if part.startswith("2"):
         return ("raft",)
     return ("kvraft",) if part == "3A" else ("raft", "kvraft")
@@ -221,7 +225,7 @@ def load_course(path: Path | None, *, parts: Sequence[str] = (), runs: int | Non
     """The rules in a file; if `path` is None, the default rules.
 
     Args:
-        parts: the parts to grade; if empty, those that the file names, or all.
+        parts: the parts to grade; if empty, those that the file names, or all that are not `ELECTIVE`.
         runs: the number of runs of each test; overrides the file.
 
     Raises:
@@ -234,8 +238,8 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
     """The rules in the TOML `data`. Error messages begin with `where`."""
     top = _Table(data, where)
     name = top.text("name", "")
-    named = top.names("parts", PARTS, list(PARTS))
     handed_out = graded_parts()
+    named = top.names("parts", PARTS, [part for part in handed_out if part not in ELECTIVE] or handed_out or [*PARTS])
     rules = _Rules(20, "all", None, "visible").with_those_of(top)
     due = top.date("due")
     by_part, by_test = top.tables("part"), top.tables("test")

@@ -6,9 +6,11 @@ import hashlib
 import re
 import unicodedata
 
+from labrpc.code.bundle import SERVER_PACKAGES
+
 __all__ = ["PACKAGES", "alike", "is_name", "readable", "safe_name"]
 
-PACKAGES = ("raft", "kvraft")
+PACKAGES = SERVER_PACKAGES
 """Only the Python files in these folders of a submission are graded."""
 
 _MOST_DEPTH = 8
@@ -19,7 +21,7 @@ _UNSAFE = re.compile(r"[^A-Za-z0-9._@+-]")
 
 
 def is_name(name: str) -> bool:
-    """Whether a file of this name is graded: raft/…/x.py or kvraft/…/x.py, with an ASCII identifier for each part."""
+    """Whether a file of this name is graded: x.py within one of `PACKAGES`, with an ASCII identifier for each part."""
     return _NAME.fullmatch(name) is not None and "__pycache__" not in name.split("/")
 
 

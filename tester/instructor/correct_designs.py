@@ -3,7 +3,7 @@
     tests/correct/batching/ --plant--> DIR/raft/ (the design's), DIR/kvraft/ (the reference's)   --solution DIR
 
 Each has a `variant.toml`, which describes the design and lists the graded tests that it may fail, since they demand
-more than correctness. It has its own raft/, or its own kvraft/, or it is another design (`of`) with some changes.
+more than correctness. It has a package of its own, such as raft/, or it is another design (`of`) with some changes.
 Its `raft/messages.py` may be a link to the reference's: planting copies the file, so the solution is whole anywhere.
 """
 
@@ -14,7 +14,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from tester.grade.course_rules import packages_of
 from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution, read_changes
+from tester.parts import ELECTIVE, PARTS
 
 __all__ = ["REFERENCE", "Variant", "load_all"]
 
@@ -41,10 +43,14 @@ class Variant:
     changes: tuple[Change, ...] = ()
 
     @property
-    def has_own_raft(self) -> bool:
-        """Whether its Raft is not the reference's; else its kvraft/ is not."""
+    def parts(self) -> list[str]:
+        """The parts whose tests it is run on: those that use a package of its own."""
         base = self.folder.parent / self.of if self.of else self.folder
-        return (base / "raft").is_dir()
+        return [
+            part
+            for part in PARTS
+            if any((base / name).is_dir() for name in ([ELECTIVE[part]] if part in ELECTIVE else packages_of(part)))
+        ]
 
     def plant(self, root: Path, destination: Path) -> Path:
         """Writes a solution into `destination`, with what it lacks taken from `root`; returns `destination`."""

@@ -11,6 +11,7 @@ import typer
 from rich.console import Console
 from rich.text import Text
 
+from labrpc.code.bundle import SERVER_PACKAGES
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
@@ -40,7 +41,7 @@ def plant(
 
     console = Console(highlight=False)
     mutant = mutants.find(material_root() / mutants.FOLDER, name)
-    for package in ("raft", "kvraft"):
+    for package in SERVER_PACKAGES:
         if (folder / package).exists():
             raise UsageError(f"{folder / package} already exists; remove it, or name another folder")
     try:

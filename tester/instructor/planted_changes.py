@@ -12,16 +12,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from labrpc.code.bundle import SERVER_PACKAGES
 from labrpc.errors import UsageError
 from tester.attempts import code_fingerprint
 from tester.material import place_of
+from tester.parts import ELECTIVE
 
 __all__ = ["CORRECT", "Change", "ChangedSolution", "read_changes"]
 
 CORRECT = Path("tests") / "correct"
 """The folder of the correct designs. An installed package has those that mistakes are planted into."""
-
-_PACKAGES = "raft", "kvraft"
 
 
 @dataclass(frozen=True)
@@ -61,7 +61,7 @@ class ChangedSolution:
     changes: Sequence[Change] = ()
 
     def write(self, destination: Path) -> Path:
-        """Writes raft/ and kvraft/ into `destination`, in place of what is there, and returns it.
+        """Writes its packages into `destination`, in place of what is there, and returns it.
 
         Raises:
             UsageError: a change does not fit.
@@ -89,7 +89,8 @@ class ChangedSolution:
     def fingerprint(self) -> str:
         """A hash of the solution's code."""
         changes = [(change.file, change.before, change.after) for change in self.changes]
-        return code_fingerprint.solution(*self._packages(), repr(changes) if changes else "")
+        raft, kvraft, *more = self._packages()
+        return code_fingerprint.solution(raft, kvraft, repr(changes) if changes else "", *more)
 
     def changed_files(self) -> dict[str, str]:
         """Maps each file that changes to its new text.
@@ -108,10 +109,13 @@ class ChangedSolution:
             texts[change.file] = text.replace(change.before, change.after)
         return texts
 
-    def _packages(self) -> tuple[Path, Path]:
-        own = place_of(self.root, CORRECT.as_posix()) / self.design
-        raft, kvraft = (own / name if self.design and (own / name).is_dir() else self.root / name for name in _PACKAGES)
-        return raft, kvraft
+    def _packages(self) -> list[Path]:
+        """raft/ and kvraft/; and those packages of other parts in which it differs. The reference has them all."""
+        folder = place_of(self.root, CORRECT.as_posix()) / self.design
+        own = {name for name in SERVER_PACKAGES if self.design and (folder / name).is_dir()}
+        differing = own | {change.file.partition("/")[0] for change in self.changes}
+        left_out = {*ELECTIVE.values()} - differing if differing else ()
+        return [(folder if name in own else self.root) / name for name in SERVER_PACKAGES if name not in left_out]
 
     def _read(self, file: str) -> str:
         package, _, rest = file.partition("/")

@@ -14,8 +14,8 @@ from typing import Any
 from labrpc.codec import Record
 from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
+from labrpc.host_names import is_clerk
 from labrpc.journal import Delivered, Dropped, Reported, Sent
-from labrpc.network import is_clerk
 from tester.judge.payload_decoding import err_of, message_body
 from tester.porcupine import KvInput, KvOutput
 
@@ -51,9 +51,11 @@ class ClerkRules:
 
     Args:
         coordinator: of the run, which a violation ends.
+        unjudged: a server that clerks ask for something else than their operations.
     """
 
-    def __init__(self, coordinator: Coordinator) -> None:
+    def __init__(self, coordinator: Coordinator, unjudged: str = "") -> None:
+        self._unjudged = unjudged
         self._coordinator = coordinator
         self.requests: dict[str, int] = {}
         """clerk -> the number of requests it has sent in the whole run."""
@@ -81,6 +83,8 @@ class ClerkRules:
         if kind is Sent:
             if event.reply_to == 0 and is_clerk(event.source):
                 self.requests[event.source] = self.requests.get(event.source, 0) + 1
+                if event.target == self._unjudged:
+                    return
                 if event.method == _PUT and (body := message_body(event.payload)) is not None:
                     self._puts[event.message] = event.source, body
                 attempts = self._attempts.get(event.source)
@@ -126,6 +130,7 @@ class ClerkRules:
         attempts = self._attempts[clerk]
         self.begin(clerk)
         mine = [attempt for attempt in attempts if is_about(attempt.method, attempt.args, asked)]
+        mine = [attempt for attempt in mine if err_of(attempt.reply) != "WRONG_GROUP"]  # these did nothing
         if asked.op == "get":
             self._judge_get(clerk, asked, result, mine)
         else:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from labrpc.errors import CodeFault
-from labrpc.network import host_title
+from labrpc.host_names import host_title
 
 __all__ = ["checked"]
 
@@ -22,6 +22,7 @@ _SHAPES: dict[str, tuple[tuple[type, ...], ...] | tuple[type, ...]] = {
     "persist_bytes": _COUNT,
     "put": _TEXT,
     "release": (type(None),),
+    "send": (_TEXT, (object,)),
     "snapshot_bytes": _COUNT,
     "start": (_COUNT, _COUNT, _FLAG),
     "submit": (_TEXT, (object,)),

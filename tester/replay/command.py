@@ -20,9 +20,10 @@ from rich.console import Console
 
 from labrpc.disturbance import SCHEDULES, check_schedule
 from labrpc.errors import HarnessError, UsageError
-from labrpc.network import host_named
+from labrpc.host_names import host_named
 from tester.attempts.find_test import find_test
 from tester.attempts.pytest_command import run_pytest
+from tester.material import LABS
 from tester.run import SERVERS, Options, parse_seed
 from tester.shrink.command import Solution, Test
 from tester.shrink.shrunk_run_file import ShrunkRun
@@ -98,7 +99,7 @@ def replay(
     add print statements to your code and repeat it. Works with --break and
     --until.
     """
-    from labrpc.virtual.debugger import check_line
+    from tester.attempts.debugged_run import check_lines
     from tester.replay.breakpoints import parse_break, parse_end
     from tester.replay.replay_server import replay_server
 
@@ -132,9 +133,8 @@ def replay(
         schedule=schedule,
         shrunk=shrunk,
     )
-    for each in request.breaks:
-        if each.line:
-            check_line(request.options.bundle(), each.file, each.line)
+    if LABS in Path(test.partition("::")[0]).resolve().as_posix():  # of another test, only its run knows the code
+        check_lines(request.options.bundle(), request.breaks)
     if not host:
         arguments = [f"--replay-break={text}" for text in breaks or ()]
         if request.until_ns is not None:

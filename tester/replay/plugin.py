@@ -22,7 +22,7 @@ import pytest
 
 from labrpc.decision_ledger import Ledger
 from labrpc.errors import HarnessError, RunLimitExceeded
-from labrpc.network import host_title
+from labrpc.host_names import host_title
 from labrpc.virtual.debugger import Break
 from labrpc.virtual.recorded_inbox import InboxHead, RecordingMachines, this_python
 from labrpc.virtual.step_machine import StepMachines
@@ -166,7 +166,14 @@ def _save_inbox(item: pytest.Item, wishes: _Wishes) -> None:
     if not run.recorder.records:
         _say(item.config, f"there are {_names(run.clusters[-1].coordinator.hosts)}\n")
         return
-    head = InboxHead(test=item.name, seed=run.seed, host=wishes.record, world=wishes.world, python=this_python())
+    head = InboxHead(
+        test=item.name,
+        seed=run.seed,
+        host=wishes.record,
+        world=wishes.world,
+        python=this_python(),
+        project=run.options.project,
+    )
     run.recorder.save(wishes.folder / f"server-{wishes.record}.inbox", head)
 
 

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import UsageError
-from labrpc.network import host_title
+from labrpc.host_names import host_title
 from labrpc.virtual.debugger import DebuggedMachines
 from labrpc.virtual.recorded_inbox import Inbox, Lived, replay_alone, this_python
-from tester.attempts.debugged_run import calls_breakpoint
+from tester.attempts.debugged_run import calls_breakpoint, check_lines
 from tester.replay.command import Request
 from tester.replay.server_trace import both_in_words, tell_life
 
@@ -32,13 +33,9 @@ def replay_server(console: Console, request: Request, server: str, *, anew: bool
     if inbox is None:
         inbox = _record(console, path, request, server)
     left: list[bool] = []
-    options = request.options
-    machines = DebuggedMachines(
-        options.bundle(),
-        request.breaks,
-        lambda: left.append(True),
-        everywhere=calls_breakpoint(options.solution),
-    )
+    code = replace(request.options, project=inbox.head.project).bundle()
+    check_lines(code, request.breaks)
+    machines = DebuggedMachines(code, request.breaks, lambda: left.append(True), everywhere=calls_breakpoint(code))
 
     def lives() -> Iterator[Lived]:
         for each in replay_alone(inbox, machines.create, until_ns=request.until_ns):
@@ -46,7 +43,7 @@ def replay_server(console: Console, request: Request, server: str, *, anew: bool
                 return
             yield each
 
-    stops = bool(request.breaks) or calls_breakpoint(options.solution)
+    stops = bool(request.breaks) or calls_breakpoint(code)
     told = tell_life(console, inbox, lives(), is_bounded=console.is_terminal and not stops)
     console.print()
     if left:

@@ -14,7 +14,7 @@ from rich.console import Console
 from rich.text import Text
 
 from labrpc import frames
-from labrpc.network import host_title
+from labrpc.host_names import host_title
 from labrpc.virtual.recorded_inbox import Born, Difference, Ended, Inbox, Lived, Stepped, size_of
 from labrpc.virtual.step_machine import Step
 from tester.judge.payload_decoding import value_of

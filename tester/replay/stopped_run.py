@@ -8,7 +8,7 @@ import shutil
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.network import host_title, is_clerk
+from labrpc.host_names import host_title, is_clerk
 from tester.cluster import Cluster
 from tester.failures.evidence import section
 from tester.timeline import terminal
@@ -30,8 +30,8 @@ def standstill_text(cluster: Cluster, at: int, *, colour: bool) -> str:
     console = Console(
         file=out, width=width, force_terminal=colour, no_color=not colour, highlight=False, legacy_windows=False
     )
-    section(console, f"timeline up to {at / 1e9:g} s: {terminal.LEGEND}")
     reading = read(cluster.journal, last=_MOST_EVENTS)
+    section(console, f"timeline up to {at / 1e9:g} s: {terminal.legend(reading)}")
     for line in terminal.lines(reading, width=width):
         console.print(line, soft_wrap=True)
     last = {span.lane: span for span in reading.roles}
@@ -42,7 +42,7 @@ def standstill_text(cluster: Cluster, at: int, *, colour: bool) -> str:
             continue
         span = last.get(name)
         role = f", {_ROLES[span.role]} in term {span.term}" if span is not None and span.role in _ROLES else ""
-        cut = "" if is_clerk(name) or cluster.network.is_connected(int(name)) else ", cut off"
+        cut = "" if is_clerk(name) or cluster.network.is_connected(name) else ", cut off"
         section(console, f"{host_title(name)}: up{role}{cut}")
         console.print(Text(coordinator.threads_of(name)), soft_wrap=True)
     return out.getvalue().lstrip("\n").rstrip() + "\n"

@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterable, Sequence, Sized
 from typing import Any, NamedTuple
 
 from labrpc.decision_ledger import Decision
+from labrpc.host_names import host_title
 from labrpc.journal import Sent
-from labrpc.network import host_title
 from labrpc.virtual.scheduler import GIVE_WAY_NS
 from tester.judge.payload_decoding import message_body
 

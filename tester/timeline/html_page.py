@@ -32,7 +32,7 @@ __all__ = ["page_html", "write_page"]
 _STYLES = (("tester.porcupine", "page.css"), ("tester.timeline", "page.css"))
 _SCRIPTS = (
     "data.js", "view.js", "lanes.js", "annotation_bars.js", "lock_bars.js", "operations.js", "arrows.js", "drawing.js",
-    "tooltips.js", "events.js", "panel.js", "search.js", "page.js",
+    "shard_bands.js", "tooltips.js", "events.js", "panel.js", "search.js", "page.js",
 )  # fmt: skip
 """The page's scripts in the order in which they run. Together they are one JavaScript module."""
 

@@ -2,8 +2,7 @@
 
     journal events --read--> Reading --> terminal timeline, HTML page, Perfetto trace, reports
 
-Roles, terms, log and commit indices are inferred from the messages (Fig. 2), without help from the code under test. If
-it uses messages other than the paper's, its servers have no roles.
+What belongs to a protocol of the lab is added by `raft_roles` and `shard_holdings`, if the run has its messages.
 """
 
 from __future__ import annotations
@@ -12,6 +11,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from labrpc.codec import Record
+from labrpc.host_names import host_order, is_clerk
 from labrpc.journal import (
     Annotated,
     AnnotationEnded,
@@ -29,12 +29,23 @@ from labrpc.journal import (
     Sent,
     Stopped,
 )
-from labrpc.network import is_clerk
 from labrpc.virtual.untrusted_child import harmless
 from tester.judge.payload_decoding import message_body, value_of
 from tester.timeline.annotations import End, OpenAnnotations
 from tester.timeline.message_text import words
-from tester.timeline.run_elements import LEFT_OUT, Band, Call, Interval, Message, Note, Progress, Reading, RoleSpan
+from tester.timeline.raft_roles import RaftRoles
+from tester.timeline.run_elements import (
+    LEFT_OUT,
+    RAFT,
+    STORE,
+    Band,
+    Call,
+    Interval,
+    Message,
+    Note,
+    Reading,
+)
+from tester.timeline.shard_holdings import ShardHoldings
 
 __all__ = ["read"]
 
@@ -51,32 +62,6 @@ def read(events: Iterable[Any], *, last: int | None = None) -> Reading:
             reader.prune(last, event.at)
         reader.take(event)
     return reader.finish()
-
-
-class _Server:
-    """One server's state at the event that is being read."""
-
-    __slots__ = (
-        "applied_index",
-        "commit_index",
-        "followed",
-        "last_index",
-        "last_term",
-        "order",
-        "role",
-        "since",
-        "term",
-    )
-
-    def __init__(self, at: int, order: int, before: _Server | None = None) -> None:
-        """A server that has just started. From the incarnation `before` it keeps what was persistent."""
-        self.role, self.since, self.order = "F", at, order
-        self.term: int = before.term if before else 0
-        self.last_index: int = before.last_index if before else 0
-        self.last_term: int = before.last_term if before else 0
-        self.commit_index = self.applied_index = 0
-        self.followed = 0
-        """The last term in which it accepted a leader's entries."""
 
 
 _SWITCHES = {  # kind of event -> (kind of band, whether it begins or ends it)
@@ -98,12 +83,11 @@ _WEATHER = {"long reordering": "off", "late requests": "off", "long delays": "of
 class _Reader:
     def __init__(self) -> None:
         self._reading = Reading()
-        self._servers: dict[str, _Server] = {}
+        self._roles = RaftRoles(self._reading)
+        self._holdings = ShardHoldings(self._reading)
         self._open_bands: dict[tuple[str, str], Band] = {}
         self._open_calls: dict[int, Call] = {}
         self._annotations: OpenAnnotations[Note] = OpenAnnotations()
-        self._has_raft = False
-        """Whether any server has sent a message of Raft."""
         self._lasted: set[int] = set()
         """The `order` of annotations that lasted, and so are intervals and not notes."""
         self._take: dict[type, Any] = {
@@ -151,19 +135,15 @@ class _Reader:
 
     def finish(self) -> Reading:
         reading = self._reading
-        for name, server in self._servers.items():
-            self._end_span(name, server, reading.end, is_last=True)
-        if not self._has_raft:
-            for span in reading.roles:
-                span.role = "-" if span.role == "-" else ""
+        reading.servers = sorted(self._roles.finish(), key=host_order)
+        self._holdings.finish()
         for band in self._open_bands.values():
             band.end = reading.end
         self._end_intervals(self._annotations.finish(reading.end))
         reading.intervals.sort(key=lambda interval: interval.order)
         reading.notes = [note for note in reading.notes if note.order not in self._lasted]
         reading.roles.sort(key=lambda span: (span.start, span.end))
-        reading.servers = sorted(self._servers, key=lambda name: (len(name), name))
-        reading.clerks.sort(key=lambda name: (len(name), name))
+        reading.clerks.sort(key=host_order)
         return reading
 
     def _annotated(self, event: Annotated) -> None:
@@ -198,11 +178,7 @@ class _Reader:
             if event.host not in self._reading.clerks:
                 self._reading.clerks.append(event.host)
             return
-        old = self._servers.get(event.host)
-        if old is not None:
-            self._end_span(event.host, old, event.at)
-        self._servers[event.host] = server = _Server(event.at, self._reading.events, old)
-        self._progress(event.at, event.host, server)
+        self._roles.booted(event)
         text = "starts" if event.incarnation == 1 else f"restarts (incarnation {event.incarnation})"
         note = self._note(event.at, event.host, "boot", text, value=event.incarnation)
         note.state_size, note.snapshot_size = event.raft_state_size, event.snapshot_size
@@ -212,41 +188,7 @@ class _Reader:
         kind, text = ("crash", "crashes") if event.how == "crash" else ("shutdown", "is shut down")
         self._note(event.at, event.host, kind, text, value=event.incarnation)
         if not is_clerk(event.host):
-            server = self._servers.setdefault(event.host, _Server(event.at, self._reading.events))
-            self._turn(event.at, event.host, server, "-", server.term)
-
-    # -------------------------------------------------------------- roles and terms
-
-    def _turn(self, at: int, name: str, server: _Server, role: str, term: int) -> None:
-        if (role, term) != (server.role, server.term):
-            self._end_span(name, server, at)
-            server.role, server.term, server.since, server.order = role, term, at, self._reading.events
-
-    def _end_span(self, name: str, server: _Server, at: int, *, is_last: bool = False) -> None:
-        if at > server.since or is_last:
-            self._reading.roles.append(RoleSpan(name, server.since, at, server.role, server.term, server.order))
-
-    def _saw_term(self, at: int, name: str, term: Any) -> _Server | None:
-        """Server `name` has sent or received a message of `term`. If the term is higher than its own, it follows."""
-        server = self._servers.get(name)
-        if server is None or server.role == "-" or type(term) is not int:
-            return None
-        if term > server.term:
-            self._turn(at, name, server, "F", term)
-        return server
-
-    def _progress(self, at: int, name: str, server: _Server) -> None:
-        self._reading.progress.append(
-            Progress(
-                at,
-                name,
-                server.last_index,
-                server.last_term,
-                server.commit_index,
-                server.applied_index,
-                self._reading.events,
-            )
-        )
+            self._roles.stopped(event)
 
     # -------------------------------------------------------------- messages
 
@@ -256,68 +198,22 @@ class _Reader:
             event.message, event.reply_to, event.source, event.target, event.method, event.at, len(event.payload), body
         )
         message.order = self._reading.events
-        self._has_raft = self._has_raft or event.method.startswith("Raft.")
         self._reading.messages[event.message] = message
-        if not isinstance(body, Record):
-            return
-        fields = body.fields
-        server = self._saw_term(event.at, event.source, fields.get("term"))
-        if server is None:
-            return
-        if event.reply_to:
-            self._replied(event, server, fields)
-        elif fields["term"] == server.term:
-            if event.method == "Raft.request_vote":
-                if server.role == "L" or server.followed == server.term:
-                    return  # a late request of an election that is over
-                self._turn(event.at, event.source, server, "C", server.term)
-                self._has_log(event.at, event.source, server, fields.get("last_log_index"), fields.get("last_log_term"))
-            elif event.method in ("Raft.append_entries", "Raft.install_snapshot"):
-                self._turn(event.at, event.source, server, "L", server.term)
-                self._led(event, server, fields)
-
-    def _led(self, event: Sent, server: _Server, fields: dict[str, Any]) -> None:
-        index, term = _end_of(fields)
-        if index >= server.last_index:
-            self._has_log(event.at, event.source, server, index, term)
-        self._committed(event.at, event.source, server, fields.get("leader_commit"))
-
-    def _replied(self, event: Sent, server: _Server, fields: dict[str, Any]) -> None:
-        request = self._reading.messages.get(event.reply_to)
-        if request is None or not isinstance(request.body, Record):
-            return
-        asked = request.body.fields
-        if event.method == "Raft.append_entries" and fields.get("success") is True:
-            server.followed = fields["term"]
-            if server.role == "C" and fields.get("term") == server.term:
-                self._turn(event.at, event.source, server, "F", server.term)
-            index, term = _end_of(asked)
-            entries = asked.get("entries")
-            if entries or index > server.last_index:
-                self._has_log(event.at, event.source, server, index, term)
-            commit = asked.get("leader_commit")
-            if type(commit) is int:
-                self._committed(event.at, event.source, server, min(commit, index))
-
-    def _has_log(self, at: int, name: str, server: _Server, index: Any, term: Any) -> None:
-        if type(index) is int and (index, term) != (server.last_index, server.last_term):
-            server.last_index, server.last_term = index, term if type(term) is int else 0
-            self._progress(at, name, server)
-
-    def _committed(self, at: int, name: str, server: _Server, index: Any) -> None:
-        if type(index) is int and index > server.commit_index:
-            server.commit_index = index
-            self._progress(at, name, server)
+        self._reading.services.add(message.service)
+        if message.service == RAFT:
+            self._roles.sent(event, body)
+        elif message.service == STORE:
+            self._holdings.sent(message)
+        elif body is None:
+            message.body = value_of(event.payload)
 
     def _delivered(self, event: Delivered) -> None:
         message = self._reading.messages.get(event.message)
         if message is not None:
-            if not message.arrivals and message.target in self._servers:
-                message.receiver_term = self._servers[message.target].term
+            if message.service == RAFT:
+                self._roles.delivered(event.at, message)
             message.arrivals.append(event.at)
             message.arrival_orders.append(self._reading.events)
-            if isinstance(message.body, Record):
-                self._saw_term(event.at, message.target, message.body.fields.get("term"))
 
     def _dropped(self, event: Dropped) -> None:
         message = self._reading.messages.get(event.message)
@@ -344,12 +240,7 @@ class _Reader:
             index = fields.get("snapshot_index")
             kind, text = "snapshot", f"takes the snapshot of index {index}"
         self._note(event.at, event.host, kind, text, value=index)
-        server = self._servers.get(event.host)
-        if server is not None and type(index) is int and index > server.applied_index:
-            server.applied_index = index
-            server.commit_index = max(server.commit_index, index)
-            server.last_index = max(server.last_index, index)
-            self._progress(event.at, event.host, server)
+        self._roles.applied(event, index)
 
     def _controlled(self, event: Controlled) -> None:
         args = value_of(event.payload)
@@ -402,22 +293,6 @@ class _Reader:
             band.end, band.end_order = at, self._reading.events
 
 
-def _end_of(fields: dict[str, Any]) -> tuple[int, int]:
-    """(index, term) of the last entry in the receiver's log after it has accepted this append or snapshot."""
-    if "last_included_index" in fields:
-        return _int(fields.get("last_included_index")), _int(fields.get("last_included_term"))
-    entries = fields.get("entries")
-    if not isinstance(entries, list | tuple):
-        entries = ()
-    index = _int(fields.get("prev_log_index")) + len(entries)
-    last = entries[-1] if entries else None
-    return index, _int(last.fields.get("term") if isinstance(last, Record) else fields.get("prev_log_term"))
-
-
 def _shown(value: Any) -> str:
     """`value` as text that is safe to print in a terminal. It comes from the code under test, so it may be anything."""
     return harmless(value if isinstance(value, str) else words(value), _LONGEST_TEXT)
-
-
-def _int(value: Any) -> int:
-    return value if type(value) is int else 0

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from labrpc.network import is_clerk
+from labrpc.host_names import is_clerk
 from tester.timeline.run_elements import Reading
 
 __all__ = ["Hold", "holds_of"]

@@ -14,9 +14,9 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from labrpc.codec import Record
-from labrpc.network import is_clerk
+from labrpc.host_names import is_clerk
 from tester.judge.payload_decoding import member_name
-from tester.timeline.run_elements import Message
+from tester.timeline.run_elements import RAFT, Message
 
 __all__ = ["KINDS", "call_text", "fields_of", "kind_of", "label_of", "request_text", "result_text", "words"]
 
@@ -53,7 +53,7 @@ def kind_of(message: Message, request: Message | None) -> str:
     """
     asked = request or message
     name = asked.method.rpartition(".")[2]
-    if name in _RAFT_KINDS:
+    if name in _RAFT_KINDS and asked.service == RAFT:
         entries = asked.body.fields.get("entries") if isinstance(asked.body, Record) else None
         return "heartbeat" if name == "append_entries" and entries == [] else _RAFT_KINDS[name]
     return "client" if is_clerk(asked.source) or is_clerk(asked.target) else "other"
@@ -61,6 +61,8 @@ def kind_of(message: Message, request: Message | None) -> str:
 
 def label_of(message: Message, kind: str) -> str:
     """A label for `message`, which is of `kind`: short enough to stand on its arrow."""
+    if not message.is_of_the_lab:
+        return words(message.body, _MOST_OF_A_LABEL) if message.reply_to else _plain(message, _MOST_OF_A_LABEL)
     fields = message.body.fields if isinstance(message.body, Record) else {}
     name = message.method.rpartition(".")[2]
     said = _replied(fields, name, kind) if message.reply_to else _asked(fields, name, kind)
@@ -102,11 +104,22 @@ def call_text(name: str, args: Sequence[Any], most: int = _MOST_OF_A_CALL) -> st
 
 def request_text(message: Message) -> str:
     """What a request asks for: its method and its essential arguments, such as `put('k', '7', 3)`."""
+    if not message.is_of_the_lab:
+        return _plain(message, _MOST_OF_A_CALL)
     fields = message.body.fields if isinstance(message.body, Record) else {}
     return _request(message.method.rpartition(".")[2], fields, _MOST_OF_A_CALL)
 
 
+def _plain(request: Message, most: int) -> str:
+    """A request of which nothing is known, as a call with all its fields."""
+    body = request.body
+    args = list(body.fields.values()) if isinstance(body, Record) else body if isinstance(body, tuple) else [body]
+    return call_text(request.method.rpartition(".")[2], [] if body is None else args, most)
+
+
 def _request(name: str, fields: dict[str, Any], most: int) -> str:
+    if fields.keys() >= {"shard", "number"} and "key" not in fields:
+        return _clipped(f"{name}(shard {words(fields['shard'])}, number {words(fields['number'])})", most)
     stored = [fields[field] for field in _STORED if field in fields]
     return call_text(name, stored or list(fields.values())[:1], most) if fields else name
 

@@ -20,7 +20,7 @@ from tester.timeline.run_elements import Call, Reading
 
 __all__ = ["NamedEvents"]
 
-_CALLED = re.compile(r"\bclient (c\d+)'s (?:(?!\bclient c\d).)*?\(called at ([\d.e+-]+)")
+_CALLED = re.compile(r"\bclient (c\d+)(?:/\d+)?'s (?:(?!\bclient c\d).)*?\(called at ([\d.e+-]+)")
 _HELD = re.compile(r"\bclerk (\d+) (?:got the lock|wrote .+) while clerk (\d+) held it")
 _WROTE = re.compile(r"\bclerk (\d+) wrote ('.*?'|\".*?\") into lock (.+?) while clerk (\d+) held it")
 _RETURNED = re.compile(r"^clerk (\d+)'s (\w+)\(")

@@ -9,10 +9,12 @@ columns `took` and `end_order` hold the difference from the start of the same ro
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any, Final
 
-from labrpc.network import is_clerk
+from labrpc import SHARDS
+from labrpc.host_names import host_order, host_title, is_clerk
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.timeline.lock_holds import holds_of
@@ -83,7 +85,11 @@ class _Columns:
         bands = reading.bands if reading.gap is None else [*reading.bands, reading.gap]
         return {
             "hosts": self._hosts,
+            "titles": [host_title(host) for host in self._hosts],
             "servers": self._servers,
+            "has_raft": reading.has_raft,
+            "shards": SHARDS,
+            "holdings": [dataclasses.asdict(each) for each in reading.holdings],
             "events": reading.events,
             "end": reading.end,
             "verdict_at": verdict_at,
@@ -237,7 +243,7 @@ def _hosts(reading: Reading) -> tuple[list[str], list[str]]:
     named = {host for message in reading.messages.values() for host in (message.source, message.target)}
     named |= {note.host for note in reading.notes} | {call.host for call in reading.calls}
     named |= {interval.lane for interval in reading.intervals}
-    for host in sorted(named - known, key=lambda host: (len(host), host)):
+    for host in sorted(named - known, key=host_order):
         (clerks if is_clerk(host) else servers).append(host)
     return servers, clerks
 

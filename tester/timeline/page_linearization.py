@@ -42,7 +42,7 @@ def order_of(
         places = {index: place for place, index in enumerate(order)}
         states = _states(model, operations, order)
         for index, operation in enumerate(operations):
-            call = numbers.get((str(operation.client_id), int(operation.call_time)))
+            call = numbers.get((str(operation.client_id).partition("/")[0], int(operation.call_time)))
             if call is None:
                 continue
             place = places.get(index, -1)

@@ -11,6 +11,7 @@ happen there:
     calls         slices: a request from its sending until the reply arrives, or until either of them is lost
     handlers      slices: a request from its arrival until the reply is sent
     annotations   slices: the annotations that lasted
+    shards        slices, in a process for each group: the shards that it has
     notes, disk, applied, life     instants: prints, annotations, reports; saves; applies; starts and stops
     faults, lost  for the network: slices while a fault lasts; instants with the reason why a message was lost
 
@@ -34,7 +35,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from labrpc.network import is_clerk
+from labrpc.host_names import host_order, host_title, is_clerk
 from tester.timeline.message_text import call_text, fields_of, kind_of, label_of, words
 from tester.timeline.run_elements import Message, Reading
 
@@ -45,7 +46,7 @@ _NETWORK: Final = "network"
 
 _ROWS: Final = (
     "verdict", "role", "operations", "controls", "handlers", "calls", "annotations", "notes", "disk", "applied", "life",
-    "faults", "lost",
+    "shards", "faults", "lost",
 )  # fmt: skip
 """The threads of a process, from top to bottom."""
 
@@ -149,7 +150,7 @@ class _Trace:
         """All hosts, in the order in which they are shown."""
         hosts = {each.host for each in self._slices} | {each.lane for each in self._reading.progress}
         special = (_RUN, _NETWORK)
-        named = sorted(hosts - set(special), key=lambda host: (is_clerk(host), len(host), host))
+        named = sorted(hosts - set(special), key=host_order)
         return [host for host in special if host in hosts] + named
 
     # -------------------------------------------------------------- servers and clerks
@@ -179,6 +180,9 @@ class _Trace:
         for each in self._reading.intervals:
             name = f"{each.topic}: {each.text}" if each.text else each.topic
             self._add(each.lane, "annotations", each.start, each.end, name, "annotate", ended_by=each.ended_by)
+        for held in self._reading.holdings:
+            name = f"shard {held.shard}{', frozen' if held.is_frozen else ''}"
+            self._add(f"group {held.group}", "shards", held.start, held.end, name, "shard", number=held.number)
 
     # -------------------------------------------------------------- messages
 
@@ -330,7 +334,7 @@ def _drawn(each: _Slice, pid: int, tid: int) -> Iterator[dict[str, Any]]:
 
 def _names_process(host: str, pid: int) -> list[dict[str, Any]]:
     special = {_RUN: "run", _NETWORK: _NETWORK}
-    name = special.get(host) or (f"clerk {host[1:]}" if is_clerk(host) else f"server {host}")
+    name = special.get(host) or host_title(host)
     return [
         _metadata("process_name", pid, pid, name=name),
         _metadata("process_sort_index", pid, pid, sort_index=pid),

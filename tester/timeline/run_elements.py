@@ -9,7 +9,23 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-__all__ = ["LEFT_OUT", "Band", "Call", "Interval", "Message", "Note", "Progress", "Reading", "RoleSpan"]
+__all__ = [
+    "LEFT_OUT",
+    "RAFT",
+    "STORE",
+    "Band",
+    "Call",
+    "Holding",
+    "Interval",
+    "Message",
+    "Note",
+    "Progress",
+    "Reading",
+    "RoleSpan",
+]
+
+RAFT, STORE = "Raft", "KV"
+"""The services of the lab. Timelines know what their messages mean."""
 
 LEFT_OUT = "left-out"
 """The kind of the report that stands in a shortened journal in place of its middle."""
@@ -27,7 +43,7 @@ class Message:
     sent: int
     size: int
     body: Any
-    """The decoded message, a `Record`; None if its bytes encode no message."""
+    """The decoded message, a `Record`, or any value if its service is not the lab's; None if it is unreadable."""
     arrivals: list[int] = field(default_factory=list)
     dropped: int | None = None
     reason: str = ""
@@ -37,6 +53,14 @@ class Message:
     arrival_orders: list[int] = field(default_factory=list)
     receiver_term: int = 0
     """The target's term when the message first arrived, as far as the target's messages tell."""
+
+    @property
+    def service(self) -> str:
+        return self.method.partition(".")[0]
+
+    @property
+    def is_of_the_lab(self) -> bool:
+        return self.service in (RAFT, STORE)
 
 
 @dataclass(slots=True)
@@ -139,6 +163,18 @@ class Interval:
     end_order: int = 0
 
 
+@dataclass(slots=True)
+class Holding:
+    """From `start` to `end`, a group served a shard or had it frozen, under configuration `number`."""
+
+    group: str
+    shard: int
+    number: int
+    is_frozen: bool
+    start: int
+    end: int
+
+
 @dataclass
 class Reading:
     """All that timelines and pages show of a run."""
@@ -162,6 +198,14 @@ class Reading:
     """The time of the first event that was not left out."""
     gap: Band | None = None
     """The middle of the run, if the journal was shortened by it; its `detail` is a sentence."""
+    services: set[str] = field(default_factory=set)
+    """The services that were called."""
+    holdings: list[Holding] = field(default_factory=list)
+
+    @property
+    def has_raft(self) -> bool:
+        """Whether servers have roles and terms."""
+        return RAFT in self.services
 
     @property
     def is_whole(self) -> bool:

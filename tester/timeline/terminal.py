@@ -18,12 +18,12 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from rich.text import Span, Text
 
-from labrpc.network import is_clerk
+from labrpc.host_names import is_clerk
 from tester.timeline.run_elements import Band, Reading, RoleSpan
-from tester.timeline.terminal_row_selection import Cited, Gap, between, near, single_out
+from tester.timeline.terminal_row_selection import Cited, Gap, between, near, quieten_groups, single_out
 from tester.timeline.terminal_rows import DETAIL, Row, rows_of
 
-__all__ = ["LEGEND", "lines"]
+__all__ = ["LEGEND", "legend", "lines"]
 
 LEGEND = "role (F follower, C candidate, L leader, - down) and term of each server"
 
@@ -48,6 +48,11 @@ _LEAST_PHRASE = 26
 _ROLE_STYLE = {"F": "cyan", "C": "yellow", "L": "green", "-": "dim"}
 _SIDES = "abcdefgh"
 _BRACKETS = 3
+
+
+def legend(reading: Reading) -> str:
+    """What the lanes of this run show."""
+    return LEGEND if reading.has_raft else "a lane for each server (- down)"
 
 
 def lines(
@@ -79,6 +84,7 @@ def lines(
     cited = Cited.of(verdict, reading)
     focus = cited.events.at if focus is None else focus
     rows = rows_of(reading)
+    quieten_groups(rows, verdict)
     single_out(rows, cited)
     for row in rows:
         if row.order in marked:
@@ -110,9 +116,9 @@ class _Drawing:
         self._states = _States(reading)
         self._clients = 4 if reading.clerks else 0
         self._brackets = min(_BRACKETS, _most_at_once(self._states.network_bands))
-        self._lane = self._states.widest + 2
-        beside = self._brackets + 11 + self._lane * len(self._servers) + self._clients + 1
-        self._has_lanes = width - beside >= _LEAST_PHRASE
+        self._lane = {name: max(self._states.widest + 2, len(name) + 1) for name in self._servers}
+        beside = self._brackets + 11 + sum(self._lane.values()) + self._clients + 1
+        self._has_lanes = width - beside >= _LEAST_PHRASE * (2 if reading.holdings else 1)
         self._beside = beside if self._has_lanes else self._brackets + 11
         self._room = max(12, width - self._beside)
         self._lanes: dict[tuple[object, ...], Text] = {}
@@ -123,7 +129,7 @@ class _Drawing:
         """A heading, then each row as one or more lines, then the explanation of the marks."""
         self._states.restart()
         if self._has_lanes:
-            lanes = "".join(f"{name:<{self._lane}}" for name in self._servers)
+            lanes = "".join(f"{name:<{self._lane[name]}}" for name in self._servers)
             clients = "cli " if self._clients else ""
             yield Text(f"{' ' * self._brackets}     time  {lanes}{clients} what happens", style="bold", end="")
         nothing = True
@@ -202,7 +208,7 @@ class _Drawing:
                 state = line_of * len(state)
                 style = "dim"
             line.append(state, style=f"bold reverse {style}" if name == row.actor else style)
-            room = self._lane - len(state)
+            room = self._lane[name] - len(state)
             if not drawn or source is None or not low <= number < high:
                 line.append(" " * room)
                 continue

@@ -12,11 +12,12 @@ from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
+from labrpc.host_names import group_of
 from tester.timeline.named_events import NamedEvents
 from tester.timeline.run_elements import Reading
 from tester.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row
 
-__all__ = ["Cited", "Gap", "between", "near", "single_out"]
+__all__ = ["Cited", "Gap", "between", "near", "quieten_groups", "single_out"]
 
 _MERGED_NS = 10_000_000
 _MERGED_ROWS = 4
@@ -30,6 +31,9 @@ _AFTER = 6
 
 _PRINTED_ROWS = 12
 """How many printed lines are shown of a run that does not fit, so that they do not take the place of events."""
+
+_IN_GROUP = re.compile(r"in group (\d+), ")
+"""How a verdict on the Raft of one group begins."""
 
 _DURATION = re.compile(r"\b(after|for) \d+\.\d{3} s\b")
 """What may differ between rows that are folded into one."""
@@ -52,6 +56,7 @@ class Cited:
     terms: frozenset[int]
     indices: frozenset[int]
     events: NamedEvents = field(default_factory=NamedEvents)
+    shards: frozenset[int] = frozenset()
 
     @classmethod
     def of(cls, verdict: str, reading: Reading | None = None) -> Cited:
@@ -65,11 +70,13 @@ class Cited:
             for found in re.findall(rf"\b{word}(?:s|es)? (\d+(?:(?:, | and | or )(?:for )?\d+)*)", verdict):
                 yield from re.findall(r"\d+", found)
 
+        group = _IN_GROUP.match(verdict)
         return cls(
-            frozenset(numbers("(?:server|candidate|leader)")),
+            frozenset(f"{group[1]}.{each}" if group else each for each in numbers("(?:server|candidate|leader)")),
             frozenset(map(int, numbers("term"))),
             frozenset(map(int, numbers("(?:index|indice)"))),
             NamedEvents() if reading is None else NamedEvents.of(verdict, reading),
+            frozenset(map(int, numbers("shard"))),
         )
 
     def names(self, row: Row) -> bool:
@@ -77,7 +84,7 @@ class Cited:
 
         If the verdict names no index, the row must be of one of the terms.
         """
-        if row.order in self.events.orders:
+        if row.order in self.events.orders or (row.shard in self.shards and row.weight > ROUTINE):
             return True
         if row.weight == ROUTINE or row.lost or not self.servers.intersection((row.actor, *row.targets)):
             return False
@@ -104,6 +111,15 @@ def between(
         and (not hosts or not row.actor or not {row.actor, *row.targets}.isdisjoint(hosts))
     )
     return _merged(found)
+
+
+def quieten_groups(rows: Iterable[Row], verdict: str) -> None:
+    """Makes routine what the Rafts of groups do, but for new leaders, and but for a group that the verdict blames."""
+    blamed = _IN_GROUP.match(verdict)
+    for row in rows:
+        is_rafts = row.weight == DETAIL and (row.term is not None or row.span is not None)
+        if is_rafts and group_of(row.actor) not in ("", blamed and blamed[1]):
+            row.weight = ROUTINE
 
 
 def single_out(rows: Sequence[Row], cited: Cited) -> None:

@@ -16,7 +16,9 @@ from itertools import groupby
 from typing import Any
 
 from labrpc.codec import Record
-from labrpc.network import is_clerk
+from labrpc.host_names import group_of, is_clerk
+from tester.judge.payload_decoding import err_of
+from tester.judge.shard_moves import shard_in
 from tester.timeline.lock_holds import Hold, holds_of
 from tester.timeline.message_text import call_text, kind_of, request_text, result_text, words
 from tester.timeline.run_elements import Call, Message, Note, Reading
@@ -25,7 +27,10 @@ __all__ = ["DETAIL", "KEY", "ROUTINE", "Row", "rows_of"]
 
 ROUTINE, DETAIL, KEY = range(3)
 
-_QUESTIONS = ("get_state", "counter", "decs", "record", "persist_bytes", "snapshot_bytes", "threads", "read_raft_state")
+_QUESTIONS = (
+    "counter", "decs", "done", "get_state", "outputs", "persist_bytes", "read_raft_state", "record", "snapshot_bytes",
+    "threads",
+)  # fmt: skip
 """Control calls that only ask. They are routine rows, because tests make so many of them."""
 
 _LONG_NS = 100_000_000
@@ -63,6 +68,7 @@ class Row:
         until: when the last of them was, in ns; None: at about the same time as the first.
         cited: whether the verdict names what the row is about.
         arrival: for a message that arrived, the number of that event in the journal.
+        shard: the shard that it is about.
     """
 
     at: int
@@ -79,6 +85,7 @@ class Row:
     until: int | None = None
     cited: bool = False
     arrival: int | None = None
+    shard: int | None = None
 
     @property
     def phrase(self) -> str:
@@ -215,6 +222,16 @@ def _message(message: Message, reading: Reading) -> Iterator[Row]:
     body = message.body.fields if isinstance(message.body, Record) else {}
     asked = request.body.fields if request is not None and isinstance(request.body, Record) else {}
     weight, text, span = _reply(kind, body, request) if message.reply_to else _request(message, kind, body)
+    if not message.is_of_the_lab:
+        body, span = {}, None
+        weight, text = ROUTINE if reading.has_raft else DETAIL, _plain(message, request)
+        if is_clerk(message.source) and message.arrivals:
+            weight = ROUTINE  # the answer's row tells the request too
+    shard = None
+    if reading.holdings and request is not None and group_of(message.source) and is_clerk(message.target):
+        shard = shard_in(request.body)
+        if "key" not in asked and err_of(message.body) != "WRONG_LEADER":
+            weight = DETAIL
     term = body.get("term")
     is_lost = message.dropped is not None and not message.arrivals
     row = Row(
@@ -228,6 +245,7 @@ def _message(message: Message, reading: Reading) -> Iterator[Row]:
         term=term if type(term) is int else None,
         span=span,
         arrival=message.arrival_orders[0] if message.arrivals else None,
+        shard=shard,
     )
     yield row
     asked_in = asked.get("term")
@@ -237,7 +255,8 @@ def _message(message: Message, reading: Reading) -> Iterator[Row]:
             message.arrivals[0], message.arrival_orders[0], message.target, late, DETAIL, term=message.receiver_term
         )
     if weight == DETAIL and not message.reply_to and len(message.arrivals) > 1:
-        again = f"gets the {kind} of {'index {span} from ' if span else ''}{message.source} once more"
+        name = kind if message.is_of_the_lab else request_text(message)
+        again = f"gets the {name} of {'index {span} from ' if span else ''}{message.source} once more"
         yield Row(
             message.arrivals[1], message.arrival_orders[1], message.target, again, DETAIL, term=row.term, span=span
         )
@@ -246,10 +265,11 @@ def _message(message: Message, reading: Reading) -> Iterator[Row]:
         if kind == "append" and span is not None:
             what = "its append of index {span} to {targets}"
         is_clients = is_clerk(message.source) or is_clerk(message.target)
-        if is_clients:
+        if is_clients or not message.is_of_the_lab:
             name = request_text(request or message)
             what = f"its answer to {{targets}}'s {name}" if message.reply_to else f"its {name} to {{targets}}"
         matters = kind == "vote" or ((weight == DETAIL or is_clients) and message.reason == "lost")
+        matters = matters or (weight == DETAIL and not message.is_of_the_lab)
         yield replace(
             row,
             at=message.dropped,
@@ -259,6 +279,14 @@ def _message(message: Message, reading: Reading) -> Iterator[Row]:
             kind=f"lost {kind}",
             lost=True,
         )
+
+
+def _plain(message: Message, request: Message | None) -> str:
+    """The text of a message whose meaning is not known."""
+    if not message.reply_to:
+        return f"asks {{targets}}: {request_text(message)}"
+    question = "" if request is None else f"'s {request_text(request)}"
+    return f"answers {{targets}}{question}{'' if message.body is None else f': {words(message.body)}'}"
 
 
 def _brief(reason: str) -> str:

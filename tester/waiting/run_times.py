@@ -17,6 +17,8 @@ from pathlib import Path
 
 import msgspec
 
+from labrpc.code.bundle import SERVER_PACKAGES
+
 __all__ = ["RUN_TIMES", "RunTimes"]
 
 RUN_TIMES = Path(".raftlab") / "run-times.json"
@@ -126,7 +128,7 @@ def _read(file: Path) -> _File:
 def _digest(folder: Path) -> str:
     """Changes with the code in `folder`."""
     digest = hashlib.sha256()
-    for path in sorted((*folder.glob("raft/**/*.py"), *folder.glob("kvraft/**/*.py"))):
+    for path in sorted(path for package in SERVER_PACKAGES for path in (folder / package).rglob("*.py")):
         with contextlib.suppress(OSError):
             digest.update(f"{path.relative_to(folder)}\0".encode() + path.read_bytes())
     return digest.hexdigest()[:16]

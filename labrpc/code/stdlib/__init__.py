@@ -16,7 +16,7 @@ from typing import Any
 
 from labrpc.code.allowed_modules import REFUSED
 from labrpc.code.host_interface import CodeHost
-from labrpc.code.stdlib import breakpoints, os_and_sys, printing
+from labrpc.code.stdlib import breakpoints, os_and_sys, printing, sqlite
 from labrpc.errors import UsageError
 
 __all__ = ["Modules", "overlay"]
@@ -68,6 +68,7 @@ _FILLS: dict[str, _Fill] = {
     "concurrent.futures.process": _no_pool("ProcessPoolExecutor"),
     "io": lambda host, modules, module: printing.io_namespace(),
     "pdb": lambda host, modules, module: breakpoints.pdb_namespace(host),
+    "sqlite3": lambda host, modules, module: sqlite.namespace(),
     "sys": os_and_sys.sys_namespace,
     "traceback": lambda host, modules, module: printing.traceback_namespace(),
     "typing": _typing,

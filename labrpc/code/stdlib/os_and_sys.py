@@ -128,7 +128,7 @@ _SYS_NAMES = (
     "stdlib_module_names", "thread_info", "version", "version_info",
 )  # fmt: skip
 _SYS_ADVICE = {
-    **dict.fromkeys(("meta_path", "path", "path_hooks"), "a server's modules are in raft/ and kvraft/"),
+    **dict.fromkeys(("meta_path", "path", "path_hooks"), "a server's modules are in the packages under test"),
     **dict.fromkeys(
         ("monitoring", "setprofile", "settrace"), "tracing affects the whole process; start it outside the server"
     ),

@@ -28,7 +28,20 @@ from tester.run import reference_root
 
 __all__ = ["LEAST_MINUTES", "MOST_MINUTES", "SEED_S", "Settings", "autograder_zip", "minutes_needed"]
 
-SEED_S = {"2A": 3, "2B": 5, "2C": 12, "2D": 7, "3A": 4, "3B": 5, "4A": 15, "4B": 16}
+SEED_S = {
+    "1A": 4,
+    "2A": 3,
+    "2B": 5,
+    "2C": 12,
+    "2D": 7,
+    "3A": 4,
+    "3B": 5,
+    "4A": 15,
+    "4B": 16,
+    "5A": 20,
+    "5B": 5,
+    "5C": 10,
+}
 """For each part, the CPU time in seconds to run all its tests once on a correct submission, sandboxed."""
 LEAST_MINUTES = 3
 """With less time, hardly anything would be graded."""

@@ -41,12 +41,6 @@ _KEPT = Path(".raftlab") / "false-alarms"
 _SEEDS_A_JOB = 10
 """Seeds are split into jobs of this size. All designs then progress evenly, and the workers finish together."""
 
-_OF_RAFT_ALONE = "2A", "2B", "2C", "2D"
-"""The parts that only a design with a Raft of its own is run on."""
-
-_WITHOUT_RAFT = "3A"
-"""The part whose server does not use Raft, so it is not run on a design that has only a Raft of its own."""
-
 _PAGE = """\
 # False alarms: the graded tests on correct solutions
 
@@ -151,7 +145,7 @@ def _plans(chosen: Sequence[Variant], parts: Sequence[str], runs: int, schedule:
 
 def _tests(variant: Variant, part: str) -> list[str]:
     """The tests of the part that apply to this design."""
-    if variant.name != REFERENCE and part in ((_WITHOUT_RAFT,) if variant.has_own_raft else _OF_RAFT_ALONE):
+    if part not in variant.parts:
         return []
     return [test.name for test in graded_tests(part) if test.name not in variant.lacks]
 

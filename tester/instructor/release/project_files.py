@@ -18,7 +18,7 @@ from tester.material import MATERIAL
 
 __all__ = ["files_of", "is_package", "packaged_files"]
 
-_PACKAGES = ("kvraft", "labrpc", "raft", "raftlab", "tester")
+_PACKAGES = ("kvraft", "labrpc", "mapreduce", "raft", "raftlab", "shardkv", "tester")
 
 _MARKS = ("pyvenv.cfg", "CACHEDIR.TAG")
 """A folder with one of these files was made by a tool: https://docs.python.org/3/library/venv.html,

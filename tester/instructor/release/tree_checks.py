@@ -20,7 +20,7 @@ from tester.update.marker import MARKER
 
 __all__ = ["check_tree", "leaks", "mentions", "missing_modules", "strangers"]
 
-_PACKAGES = ("labrpc", "raft", "kvraft", "tester")
+_PACKAGES = ("labrpc", "raft", "kvraft", "shardkv", "mapreduce", "tester")
 
 
 def check_tree(manifest: Manifest, tree: Mapping[str, bytes]) -> None:

@@ -18,7 +18,7 @@ const isServer = (host) => host >= 0 && host < SERVERS;
 
 function hostName(host) {
   if (host < 0) return "the run";
-  return isServer(host) ? `server ${hosts[host]}` : `clerk ${hosts[host].replace(/^c/, "")}`;
+  return data.titles[host];
 }
 const shortName = (host) => (host < 0 ? "" : hosts[host]);
 

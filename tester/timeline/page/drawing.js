@@ -40,6 +40,7 @@ function drawChart() {
     c.fillRect(0, laneTop(lane), width, lane.height);
   });
   const step = drawGrid(c);
+  for (const band of groupBands) drawGroupBand(c, band);
   c.save();
   c.beginPath();
   c.rect(GUTTER, AXIS, width - GUTTER, height - AXIS);

@@ -228,7 +228,7 @@ function writeLink() {
   clearTimeout(writing);
   writing = setTimeout(() => {
     const parts = [`t=${tidy(seconds(view.cursor))}`];
-    if (view.lane >= 0) parts.push(hostName(view.lane).replace(" ", "="));
+    if (view.lane >= 0) parts.push(`server=${hosts[view.lane]}`.replace(/^server=c(?=\d+$)/, "clerk="));
     const size = view.to - view.from;
     parts.push(`from=${tidy(seconds(view.from, size / 1e4))}`, `to=${tidy(seconds(view.to, size / 1e4))}`);
     written = `#${parts.join("&")}`;
@@ -266,10 +266,12 @@ function buildSigns() {
     ["▬", "an annotation that lasts"],
     ["▨", "a fault of the network, or of one host's connection, while it lasts"]];
   if (locks.host.length) lines.push(["▬", "green: a clerk holds a lock; red: two hold it at the same time"]);
+  if (data.holdings.length) lines.push(["▬", "a row for each shard; green: the group serves it; yellow: frozen"]);
   if (order) lines.push(["•", "an operation takes effect"], ["✗", "the operation that has no place in any order"]);
   for (const [sign, text] of lines) element("signs").append(node("dt", sign), node("dd", text));
 }
 
+document.documentElement.classList.toggle("no-raft", !data.has_raft);
 readColours();
 buildFilters();
 buildLaneList();

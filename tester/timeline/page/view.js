@@ -79,6 +79,7 @@ let height = 0;
 let lanes = []; // { host, top, height }: host -1 is the network; `top` does not include scrolling
 let laneOf = []; // host -> its lane
 let lanesHeight = 0;
+let groupBands = []; // above the lanes of each group of servers
 const hasLog = progress.some((each) => each.last.some((last) => last > 0));
 
 function layOut() {
@@ -89,7 +90,8 @@ function layOut() {
   const servers = hosts.map((_, host) => host).filter((host) => isServer(host) && !hiddenHosts.has(host));
   const clerks = hosts.map((_, host) => host).filter((host) => !isServer(host) && !hiddenHosts.has(host));
   const ofBars = [...servers, ...clerks].reduce((sum, host) => sum + intervalRoom(host) + lockRoom(host), 0);
-  const room = height - AXIS - networkHeight - clerks.length * CLERK - ofBars;
+  const room = height - AXIS - networkHeight - clerks.length * CLERK - ofBars
+    - new Set(servers.map(groupOf).filter(Boolean)).size * GROUP_BAND;
   const each = Math.min(Math.max(Math.floor(room / Math.max(1, servers.length)), SERVER_LEAST), SERVER_MOST);
   let top = 0;
   const add = (host, high) => {
@@ -99,7 +101,15 @@ function layOut() {
     top += high;
   };
   if (networkHeight) add(-1, networkHeight);
-  for (const host of servers) add(host, each + intervalRoom(host));
+  groupBands = [];
+  for (const host of servers) {
+    const group = groupOf(host);
+    if (group && !groupBands.some((band) => band.group === group)) {
+      groupBands.push({ group, top });
+      top += GROUP_BAND;
+    }
+    add(host, each + intervalRoom(host));
+  }
   for (const host of clerks) add(host, CLERK + intervalRoom(host) + lockRoom(host));
   lanesHeight = top;
 }

@@ -1,5 +1,5 @@
 # make setup   the lab and what it needs, into .venv
-# make 2A      the tests of part 2A; 2B 2C 2D 3A 3B 4A 4B likewise, each with RUNS seeds of each test (make 2A RUNS=20)
+# make 2A      the tests of part 2A; other parts likewise, each with RUNS seeds of each test (make 2A RUNS=20)
 # make all     the tests of all parts
 # make clean   remove what was installed and generated here
 
@@ -7,7 +7,7 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 READY := $(VENV)/ready
-PARTS := 2A 2B 2C 2D 3A 3B 4A 4B
+PARTS := 1A 2A 2B 2C 2D 3A 3B 4A 4B 5A 5B 5C
 RUNS := 1
 
 .PHONY: help setup all clean $(PARTS)

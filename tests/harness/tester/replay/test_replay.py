@@ -315,7 +315,7 @@ def test_a_failing_run_stops_once_at_each_break_and_fails_as_it_does(replay, tmp
         ("server=2,time=1,time=2", "", "'time=2' is not one of"),
         ("server=2,at=1", "", "'at=1' is not one of"),
         ("server=clerk 0,time=3", "", Break("c0", 3_000_000_000)),
-        ("server=two,time=1", "", "'two' is no server; write its number"),
+        ("server=2nd,time=1", "", "'2nd' is no server; write its number"),
         ("server=2,line=7", "", "7 is no line"),
         ("server=1,time=1", "2", "is of server 1, but only server 2"),
     ],

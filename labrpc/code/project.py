@@ -1,0 +1,43 @@
+"""Code under test that is no solution of the lab: the modules of somebody's own project."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+__all__ = ["Project", "is_within", "modules_in"]
+
+
+class Project(NamedTuple):
+    """What hosts load of a project.
+
+    Attributes:
+        sources: (name, file or folder) of the modules and packages under test. Each host has its own copy of them.
+        imports: further modules that they may import. These are the process's own, and are not simulated.
+        search_path: where a child process finds those.
+    """
+
+    sources: tuple[tuple[str, str], ...]
+    imports: tuple[str, ...] = ()
+    search_path: tuple[str, ...] = ()
+
+    def modules(self) -> Iterator[tuple[str, Path]]:
+        """(full name, file) of each module under test."""
+        for name, place in self.sources:
+            yield from (each for each in modules_in(name, Path(place)) if not is_within(each[0], self.imports))
+
+
+def modules_in(name: str, place: Path) -> Iterator[tuple[str, Path]]:
+    """(full name, file) of module `name` if `place` is its file, or of each module of the package in folder `place`."""
+    if place.suffix == ".py" and place.is_file():
+        yield name, place
+    for path in sorted(place.rglob("*.py")) if place.is_dir() else ():
+        parts = path.relative_to(place).with_suffix("").parts
+        if "__pycache__" not in parts:
+            yield ".".join((name, *(parts[:-1] if parts[-1] == "__init__" else parts))), path
+
+
+def is_within(module: str, packages: Iterable[str]) -> bool:
+    """Whether `module` is one of `packages`, or a part of one."""
+    return any(module == each or module.startswith(f"{each}.") for each in packages)

@@ -1,0 +1,71 @@
+"""The names of hosts, and what people call them.
+
+2         server 2
+2.0       server 0 of group 2
+primary   a server with a name of its own
+c1        clerk 1. Controller k0 and worker w3 are clerks too: they have no handlers and no disk.
+"""
+
+from __future__ import annotations
+
+import re
+
+from labrpc.errors import UsageError
+
+__all__ = ["CLERKS", "check_server_name", "group_of", "host_named", "host_order", "host_title", "is_clerk"]
+
+CLERKS = {"c": "clerk", "k": "controller", "w": "worker"}
+"""The first letter of a clerk's name -> what it is called."""
+
+_LETTERS = {"client": "c", **{word: letter for letter, word in CLERKS.items()}}
+_SERVER = re.compile(r"\d+(\.\d+)?|[a-z][a-z0-9_]*", re.ASCII)
+
+
+def is_clerk(host: str) -> bool:
+    """Whether `host` is a client of the service, not a server."""
+    return host[:1] in CLERKS and host[1:].isdecimal()
+
+
+def group_of(host: str) -> str:
+    """The group that server `host` belongs to; "" if it belongs to none."""
+    return host.rpartition(".")[0]
+
+
+def host_title(name: str) -> str:
+    """The host's name in texts for people: `server 2`, `clerk 1` or `primary`."""
+    if is_clerk(name):
+        return f"{CLERKS[name[0]]} {name[1:]}"
+    return name if name[:1].isalpha() else f"server {name}"
+
+
+def host_order(name: str) -> tuple[bool, str, list[int], str]:
+    """The key that sorts hosts: servers by group and number, then those with names, then clerks."""
+    return is_clerk(name), name.rstrip("0123456789."), [int(each) for each in re.findall(r"\d+", name)], name
+
+
+def check_server_name(name: str) -> None:
+    """Checks that a server may have this name.
+
+    Raises:
+        UsageError: it may not.
+    """
+    if not isinstance(name, str) or not _SERVER.fullmatch(name) or is_clerk(name):
+        raise UsageError(
+            f"{name!r} is no name for a server; use a word in lower case, such as 'primary' "
+            "(c, k or w with a number is a client's name)"
+        )
+
+
+def host_named(text: str) -> str:
+    """The name of the host that people call `text`: `2` or `server 2`, and `c1`, `clerk 1` or `client 1`.
+
+    Raises:
+        UsageError: `text` is no name of a host.
+    """
+    name = text.strip()
+    found = re.fullmatch(rf"(server|{'|'.join(_LETTERS)}|) *([{''.join(CLERKS)}]?)(\d+)(\.\d+|)", name)
+    if found is not None:
+        return f"{found[2] or _LETTERS.get(found[1], '')}{int(found[3])}{found[4]}"
+    if not _SERVER.fullmatch(name):
+        raise UsageError(f"{text!r} is no server; write its number, as in 2, or c1 for clerk 1")
+    return name

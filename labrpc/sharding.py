@@ -1,0 +1,114 @@
+"""Shards and configurations: pure values that part 5 and its tests share. The simulator itself does not use them."""
+
+from __future__ import annotations
+
+import json
+import zlib
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from types import MappingProxyType
+from typing import Any
+
+from labrpc.errors import UsageError
+
+__all__ = ["SHARDS", "Configuration", "shard_of"]
+
+SHARDS = 12
+"""How many shards there are."""
+
+
+def shard_of(key: str) -> int:
+    """The shard that `key` belongs to, from 0 to `SHARDS` - 1. It is the same on every host."""
+    return zlib.crc32(key.encode("utf-8", "surrogatepass")) % SHARDS
+
+
+@dataclass(frozen=True)
+class Configuration:
+    """Which group has which shard. It is immutable, and travels as text: see `parse`.
+
+    Attributes:
+        number: configurations are numbered from 1.
+        shards: the id of a group for each shard.
+        groups: id -> the names of the group's servers.
+
+    Raises:
+        UsageError: a shard has no group, or a group has no servers.
+    """
+
+    number: int
+    shards: Sequence[int]
+    groups: Mapping[int, Sequence[str]]
+
+    def __post_init__(self) -> None:
+        if type(self.number) is not int or self.number < 1:
+            raise UsageError(f"configurations are numbered from 1, not {self.number!r}")
+        if len(self.shards) != SHARDS:
+            raise UsageError(f"a configuration names a group for each of {SHARDS} shards, not for {len(self.shards)}")
+        for group, names in self.groups.items():
+            if type(group) is not int or isinstance(names, str) or {*map(type, names)} != {str}:
+                raise UsageError(f"a group has a number and a list of its servers' names, not {group!r} and {names!r}")
+        self._check_known(self.shards)
+        groups = {group: tuple(self.groups[group]) for group in sorted(self.groups)}
+        object.__setattr__(self, "shards", tuple(self.shards))
+        object.__setattr__(self, "groups", MappingProxyType(groups))
+
+    def joined(self, groups: Mapping[int, Sequence[str]]) -> Configuration:
+        """The next configuration, with these groups too. It is balanced with the fewest moves."""
+        for group in groups:
+            if group in self.groups:
+                raise UsageError(f"group {group} cannot join: it is in configuration {self.number} already")
+        return self._balanced({**self.groups, **groups})
+
+    def left(self, ids: Iterable[int]) -> Configuration:
+        """The next configuration, without these groups. It is balanced with the fewest moves."""
+        leaving = list(ids)
+        self._check_known(leaving)
+        staying = {group: names for group, names in self.groups.items() if group not in leaving}
+        if not staying:
+            raise UsageError(f"not all groups of configuration {self.number} can leave: one must stay")
+        return self._balanced(staying)
+
+    def moved(self, shard: int, group: int) -> Configuration:
+        """The next configuration, in which `group` has `shard`."""
+        if not 0 <= shard < SHARDS:
+            raise UsageError(f"shard {shard} is not in 0..{SHARDS - 1}")
+        return Configuration(self.number + 1, (*self.shards[:shard], group, *self.shards[shard + 1 :]), self.groups)
+
+    @classmethod
+    def parse(cls, text: str) -> Configuration:
+        """The configuration of which `str` made `text`. Equal configurations have equal texts."""
+        try:
+            number, shards, groups = json.loads(text)
+            return cls(number, shards, {int(group): names for group, names in groups.items()})
+        except (ValueError, TypeError, AttributeError, RecursionError):
+            raise UsageError(f"{text!r:.80} is no configuration; parse takes what str(configuration) returns") from None
+
+    def __str__(self) -> str:
+        return json.dumps([self.number, self.shards, dict(self.groups)], separators=(",", ":"))
+
+    def __hash__(self) -> int:
+        return hash((self.number, *self.shards))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Configuration, (self.number, self.shards, dict(self.groups))
+
+    def _check_known(self, ids: Iterable[int]) -> None:
+        for group in ids:
+            if group not in self.groups:
+                raise UsageError(f"configuration {self.number} has no group {group!r}; it has {list(self.groups)}")
+
+    def _balanced(self, groups: Mapping[int, Sequence[str]]) -> Configuration:
+        # If the shards do not divide evenly, the groups that have most keep one more.
+        each, more = divmod(SHARDS, len(groups))
+        largest_first = sorted(groups, key=lambda group: (-self.shards.count(group), group))
+        room = {group: each + (place < more) for place, group in enumerate(largest_first)}
+        shards, moving = list(self.shards), []
+        for shard, group in enumerate(shards):
+            if room.get(group):
+                room[group] -= 1
+            else:
+                moving.append(shard)
+        places = (group for group in sorted(room) for _ in range(room[group]))
+        for shard, group in zip(moving, places, strict=True):
+            shards[shard] = group
+        return Configuration(self.number + 1, shards, groups)

@@ -1,0 +1,59 @@
+"""Part 5A: a client of the sharded store.
+
+    get, put --> the group that has the key's shard --WRONG_GROUP, or no leader--> read the configuration again --> ...
+
+A put that was sent to one group may take effect there, and be refused by the next group for that reason.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+
+from kvraft import Clerk, Err
+from labrpc import ClientEnd, Configuration, shard_of
+from shardkv.directory import Directory
+from shardkv.group_clerk import RETRY_INTERVAL, GroupClerk
+
+__all__ = ["ShardClerk"]
+
+
+class ShardClerk:
+    """A client that does one operation at a time.
+
+    Args:
+        configurations: a clerk of the store of configurations.
+        connect: returns the end to the server with a name.
+    """
+
+    def __init__(self, configurations: Clerk, connect: Callable[[str], ClientEnd]) -> None:
+        self.directory = Directory(configurations, connect)
+        # The configuration that was read last. It may be old: then a group refuses, or is silent.
+        self.known: Configuration | None = None
+
+    def get(self, key: str) -> tuple[str, int, Err]:
+        """Returns (value, version, OK), or ("", 0, NO_KEY), once a group that has the shard has answered."""
+        while True:
+            reply = self._group_for(key).get(key)
+            if reply is not None and reply.err is not Err.WRONG_GROUP:
+                return reply.value, reply.version, reply.err
+            self._read_again()
+
+    def put(self, key: str, value: str, version: int) -> Err:
+        """As `kvraft.Clerk.put`. It returns MAYBE for VERSION if a request to any group may have taken effect."""
+        in_doubt = False
+        while True:
+            err, has_failed = self._group_for(key).put(key, value, version)
+            in_doubt = in_doubt or has_failed
+            if err is not None and err is not Err.WRONG_GROUP:
+                return Err.MAYBE if err is Err.VERSION and in_doubt else err
+            self._read_again()
+
+    def _group_for(self, key: str) -> GroupClerk:
+        self.known = self.known or self.directory.current().configuration
+        return self.directory.owner(self.known, shard_of(key))
+
+    def _read_again(self) -> None:
+        before, self.known = self.known, self.directory.current().configuration
+        if self.known == before:
+            time.sleep(RETRY_INTERVAL)

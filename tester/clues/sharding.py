@@ -1,0 +1,38 @@
+"""The clue about a clerk or a controller of the sharded store that waits for ever: what it asks, and what it hears."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+
+from labrpc.host_names import group_of, host_named
+from tester.clues.clue import Clue
+from tester.judge.payload_decoding import err_of
+from tester.timeline.message_text import request_text
+from tester.timeline.run_elements import Reading
+
+__all__ = ["what_it_keeps_asking"]
+
+_WAITS = re.compile(r"((?:clerk|controller) \d+) did not answer")
+_LAST_NS = 5_000_000_000
+
+
+def what_it_keeps_asking(reading: Reading, verdict: str) -> Iterator[Clue]:
+    """The request that the host which the verdict names has sent most often in the run's last seconds."""
+    found = _WAITS.match(verdict)
+    if found is None:
+        return
+    host = host_named(found[1])
+    recent = [each for each in reading.messages.values() if each.sent >= reading.end - _LAST_NS]
+    sent = {each.number: (group_of(each.target), request_text(each)) for each in recent if each.source == host}
+    for (group, text), times in Counter(each for each in sent.values() if each[0]).most_common(1):
+        answers = [each for each in recent if sent.get(each.reply_to) == (group, text)]
+        leaders = [each for each in answers if err_of(each.body) != "WRONG_LEADER"][-1:]
+        heard = f"was told {err_of(leaders[0].body)}" if leaders else f"no {'leader' if answers else 'server'} answered"
+        reads = "" if any(not each[0] for each in sent.values()) else "; it did not read the configuration again"
+        yield Clue(
+            f"in the last 5 s {found[1]} sent {text} to group {group} {times} times, and {heard}"
+            f"{reads if host.startswith('c') else ''}",
+            tuple(each.order for each in leaders),
+        )

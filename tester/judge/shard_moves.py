@@ -1,0 +1,41 @@
+"""Reads the requests of the sharded store: which shard one is about, and which step of a move it is."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from labrpc import shard_of
+from labrpc.codec import Record
+from labrpc.host_names import group_of
+
+__all__ = ["DELETE", "FREEZE", "INSTALL", "Move", "move_of", "shard_in"]
+
+FREEZE, INSTALL, DELETE = "freeze", "install", "delete"
+_KINDS = {f"KV.{kind}": kind for kind in (FREEZE, INSTALL, DELETE)}
+
+
+class Move(NamedTuple):
+    """A freeze, an install or a delete that is sent to `group`."""
+
+    kind: str
+    group: str
+    shard: int
+    number: int
+
+    def __str__(self) -> str:
+        return f"{self.kind} of shard {self.shard} under number {self.number}"
+
+
+def move_of(method: str, target: str, body: Any) -> Move | None:
+    """The step of a move that a request is; None if it is none."""
+    if method not in _KINDS or not isinstance(body, Record):
+        return None
+    shard, number = body.fields.get("shard"), body.fields.get("number")
+    return Move(_KINDS[method], group_of(target), shard, number) if type(shard) is int and type(number) is int else None
+
+
+def shard_in(body: Any) -> int | None:
+    """The shard that a request names, or that of its key; None if it has neither."""
+    fields = body.fields if isinstance(body, Record) else {}
+    key, shard = fields.get("key"), fields.get("shard")
+    return shard_of(key) if type(key) is str else shard if type(shard) is int else None

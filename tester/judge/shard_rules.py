@@ -1,0 +1,207 @@
+"""Checks the rules of moving shards on the messages of a run, while it runs. Handout 5A lists them.
+
+    requests to groups, and their answers --observe--> the first violation ends the run
+
+"Answered" means that a server has sent the reply. A reply may be sent long after its request took effect, and may
+repeat an earlier one. So an answer is only held against what had been answered before its request was first sent.
+"""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from labrpc import shard_of
+from labrpc.codec import Record
+from labrpc.coordinator import Coordinator
+from labrpc.errors import InvariantViolation
+from labrpc.host_names import group_of, host_title, is_clerk
+from labrpc.journal import Controlled, Sent
+from tester.judge.payload_decoding import err_of, message_body, value_of
+from tester.judge.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
+
+__all__ = ["ShardRules"]
+
+_GIVEN_FIELDS = {"key", "value", "version"}
+
+
+class _Answer(NamedTuple):
+    """At `at` ns a group answered `move` with OK."""
+
+    move: Move
+    at: int
+
+    def __str__(self) -> str:
+        return f"the {self.move} at {self.at / 1e9:.3f} s"
+
+
+class _Version(NamedTuple):
+    """At `at` ns the answer of `group` showed that a key has `version`."""
+
+    version: int
+    group: str
+    at: int
+
+
+class _Operation(NamedTuple):
+    """A clerk's get or put, with what had been answered when its first request was sent."""
+
+    key: str
+    version: _Version | None
+    frozen: dict[str, _Answer]
+    """group -> its freeze of the key's shard with the highest number."""
+
+
+class ShardRules:
+    """Listens to a journal.
+
+    Args:
+        coordinator: of the run, which a violation ends.
+    """
+
+    def __init__(self, coordinator: Coordinator) -> None:
+        self._coordinator = coordinator
+        self._moves: dict[int, tuple[Move, _Answer | None]] = {}
+        """Message number -> the request, and the answer of its group with the highest number when it was sent."""
+        self._first_sent: dict[tuple[str, int, int], tuple[str, str]] = {}
+        """(kind, shard, number) -> the controller that sent it first, and the group that it went to."""
+        self._installs: dict[tuple[str, int], int] = {}
+        """(group, shard) -> the highest number of an install that was sent there."""
+        self._answers: dict[int, list[_Answer]] = {}
+        """shard -> all answers with OK, in order."""
+        self._highest: dict[tuple[str, int], _Answer] = {}
+        """(group, shard) -> the first answer with the highest number."""
+        self._frozen: dict[int, dict[str, _Answer]] = {}
+        """shard -> `_Operation.frozen`. Operations share these dicts, so they are replaced and never changed."""
+        self._states: dict[tuple[int, int], list[Any]] = {}
+        """(shard, number) -> the states that freezes were answered with."""
+        self._installed: set[tuple[int, int]] = set()
+        self._deleted: set[tuple[int, int]] = set()
+        self._versions: dict[str, _Version] = {}
+        """key -> its highest version."""
+        self._asked: dict[str, tuple[str, Any]] = {}
+        """clerk -> the method and the key of its current operation."""
+        self._current: dict[str, _Operation] = {}
+        self._recognisable: dict[tuple[str, bytes], _Operation] = {}
+        """(clerk, request) -> its first operation, if a server can know the request again by fields of its own."""
+        self._requests: dict[int, tuple[_Operation, Record]] = {}
+
+    observes = Sent, Controlled
+
+    def observe(self, event: Sent | Controlled) -> None:
+        """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
+        if isinstance(event, Controlled):
+            if event.name in ("get", "put"):
+                self._asked[event.host] = f"KV.{event.name}", value_of(event.payload)[0]
+                self._current.pop(event.host, None)
+        elif event.reply_to in self._moves:
+            self._move_answered(*self._moves[event.reply_to], event)
+        elif event.reply_to in self._requests:
+            self._operation_answered(*self._requests[event.reply_to], event)
+        elif is_clerk(event.source) and group_of(event.target) and (body := message_body(event.payload)) is not None:
+            if (move := move_of(event.method, event.target, body)) is not None:
+                self._move_sent(move, body, event)
+            elif self._asked.get(event.source) == (event.method, body.fields.get("key")):
+                self._operation_sent(body, event)
+
+    def has_frozen_for(self, number: int) -> bool:
+        """Whether a group has frozen a shard for the configuration with this number."""
+        return any(each == number for _, each in self._states)
+
+    def left_frozen(self) -> list[Move]:
+        """The freezes after which no answer has shown that the shard is deleted."""
+        freezes = (answer.move for groups in self._frozen.values() for answer in groups.values())
+        return [
+            move
+            for move in freezes
+            if (move.shard, move.number) not in self._deleted
+            and self._highest[move.group, move.shard].move.number == move.number
+        ]
+
+    # -------------------------------------------------------------- freezes, installs, deletes
+
+    def _move_sent(self, move: Move, body: Record, event: Sent) -> None:
+        place, change = (move.group, move.shard), (move.shard, move.number)
+        self._moves[event.message] = move, self._highest.get(place)
+        sent = f"{host_title(event.source)} sent group {move.group} the {move}"
+        first, group = self._first_sent.setdefault((move.kind, *change), (event.source, move.group))
+        if move.kind != DELETE and group != move.group:
+            self._violation(
+                f"{sent}, which {host_title(first)} had sent to group {group} "
+                "(two configurations have one number, or a controller has skipped one)"
+            )
+        if move.kind == INSTALL:
+            self._installs[place] = max(self._installs.get(place, 0), move.number)
+            if body.fields.get("state") not in self._states.get(change, ()):
+                self._violation(
+                    f"{sent} with a state that no freeze under that number had returned "
+                    "(a controller installs what a freeze has answered with OK, unchanged)"
+                )
+        if move.kind == DELETE and change not in self._installed:
+            self._violation(
+                f"{sent} before any group had answered its install with OK (until then it is the only copy)"
+            )
+
+    def _move_answered(self, move: Move, highest: _Answer | None, event: Sent) -> None:
+        reply = message_body(event.payload)
+        place, change = (move.group, move.shard), (move.shard, move.number)
+        if (move.kind, err_of(reply)) in ((DELETE, "OK"), (FREEZE, "WRONG_GROUP")):
+            self._deleted.add(change)
+        if reply is None or err_of(reply) != "OK":
+            return
+        if highest is not None and highest.move.number > move.number:
+            self._violation(
+                f"group {move.group} answered the {move} with OK, though it had answered {highest} "
+                "(an older number gets OLD, also after a delete or a restart)"
+            )
+        answer = _Answer(move, event.at)
+        self._answers.setdefault(move.shard, []).append(answer)
+        if self._highest.setdefault(place, answer).move.number < move.number:
+            self._highest[place] = answer
+        if move.kind == INSTALL:
+            self._installed.add(change)
+        elif move.kind == FREEZE:
+            self._states.setdefault(change, []).append(reply.fields.get("state"))
+            frozen = self._frozen.get(move.shard, {})
+            if move.group not in frozen or frozen[move.group].move.number < move.number:
+                self._frozen[move.shard] = {**frozen, move.group: answer}
+
+    # -------------------------------------------------------------- gets and puts
+
+    def _operation_sent(self, body: Record, event: Sent) -> None:
+        now = _Operation(body.key, self._versions.get(body.key), self._frozen.get(shard_of(body.key), {}))
+        operation = self._current.setdefault(event.source, now)
+        if any(value for name, value in body.fields.items() if name not in _GIVEN_FIELDS):
+            operation = self._recognisable.setdefault((event.source, event.payload), operation)
+        self._requests[event.message] = operation, body
+
+    def _operation_answered(self, operation: _Operation, request: Record, event: Sent) -> None:
+        reply = message_body(event.payload)
+        err, group, shard = err_of(reply), group_of(event.source), shard_of(operation.key)
+        if reply is None or err not in ("OK", "NO_KEY", "VERSION"):
+            return
+        name = event.method.removeprefix("KV.")
+        answered = f"group {group} answered {host_title(event.target)}'s {name}({operation.key!r}) with"
+        frozen = operation.frozen.get(group)
+        if frozen is not None and self._installs.get((group, shard), 0) <= frozen.move.number:
+            self._violation(
+                f"{answered} {err}, though it had answered {frozen} "
+                "(from a freeze to the next install, gets and puts of the shard get WRONG_GROUP)"
+            )
+        version = (reply if name == "get" else request).fields.get("version")
+        if type(version) is not int:
+            return
+        known = operation.version
+        if name == "get" and known is not None and version < known.version:
+            since = [each for each in self._answers.get(shard, ()) if each.at >= known.at]
+            between = f"; the last move in between was {since[-1]}, in group {since[-1].move.group}" if since else ""
+            self._violation(
+                f"{answered} version {version}, though group {known.group} had answered with version {known.version} "
+                f"at {known.at / 1e9:.3f} s (a put is lost)",
+                between,
+            )
+        shown = _Version(version + (name == "put"), group, event.at)
+        if err == "OK" and self._versions.setdefault(operation.key, shown).version < shown.version:
+            self._versions[operation.key] = shown
+
+    def _violation(self, text: str, more: str = "") -> None:
+        self._coordinator.fail(InvariantViolation(f"{text} at {self._coordinator.now / 1e9:.3f} s{more}"))

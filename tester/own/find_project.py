@@ -1,0 +1,120 @@
+"""Finds the code under test in another project: the packages of its servers, and what they import of the project."""
+
+from __future__ import annotations
+
+import ast
+import functools
+import importlib.util
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from labrpc.code.allowed_modules import OVERLAYS, PRIVATE
+from labrpc.code.project import Project, is_within, modules_in
+from labrpc.errors import UsageError
+
+__all__ = ["ProjectSettings", "find_project", "name_of"]
+
+_OF_TESTS = ("pytest", "tester")
+"""What a file of tests imports. Hosts execute such a file if a server's class is in it."""
+
+
+@dataclass(frozen=True)
+class ProjectSettings:
+    """What a project says about its code.
+
+    Attributes:
+        root: its folder. Modules in it are under test if a server imports them.
+        packages: the setting `raftlab_packages`: further packages to put under test.
+        imports: the setting `raftlab_imports`: modules that servers may import as they are.
+        test_module: the module of the running test.
+    """
+
+    root: Path
+    packages: tuple[str, ...] = ()
+    imports: tuple[str, ...] = ()
+    test_module: str = ""
+
+
+def name_of(cls: type | str) -> str:
+    """`module:Class`, by which a host finds its own copy of `cls`.
+
+    Raises:
+        UsageError: it is no class, or cannot be imported.
+    """
+    if isinstance(cls, str) and ":" in cls:
+        return cls
+    if not isinstance(cls, type):
+        raise UsageError(f"{cls!r} is no class; pass the class itself, since each host builds its own object")
+    if "<locals>" in cls.__qualname__ or cls.__module__ == "__main__":
+        raise UsageError(f"hosts cannot import class {cls.__qualname__}; define it at the top level of a module")
+    return f"{cls.__module__}:{cls.__qualname__}"
+
+
+@functools.cache
+def find_project(modules: tuple[str, ...], settings: ProjectSettings) -> Project:
+    """What hosts must load to run classes of these `modules`.
+
+    Raises:
+        UsageError: a module does not exist or has no Python source, or a setting names one that the lab simulates.
+    """
+    _check_imports(settings.imports)
+    imports = (*settings.imports, *(_OF_TESTS if settings.test_module in modules else ()))
+    tops = [each if each == settings.test_module else each.partition(".")[0] for each in modules]
+    sources: dict[str, Path] = {}
+    for name in (*tops, *settings.packages):
+        place = _place_of(name)
+        if place is None:
+            raise UsageError(f"there is no Python source of {name}; install it, or correct raftlab_packages")
+        sources[name] = place
+    if taken := [each for each in modules if is_within(each, imports)]:
+        raise UsageError(f"{taken[0]} has a class under test; take it out of raftlab_imports")
+    unread = list(sources)
+    while unread:
+        name = unread.pop()
+        for top in sorted({top for module, file in modules_in(name, sources[name]) for top in _imported(module, file)}):
+            is_known = top in sources or top in sys.stdlib_module_names or top in ("labrpc", *_OF_TESTS, *imports)
+            place = None if is_known else _place_of(top)
+            if place is not None and place.is_relative_to(settings.root.resolve()) and not _is_installed(place):
+                sources[top] = place
+                unread.append(top)
+    return Project(tuple(sorted((name, str(place)) for name, place in sources.items())), imports, tuple(sys.path))
+
+
+def _check_imports(names: tuple[str, ...]) -> None:
+    for name in names:
+        top = name.partition(".")[0]
+        if name in OVERLAYS or name in PRIVATE or top in ("labrpc", "concurrent"):
+            raise UsageError(f"servers get a simulated {name} without a setting; take it out of raftlab_imports")
+        if top not in sys.modules and not (top and importlib.util.find_spec(top)):
+            raise UsageError(f"raftlab_imports names {name!r}, which is not installed; write it as import does")
+
+
+def _place_of(name: str) -> Path | None:
+    """The file of module `name`, or the folder of the package; None if it has no Python source."""
+    try:
+        spec = importlib.util.find_spec(name)
+    except (ImportError, ValueError):
+        return None
+    if spec is not None and spec.submodule_search_locations:
+        return Path(next(iter(spec.submodule_search_locations))).resolve()
+    return Path(spec.origin).resolve() if spec is not None and spec.origin and spec.origin.endswith(".py") else None
+
+
+def _is_installed(place: Path) -> bool:
+    """Whether it lies in an environment, which may be a folder of the project."""
+    return not {"site-packages", "dist-packages"}.isdisjoint(place.parts)
+
+
+def _imported(module: str, file: Path) -> Iterator[str]:
+    """The top-level packages that `module` imports anywhere in its `file`."""
+    try:
+        tree = ast.parse(file.read_bytes())
+    except (SyntaxError, ValueError):  # the host that imports it reports that
+        return
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import):
+            yield from (each.name.partition(".")[0] for each in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            yield (module if node.level or not node.module else node.module).partition(".")[0]

@@ -1,0 +1,260 @@
+"""A cluster of servers of one's own classes, with clients whose operations are checked against a model.
+
+    cluster = own_cluster(Replica, 3)        the fixture: starts three servers
+    cluster.server(0).status()               a control: any public method, called without a network
+    cluster.client(Client).write("x")        an operation: the same, on a client's host, and kept in the history
+    cluster.assert_linearizable(Register)
+
+docs/guides/own-servers.md is the guide.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import inspect
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from labrpc.codec import CodecError, Record, decode, encode
+from labrpc.errors import UsageError
+from labrpc.host_names import host_title
+from tester.cluster import Cluster, Server
+from tester.judge.linearizability import NotLinearizable, why_not_linearizable
+from tester.own.class_model import Asked, Told, class_model
+from tester.own.find_project import ProjectSettings, find_project, name_of
+from tester.porcupine import Model, Operation
+from tester.run import Run
+
+__all__ = ["Asked", "OwnClient", "OwnCluster", "OwnServer", "Told"]
+
+__tracebackhide__ = True
+
+Class = type | str
+"""A class, or its name as `module:Class`."""
+
+
+class _Methods:
+    """Makes `handle.name(…)` short for `handle.call("name", …)`."""
+
+    def call(self, control: str, *args: Any) -> Any:
+        raise NotImplementedError
+
+    def __getattr__(self, name: str) -> Callable[..., Any]:
+        if name.startswith("_"):
+            raise AttributeError(name)
+
+        def method(*args: Any, **named: Any) -> Any:
+            if named:
+                raise UsageError(f"pass {', '.join(named)} to {name}() by position: controls take no keywords")
+            return self.call(name, *args)
+
+        return method
+
+
+class OwnServer(_Methods, Server):
+    """A handle on one server. It has the public methods of the server's class; they return None while it is down."""
+
+    _cluster: OwnCluster
+
+    def call(self, control: str, *args: Any) -> Any:
+        """Calls the method with the name `control`."""
+        return self._cluster.control(self.name, control, *args)
+
+
+class OwnClient(_Methods):
+    """A handle on one client. It has the public methods of the client's class, and does one of them at a time."""
+
+    def __init__(self, cluster: OwnCluster, name: str) -> None:
+        self.name = name
+        self._cluster = cluster
+        self._busy = False
+        self._unfinished = 0
+        """How many of its operations never returned. To the checker it is a new client after each."""
+
+    @property
+    def is_up(self) -> bool:
+        return self._cluster.coordinator.is_up(self.name)
+
+    def call(self, control: str, *args: Any) -> Any:
+        """Calls the method with the name `control`, and adds that to the history. None if the client has crashed.
+
+        Raises:
+            TimeoutError: the method has raised it. The operation may take effect at any later time, or never.
+        """
+        if self._busy:
+            raise UsageError(f"{host_title(self.name)} is in an operation; start one client for each task")
+        if not self.is_up:
+            return None
+        history, coordinator = self._cluster.history, self._cluster.coordinator
+        client = f"{self.name}/{self._unfinished}" if self._unfinished else self.name
+        place = len(history)
+        history.append(Operation(client, Asked(control, _copy(args)), coordinator.now))
+        self._busy = True
+        try:
+            result = self._cluster.control(self.name, control, *args)
+        except TimeoutError:
+            self._unfinished += 1
+            raise
+        finally:
+            self._busy = False
+        if result is not None or self.is_up:
+            told = Told(_copy(result))
+            history[place] = dataclasses.replace(history[place], output=told, return_time=coordinator.now)
+        return result
+
+
+class OwnCluster(Cluster):
+    """Starts servers of one's own classes.
+
+    Args:
+        classes: one class for all servers, or a list with a class for each, or a dict from names to classes.
+        servers: how many servers of the one class there are, in each group.
+        groups: if not 0, there are groups 1 to `groups`, and server 0 of group 2 is called "2.0".
+        arguments: values for constructors that have parameters of these names.
+        clients: classes of clients that lie in other packages than the servers' classes.
+        patience: seconds that a method may take which the test calls.
+        settings: the project's; the fixture reads them from pytest's configuration.
+        options: those of `Cluster`.
+
+    Raises:
+        UsageError: the arguments do not fit each other, or hosts cannot import a class.
+    """
+
+    server_class = OwnServer
+    clients_letter = "c"
+    """How the names of its clients begin; see `labrpc.host_names`."""
+
+    def __init__(
+        self,
+        run: Run,
+        classes: Class | Sequence[Class] | Mapping[str, Class],
+        servers: int | None = None,
+        *,
+        groups: int = 0,
+        arguments: Mapping[str, Any] | None = None,
+        clients: Sequence[Class] = (),
+        patience: float = 30.0,
+        settings: ProjectSettings | None = None,
+        **options: Any,
+    ) -> None:
+        by_name = _by_name(classes, servers, groups)
+        self._classes = {name: name_of(cls) for name, cls in by_name.items()}
+        self._arguments = _checked(arguments or {}, list(by_name.values()))
+        self._patience_ns = round(patience * 1e9)
+        self._clients = 0
+        self._checked: tuple[Model, Sequence[Operation]] | None = None
+        self.history: list[Operation] = []
+        """The clients' operations in the order of their calls. Inputs are `Asked`, outputs `Told`, times in ns."""
+        self._choose_code(run, [*self._classes.values(), *map(name_of, clients)], settings)
+        super().__init__(run, list(by_name), program="tester.programs.own_class", **options)
+        self.start_all()
+
+    def client(self, cls: Class, *, arguments: Mapping[str, Any] | None = None) -> OwnClient:
+        """Starts a client of class `cls`, on a host of its own.
+
+        Raises:
+            UsageError: its module is not under test.
+        """
+        module, _, title = name_of(cls).partition(":")
+        if module not in self.run.options.bundle().modules:
+            raise UsageError(f"{module} is not among the servers' code; build the cluster with clients=[{title}]")
+        number = self._clients
+        self._clients += 1
+        name = f"{self.clients_letter}{number}"
+        given = _checked(arguments or {}, [cls])
+        config = {"class": name_of(cls), "names": self.names, "me": number, "arguments": given}
+        self.coordinator.boot(name, self.program, self.names, config)
+        return OwnClient(self, name)
+
+    def control(self, host: str, method: str, *args: Any) -> Any:
+        """Calls a method of the object on `host`, and returns a copy of its result; None if the host is down.
+
+        Raises:
+            TimeoutError: the method has raised it.
+        """
+        result = self.coordinator.control(host, method, *args, limit_ns=self._patience_ns)
+        if isinstance(result, Record) and result.type_name == "RaisedTimeout":
+            raise TimeoutError(f"{method}() of {host_title(host)} timed out: {result.fields.get('text')}")
+        return result if self.run.options.project is None else _copy(result)
+
+    def assert_linearizable(
+        self, model: Callable[[], Any] | Model, *, key: Callable[..., Hashable] | None = None
+    ) -> None:
+        """Checks that the clients' operations so far could have been done one after the other on `model`.
+
+        Args:
+            model: a class with the clients' methods, or a `Model` of `Asked` and `Told`.
+            key: for a class: takes an operation's method and arguments. Different keys are checked apart.
+
+        Raises:
+            NotLinearizable: they could not. The text names an operation that has no place in any order.
+            UsageError: there are no operations, or the class lacks a method.
+        """
+        if not self.history:
+            raise UsageError("the history is empty: only calls of a cluster.client(…) are in it, not those of servers")
+        chosen = model if isinstance(model, Model) else class_model(model, key)
+        why = why_not_linearizable(chosen, self.history)
+        self._checked = chosen, list(self.history)
+        if why is not None:
+            raise NotLinearizable(f"the history is not linearizable: {why}")
+
+    def operations(self) -> tuple[Model, Sequence[Operation]] | None:
+        return self._checked
+
+    def _choose_code(self, run: Run, classes: Sequence[str], settings: ProjectSettings | None) -> None:
+        """Puts the project of these classes under test, in place of a solution of the lab."""
+        modules = tuple(sorted({each.partition(":")[0] for each in classes}))
+        project = find_project(modules, settings or ProjectSettings(Path.cwd()))
+        run.options = dataclasses.replace(run.options, project=project, solution=None)
+
+    def _boot(self, name: str) -> None:
+        peers = self.peers_of(name)
+        config = {"class": self._classes[name], "names": self.names, "peers": peers, "me": peers.index(name)}
+        self.coordinator.boot(name, self.program, self.names, {**config, "arguments": self._arguments})
+
+
+def _by_name(
+    classes: Class | Sequence[Class] | Mapping[str, Class], servers: int | None, groups: int
+) -> dict[str, Class]:
+    """The name of each server -> its class."""
+    if isinstance(classes, Mapping):
+        if servers is not None or groups:
+            raise UsageError("a dict names every server; leave out the numbers of servers and groups")
+        return dict(classes)
+    if isinstance(classes, str) or not isinstance(classes, Sequence):
+        classes = [classes] * (1 if servers is None else servers)
+    if servers not in (None, len(classes)):
+        raise UsageError(f"there are classes for {len(classes)} servers, not for {servers}; leave out the number")
+    prefixes = [f"{group}." for group in range(1, groups + 1)] or [""]
+    return {f"{prefix}{number}": cls for prefix in prefixes for number, cls in enumerate(classes)}
+
+
+def _checked(arguments: Mapping[str, Any], classes: Sequence[Class]) -> bytes:
+    """Encodes `arguments`.
+
+    Raises:
+        UsageError: none of the classes takes one of them, or it cannot be sent.
+    """
+    for name in arguments:
+        if not any(isinstance(cls, str) or _takes(cls, name) for cls in classes):
+            titles = " or ".join(dict.fromkeys(name_of(cls).partition(":")[2] for cls in classes))
+            raise UsageError(f"arguments has {name!r}, which is no parameter of {titles}")
+    return encode(dict(arguments))
+
+
+@functools.cache
+def _takes(cls: type, name: str) -> bool:
+    return any(
+        each.name == name or each.kind is each.VAR_KEYWORD for each in inspect.signature(cls).parameters.values()
+    )
+
+
+def _copy(value: Any) -> Any:
+    """A copy of `value` whose messages have the test's own classes, if it has imported them."""
+    data = encode(value)
+    try:
+        return decode(data)
+    except CodecError:
+        return value

@@ -1,0 +1,69 @@
+"""Runs one `Worker` of part 1A, with a map and a reduce that the test can watch and slow down.
+
+The lab does not know the student's messages. To it, a task begins with a call of map or with the first call of reduce,
+and ends when the same thread next calls the coordinator. That time is a bar on the worker's lane.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable
+from typing import Any
+
+from labrpc import Annotation, ClientEnd, annotate
+from mapreduce import Worker
+from tester.programs.mapreduce_jobs import JOBS
+from tester.programs.mapreduce_storage import StorageClient
+
+__all__ = ["WatchedWorker"]
+
+
+class WatchedWorker:
+    """A worker, and its end to the coordinator.
+
+    Args:
+        job: one of `JOBS`.
+        takes: "map" or "reduce" -> the seconds that the worker's first call of that function takes.
+    """
+
+    def __init__(self, name: str, connect: Callable[[str], ClientEnd], job: str, takes: dict[str, float]) -> None:
+        self._coordinator = connect("coordinator")
+        self._functions = JOBS[job]
+        self._takes = takes
+        self._calls: list[tuple[str, str]] = []
+        self._bars: dict[int, tuple[str, Annotation]] = {}
+        """thread -> the function of its task, and the task's bar."""
+        self._worker = Worker(self, self._map, self._reduce, StorageClient(connect("storage"), name))
+
+    def run(self) -> None:
+        self._worker.run()
+
+    def calls(self) -> list[tuple[str, str]]:
+        """Each call of map with its file, and each call of reduce with its key."""
+        return self._calls
+
+    def call(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
+        self._end_task()
+        return self._coordinator.call(method, args, timeout)
+
+    def _map(self, name: str, contents: str) -> list[tuple[str, str]]:
+        self._called("map", name, repr(name))
+        return self._functions[0](name, contents)
+
+    def _reduce(self, key: str, values: list[str]) -> str:
+        self._called("reduce", key, f"from {key!r} on")
+        return self._functions[1](key, list(values))
+
+    def _called(self, function: str, subject: str, text: str) -> None:
+        self._calls.append((function, str(subject)))
+        thread = threading.get_ident()
+        if function == "map" or thread not in self._bars or self._bars[thread][0] == "map":
+            self._end_task()
+            self._bars[thread] = function, annotate(f"{function}()", text).__enter__()
+        if seconds := self._takes.pop(function, 0):
+            time.sleep(seconds)
+
+    def _end_task(self) -> None:
+        if (task := self._bars.pop(threading.get_ident(), None)) is not None:
+            task[1].end()

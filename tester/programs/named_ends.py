@@ -1,0 +1,22 @@
+"""The function `connect`, by which code under test reaches a server that it knows by name."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from labrpc import ClientEnd, UsageError
+from labrpc.host_program import ProgramHost
+
+__all__ = ["connector"]
+
+
+def connector(host: ProgramHost) -> Callable[[str], ClientEnd]:
+    """`connect` for a host whose configuration has the `names` of its ends."""
+    ends = dict(zip(host.config["names"], host.ends, strict=True))
+
+    def connect(name: str) -> ClientEnd:
+        if name not in ends:
+            raise UsageError(f"there is no server {name!r} to connect to; there are {', '.join(map(repr, ends))}")
+        return ends[name]
+
+    return connect

@@ -1,0 +1,79 @@
+"""Runs one object of any class, as a server or as a client. Its public methods are the controls."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from labrpc import Disk, UsageError, decode, message
+from labrpc.host_program import ProgramHost
+from tester.programs.named_ends import connector
+
+__all__ = ["boot"]
+
+
+@message
+@dataclass(frozen=True)
+class RaisedTimeout:
+    """The result of a method that has raised `TimeoutError`."""
+
+    text: str
+
+
+class Controls:
+    """Passes the test's calls on to `target`."""
+
+    def __init__(self, target: object) -> None:
+        self._target = target
+
+    def __getattr__(self, name: str) -> Callable[..., Any]:
+        return functools.partial(self._call, name)
+
+    def kill(self) -> None:
+        """Calls `kill()`, if the class has it."""
+        getattr(self._target, "kill", lambda: None)()
+
+    def _call(self, name: str, *args: Any) -> Any:
+        method = getattr(self._target, name, None)
+        if not callable(method):
+            cls = type(self._target)
+            known = ", ".join(each for each in dir(cls) if not each.startswith("_") and callable(getattr(cls, each)))
+            raise UsageError(f"{cls.__name__} has no method {name}; it has {known or 'none'}")
+        try:
+            return method(*args)
+        except TimeoutError as error:
+            return RaisedTimeout(str(error))
+
+
+def boot(host: ProgramHost) -> Controls:
+    config = host.config
+    module, _, path = config["class"].partition(":")
+    cls: Any = functools.reduce(getattr, path.split("."), __import__(module, fromlist=["__name__"]))
+    offered = _offered(host) | decode(config["arguments"])  # only now are the classes of its messages known
+    wanted = inspect.signature(cls).parameters.values()
+    for each in wanted:
+        is_optional = each.default is not each.empty or each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD)
+        if each.name not in offered and not is_optional:
+            raise UsageError(
+                f"{path} takes {each.name}, but there are only {', '.join(offered)}; "
+                f"pass it with arguments={{{each.name!r}: …}}"
+            )
+    named = {each.name: offered[each.name] for each in wanted if each.name in offered}
+    takes_any = any(each.kind is each.VAR_KEYWORD for each in wanted)
+    target = cls(**(decode(config["arguments"]) | named if takes_any else named))
+    if any(getattr(getattr(cls, name, None), "__rpc__", False) for name in dir(cls)):
+        host.serve(target)
+    return Controls(target)
+
+
+def _offered(host: ProgramHost) -> dict[str, Any]:
+    """What a constructor gets if it has a parameter of that name."""
+    connect = connector(host)
+    offered = {"name": host.name, "me": host.config["me"], "servers": list(host.ends), "connect": connect}
+    if "peers" in host.config:
+        peers = [connect(name) for name in host.config["peers"]]
+        offered |= {"peers": peers, "disk": Disk(host.persister), "persister": host.persister}
+    return offered

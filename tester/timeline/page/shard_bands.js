@@ -1,0 +1,41 @@
+// The band above each group of servers: its name, and a row for each shard, filled while the group has the shard.
+
+const SHARD_ROW = 3.5; // px
+const GROUP_BAND = data.holdings.length ? data.shards * SHARD_ROW + 6 : 22;
+
+const groupOf = (host) => (hosts[host].includes(".") ? hosts[host].split(".")[0] : "");
+
+/** The shards that a group has at a time, such as "0–3 5". */
+function shardsAt(group, time) {
+  const held = new Set(data.holdings.filter((each) => each.group === group && each.start <= time
+    && (time < each.end || each.end === lastHoldingEnd)).map((each) => each.shard));
+  const runs = [];
+  for (let shard = 0; shard < data.shards; shard++) {
+    if (held.has(shard) && !held.has(shard - 1)) runs.push(`${shard}`);
+    else if (held.has(shard) && !held.has(shard + 1)) runs[runs.length - 1] += `–${shard}`;
+  }
+  return runs.join(" ") || "no shards";
+}
+const lastHoldingEnd = data.holdings.reduce((latest, each) => Math.max(latest, each.end), 0);
+
+function drawGroupBand(c, band) {
+  const top = laneTop(band);
+  c.fillStyle = colours.soft;
+  c.fillRect(0, top, width, 1);
+  for (const each of data.holdings) {
+    const left = Math.max(x(each.start), GUTTER);
+    const right = Math.min(x(each.end), width);
+    if (each.group !== band.group || right < left) continue;
+    c.fillStyle = colours[each.is_frozen ? "c" : "good"];
+    c.fillRect(left, top + 4 + each.shard * SHARD_ROW, Math.max(right - left, 1), SHARD_ROW - 1);
+  }
+  c.textAlign = "left";
+  c.textBaseline = "middle";
+  c.font = `700 12px ${FONT}`;
+  c.fillStyle = colours.text;
+  c.fillText(`group ${band.group}`, 12, top + 12);
+  if (!data.holdings.length) return;
+  c.font = `11px ${FONT}`;
+  c.fillStyle = colours.soft;
+  c.fillText(clipped(c, shardsAt(band.group, view.cursor), GUTTER - 16), 12, top + 29);
+}

@@ -1,0 +1,163 @@
+"""Part 1A: MapReduce, with workers that crash and stall."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from tester.mapreduce_cluster import PATIENCE, TASK_TIMEOUT
+from tester.parts import part
+
+TEXTS = {
+    "harbour.txt": "the ferry leaves at six\nthe gulls follow the ferry\nnobody counts the gulls\n",
+    "kitchen.txt": "bread rises overnight\nthe kettle sings at six\nquince jam in every jar\n",
+    "orchard.txt": "wasps visit the quince\nunder a ladder dozes your dog\nnobody picks plums\n",
+    "station.txt": "the last train leaves\nempty platforms hum overnight\n",
+}
+ODD_TEXTS = {"empty.txt": "", "notes/día 1.txt": 'crème brûlée, "twice"\n钥匙 a\\b key:value\nthe ferry\n'}
+SHORT = {"song.txt": "row row your boat\ndown the stream\n"}
+
+SLOW = 6.0
+"""Seconds of a slow task. Idle workers ask for work in less time, and no coordinator may give up on it."""
+
+MOST_EFFECTS = 100
+"""More than a worker needs for the short job. A worker's effects are its requests; a write is two of them."""
+
+
+@part("1A", points=5)
+def test_word_count(mapreduce_cluster):
+    """Three workers count words, and get what a run without machines gets."""
+    cluster = mapreduce_cluster(TEXTS)
+    for _ in range(3):
+        cluster.worker(map_takes=0.2)
+    cluster.finish()
+
+
+@part("1A", points=5)
+def test_index(mapreduce_cluster):
+    """An index of where words stand. Names, keys and values are any text, and some tasks have nothing to do."""
+    cluster = mapreduce_cluster({**SHORT, **ODD_TEXTS}, job="index", reduces=11)
+    for _ in range(2):
+        cluster.worker(map_takes=0.2)
+    cluster.finish()
+
+
+def demand_parallel(cluster, function: str) -> None:
+    for _ in range(3):
+        cluster.worker(**{f"{function}_takes": SLOW})
+    cluster.finish()
+    first, *others = sorted(cluster.began[function].values()) or [0.0]
+    assert any(each < first + SLOW for each in others), (
+        f"while one worker was in {function} for {SLOW:g} s, neither of two others called {function}: "
+        "tasks must run in parallel"
+    )
+
+
+@part("1A", points=4)
+def test_maps_in_parallel(mapreduce_cluster):
+    """While one worker maps, another one does too."""
+    demand_parallel(mapreduce_cluster(TEXTS, reduces=1), "map")
+
+
+@part("1A", points=4)
+def test_reduces_in_parallel(mapreduce_cluster):
+    """While one worker reduces, another one does too."""
+    demand_parallel(mapreduce_cluster({"all.txt": "".join(TEXTS.values())}), "reduce")
+
+
+@part("1A", points=5)
+def test_no_task_twice(mapreduce_cluster):
+    """Nothing fails, so each file is mapped once and each key is reduced once, though the job takes long."""
+    cluster = mapreduce_cluster(TEXTS, reduces=2, stalls="steps", latency=0)
+    cluster.sleep(SLOW)
+    workers = [cluster.worker(map_takes=8, reduce_takes=8) for _ in range(5)]
+    cluster.wait_for_job()
+    calls = Counter(call for worker in workers for call in cluster.calls_of(worker))
+    for (function, subject), times in calls.items():
+        assert times == 1, (
+            f"{function} was called {times} times for {subject!r}, though no task took {TASK_TIMEOUT:g} s"
+        )
+    cluster.finish()
+
+
+@part("1A", points=5)
+def test_nobody_leaves_early(mapreduce_cluster):
+    """Workers without a task stay, and done() is False, while the last map and the last reduce take their time."""
+    cluster = mapreduce_cluster(SHORT, reduces=2)
+    for seconds in (1, 2, 3):
+        cluster.worker(map_takes=seconds, reduce_takes=seconds)
+    cluster.finish()
+
+
+@part("1A", points=7)
+def test_workers_crash_and_stall(mapreduce_cluster):
+    """Workers crash or stall at drawn moments, and new ones come."""
+    cluster = mapreduce_cluster(TEXTS, reduces=2)
+    random = cluster.random
+    for _ in range(4):
+        for _ in range(2):
+            stall = random.between(TASK_TIMEOUT - 1, 2 * TASK_TIMEOUT) if random.chance(400) else 0.0
+            worker = cluster.worker(**{"map_takes" if random.chance(500) else "reduce_takes": stall})
+            cluster.crash(worker, before_effect=2 + random.below(18))
+        if cluster.wait_until(cluster.is_done, within=random.between(2, 14), every=1):
+            break
+    cluster.worker()
+    cluster.wait_until(cluster.is_done, within=2 * PATIENCE, every=1)  # stalled workers may take more tasks, and crash
+    cluster.finish()
+
+
+def effects(run) -> range:
+    """Before which effects to crash a worker, one job for each. On the real clock, at 10 s a job, only some."""
+    return range(2, MOST_EFFECTS, 5 if run.options.is_real else 1)
+
+
+@part("1A", points=8)
+def test_crash_at_each_effect(mapreduce_cluster, lab_run):
+    """The only worker crashes after its first request; in the next job after its second, and so on."""
+    for effect in effects(lab_run):
+        cluster = mapreduce_cluster(SHORT, reduces=2)
+        victim = cluster.worker()
+        cluster.crash(victim, before_effect=effect)
+        cluster.wait_until(lambda cluster=cluster, victim=victim: not cluster.is_at_work(victim), within=PATIENCE)
+        if cluster.is_done():
+            cluster.finish()
+            return
+        cluster.sleep(TASK_TIMEOUT)
+        cluster.worker()
+        cluster.finish()
+
+
+def give_up(cluster, function: str) -> str:
+    """Starts a worker, and pauses it in its first call of `function` until the coordinator gives up on it."""
+    late = cluster.worker(**{f"{function}_takes": 0.5})
+    cluster.wait_for_call(late, function)
+    cluster.network.pause(late)
+    cluster.sleep(TASK_TIMEOUT)
+    return late
+
+
+@part("1A", points=7)
+def test_worker_comes_back(mapreduce_cluster):
+    """A worker was given up, and comes back when another has done its task, or is doing it. Then it may crash."""
+    for function, crashes in (("reduce", True), ("map", True), ("map", False)):
+        cluster = mapreduce_cluster(SHORT, reduces=3)
+        late = give_up(cluster, function)
+        other = cluster.worker(reduce_takes=2 * (function == "map"))
+        if function == "map":
+            cluster.wait_for_call(other, "reduce")
+        else:
+            cluster.wait_for_job()
+        if crashes:
+            cluster.crash(late, before_effect=2 + (2 * cluster.random.below(3) if function == "map" else 0))
+        cluster.network.resume(late)
+        cluster.finish()
+
+    for function in ("map", "reduce"):  # both go on at the same instant, and a third has another task meanwhile
+        cluster = mapreduce_cluster({**SHORT, "again.txt": "merrily merrily\n"}, reduces=2)
+        late = [give_up(cluster, function) for _ in range(2)]
+        if cluster.random.chance(500):
+            for _ in range(2):
+                cluster.worker(**{f"{function}_takes": 3})
+            cluster.sleep(1)
+        for worker in late:
+            cluster.network.resume(worker)
+        cluster.finish()

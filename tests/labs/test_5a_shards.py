@@ -1,0 +1,343 @@
+"""Part 5A: shards move between groups, and one controller at a time moves them."""
+
+from __future__ import annotations
+
+from labrpc import SHARDS, Configuration
+from tester.kv_traffic import put_alone
+from tester.parts import part
+from tester.shard_cluster import described
+from tester.shard_traffic import Keys, busy_clerks, force_snapshots, key_in
+
+MAX_RAFT_STATE = 1000
+MOST_GROWTH = 1.25
+MOST_REQUESTS = 400
+SOME = (0, 5, 7, 11)
+"""Shards with keys. The others are empty, and must move all the same."""
+
+
+def join(cluster, *groups: int) -> None:
+    cluster.start_group(*groups)
+    cluster.change_to(cluster.joined(*groups))
+
+
+def leave(cluster, *groups: int) -> None:
+    cluster.change_to(cluster.configuration.left(groups))
+
+
+def to_and_fro(cluster, shard: int) -> None:
+    """Moves `shard` from group 1 to group 2, or back."""
+    cluster.change_to(cluster.moved([shard], 3 - cluster.configuration.shards[shard]))
+
+
+@part("5A", points=2)
+def test_store_configuration(shard_cluster):
+    """Another controller reads what the first has stored. A configuration that skips a number is refused."""
+    cluster = shard_cluster(groups=1)
+    first = cluster.configuration
+    found = cluster.new_controller().current()
+    assert found == first, f"a second controller reads {described(found)}, but {described(first)} was stored"
+    third = Configuration(3, first.shards, first.groups)
+    assert not cluster.controller.change_to(third), "change_to returned True for configuration 3, while 1 was current"
+    cluster.demand_current([first], "after change_to has refused configuration 3")
+    cluster.change_to(first.moved(0, 1))
+
+
+@part("5A", points=3)
+def test_one_group(shard_cluster):
+    """Group 1 serves all shards, also when its leader is cut off."""
+    cluster = shard_cluster(groups=1)
+    keys = Keys(cluster)
+    clerk = keys.clerk
+    assert clerk.get("absent") == ("", 0, "NO_KEY"), clerk.told("but the key was never put")
+    assert clerk.put("absent", "x", 1) == "NO_KEY", clerk.told("but the key was never put")
+    assert clerk.put(key_in(0), "x", 0) in ("VERSION", "MAYBE"), clerk.told("but the key has version 1")
+    for leader in cluster.leaders(1)[:1]:
+        cluster.network.partition([leader], [name for name in cluster.group(1) if name != leader])
+    keys.check()
+
+
+@part("5A", points=4)
+def test_group_joins(shard_cluster):
+    """Half of the shards move to a new group. While it is down, its keys wait and the others answer."""
+    cluster = shard_cluster()
+    keys = Keys(cluster, SOME)
+    join(cluster, 2)
+    keys.check()
+    cluster.crash_group(2)
+    waiting = keys.check_aside(11)
+    keys.check(cluster.shards_of(1))
+    cluster.sleep(0.5)
+    assert not waiting.done, "a get of shard 11 was answered while its group 2 was down"
+    cluster.start_group(2)
+    waiting.join()
+
+
+@part("5A", points=4)
+def test_moved_shards_are_freed(shard_cluster):
+    """After a move, the snapshots of two groups together are hardly larger than that of one was."""
+    cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
+    clerk = cluster.clerk()
+    values = {key_in(shard): "".join(f"{cluster.random.below(1 << 60):015x}" for _ in range(600)) for shard in SOME}
+    for key, value in values.items():
+        put_alone(clerk, key, value, 0)
+    force_snapshots(cluster, clerk, 0)
+    before = len(cluster.snapshot("1.0"))
+    cluster.start_group(2)
+    cluster.change_to(cluster.moved([7, 11], 2))
+    for shard in (0, 11):
+        force_snapshots(cluster, clerk, shard)
+    old, new = (max(len(cluster.snapshot(name)) for name in cluster.group(group)) for group in (1, 2))
+    assert old + new <= MOST_GROWTH * before, (
+        f"group 1 had a snapshot of {before} bytes; after half of its keys have moved it has {old}, and group 2 has "
+        f"{new}: together at most {MOST_GROWTH} times as much is allowed (does delete drop the keys?)"
+    )
+    for key, value in values.items():
+        assert clerk.get(key) == (value, 1, "OK"), clerk.told("but another value was put")
+
+
+@part("5A", points=4)
+def test_group_leaves_and_returns(shard_cluster):
+    """A group leaves and is shut down, while a clerk still believes in it. Later it joins again, with its disks."""
+    cluster = shard_cluster()
+    cluster.start_group(2)
+    keys = Keys(cluster, SOME)
+    cluster.change_to(cluster.moved([7, 11], 2))
+    keys.put()
+    other = cluster.clerk()
+    keys.check([11], clerk=other)
+    leave(cluster, 2)
+    for name in cluster.group(2):
+        cluster.shutdown(name)
+    keys.check([11], clerk=other)
+    keys.put()
+    join(cluster, 2)
+    keys.check()
+
+
+def joins_and_leaves(cluster) -> None:
+    keys = Keys(cluster, SOME)
+    join(cluster, 2, 3)
+    keys.put()
+    for group in cluster.random.sample([1, 2, 3], 2):
+        leave(cluster, group)
+        cluster.crash_group(group)
+    keys.check()
+
+
+@part("5A", points=3)
+def test_joins_and_leaves(shard_cluster):
+    """Two groups join at once. Then two of the three leave, one after the other, and go down."""
+    joins_and_leaves(shard_cluster(groups=3))
+
+
+@part("5A", points=3)
+def test_joins_and_leaves_unreliable(shard_cluster):
+    """The same, with losses."""
+    joins_and_leaves(shard_cluster(groups=3, reliable=False))
+
+
+@part("5A", points=3)
+def test_all_groups_restart(shard_cluster):
+    """All servers restart from their snapshots and logs. A clerk with the first configuration still finds its keys."""
+    cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
+    cluster.start_group(2)
+    keys = Keys(cluster, SOME)
+    cluster.change_to(cluster.moved([7, 11], 2))
+    other = cluster.clerk()
+    keys.put(clerk=other)
+    for shard in (0, 11):
+        force_snapshots(cluster, other, shard)
+    cluster.restart_group(1, 2)
+    keys.check([0], clerk=other)
+    keys.check(reversed(SOME))
+
+
+@part("5A", points=2)
+def test_groups_answer_while_others_are_down(shard_cluster):
+    """A group needs no other group, not even the one that it got its shards from."""
+    cluster = shard_cluster()
+    cluster.start_group(2)
+    keys = Keys(cluster, [7, 11])
+    cluster.change_to(cluster.moved([7, 11], 2))
+    cluster.crash_group(1)
+    keys.put()
+    keys.check()
+
+
+@part("5A", points=3)
+def test_shards_answer_while_others_move(shard_cluster):
+    """A change is stuck, since the new group has not started. The shards that stay answer gets and puts."""
+    cluster = shard_cluster()
+    keys = Keys(cluster, SOME)
+    change = cluster.spawn(lambda: cluster.change_to(cluster.moved([7, 11], 2)))
+    cluster.sleep(0.3)
+    keys.put([0, 5])
+    keys.check([0, 5], clerk=cluster.clerk())
+    cluster.start_group(2)
+    change.join()
+    keys.check()
+
+
+def clerks_during_changes(cluster, clerks: int) -> None:
+    cluster.start_group(2)
+    keys = Keys(cluster, [7])
+    with busy_clerks(cluster, clerks, [7, 11, 0]):
+        for shard in (7, 11, 7):
+            cluster.sleep(cluster.random.between(0, 0.2))
+            to_and_fro(cluster, shard)
+        cluster.sleep(0.1)
+    keys.check()
+
+
+@part("5A", points=2)
+def test_one_clerk_during_changes(shard_cluster):
+    """A clerk puts and gets while its shards move. The history is linearizable."""
+    clerks_during_changes(shard_cluster(), 1)
+
+
+@part("5A", points=3)
+def test_many_clerks_during_changes(shard_cluster):
+    """Ten clerks do."""
+    clerks_during_changes(shard_cluster(), 10)
+
+
+@part("5A", points=3)
+def test_one_clerk_during_changes_unreliable(shard_cluster):
+    """One clerk, with losses."""
+    clerks_during_changes(shard_cluster(reliable=False), 1)
+
+
+@part("5A", points=4)
+def test_many_clerks_during_changes_unreliable(shard_cluster):
+    """Ten clerks, with losses."""
+    clerks_during_changes(shard_cluster(reliable=False), 10)
+
+
+@part("5A", points=3)
+def test_shards_move_to_and_fro(shard_cluster):
+    """A shard with a key and an empty one move between two groups. Puts at an old version are refused."""
+    cluster = shard_cluster()
+    cluster.start_group(2)
+    full, empty = cluster.random.sample(list(range(SHARDS)), 2)
+    keys = Keys(cluster, [full])
+    for shard in (full, empty, full, full, empty):
+        to_and_fro(cluster, shard)
+        assert keys.clerk.put(key_in(full), "x", 0) in ("VERSION", "MAYBE"), keys.clerk.told("but the key exists")
+        keys.put()
+    keys.check()
+    assert keys.clerk.get(key_in(empty))[2] == "NO_KEY", keys.clerk.told("but the key was never put")
+
+
+@part("5A", points=4)
+def test_put_across_a_move(shard_cluster):
+    """A put takes effect, its answers are lost, and its shard moves. The next group's refusal is no proof."""
+    cluster = shard_cluster()
+    cluster.start_group(2)
+    keys = Keys(cluster, [7])
+    for group in (1, 2):
+        for name in cluster.group(group):
+            cluster.network.cut(name, keys.clerk.name)
+        put = cluster.spawn(keys.put)
+        cluster.sleep(0.2)
+        to_and_fro(cluster, 7)
+        if group == 2:
+            cluster.network.heal()  # this time it can hear WRONG_GROUP
+        put.join()
+        cluster.network.heal()
+        keys.check()
+
+
+@part("5A", points=3)
+def test_server_misses_changes(shard_cluster):
+    """One server of each group is down while shards move. Then it is needed, and then only it can lead."""
+    cluster = shard_cluster()
+    cluster.start_group(2)
+    for group in (1, 2):
+        cluster.crash(f"{group}.0")
+    keys = Keys(cluster, [7, 11])
+    for shard in (7, 11, 7):
+        to_and_fro(cluster, shard)
+        keys.put([shard])
+    for back, away in ((0, 1), (1, 2)):
+        for group in (1, 2):
+            cluster.start(f"{group}.{back}")
+            cluster.crash(f"{group}.{away}")
+        keys.check()
+        keys.put()
+
+
+@part("5A", points=4)
+def test_groups_restart_during_changes(shard_cluster):
+    """In each change a group restarts, at a drawn moment, while clerks go on."""
+    cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
+    cluster.start_group(2)
+    keys = Keys(cluster, [7, 11])
+    with busy_clerks(cluster, 2, [7, 11]):
+        for group in (2, 1, 2):
+            change = cluster.spawn(lambda group=group: cluster.change_to(cluster.moved([7, 11], group)))
+            cluster.sleep(cluster.random.between(0, 0.06))
+            cluster.restart_group(1 + cluster.random.below(2))
+            change.join()
+    keys.check()
+
+
+@part("5A", points=3)
+def test_waiting_clerk_is_patient(shard_cluster):
+    """A new group serves no shard. A clerk that it refuses again and again pauses between its requests."""
+    cluster = shard_cluster()
+    cluster.start_group(2)
+    cluster.crash_group(1)
+    cluster.wait_until(lambda: cluster.leaders(2), within=5, every=0.2)
+    clerk = cluster.misled_clerk(2)
+    waiting = cluster.spawn(lambda: clerk.get(key_in(7)))
+    cluster.sleep(2)
+    assert not waiting.done, clerk.told("but it asked group 2, which has never got shard 7: the answer is WRONG_GROUP")
+    assert clerk.requests <= MOST_REQUESTS, (
+        f"a clerk that waits for a shard sent {clerk.requests} requests in 2 s, {MOST_REQUESTS} are allowed"
+    )
+
+
+@part("5A", points=5)
+def test_requests_come_again(shard_cluster):
+    """The test itself moves shards away and back, and repeats its requests: at once, after a restart, and too late."""
+    cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
+    cluster.start_group(2)
+    keys = Keys(cluster, [5, 7, 11])
+
+    def demand(err: str, why: str, group: int, kind: str, shard: int, number: int, *state):
+        found, answered = cluster.controller.send(group, kind, shard, number, *state)
+        assert found == err, (
+            f"group {group} answered the {kind} of shard {shard} under number {number} with {found}, not {err}: {why}"
+        )
+        return answered
+
+    def move(shard: int, number: int, source: int, target: int):
+        state = demand("OK", "it has the shard", source, "freeze", shard, number)
+        demand("OK", "the number is new", target, "install", shard, number, state)
+        demand("OK", "it has frozen the shard", source, "delete", shard, number)
+        return state
+
+    # Group 1 is left with shard 5 served again, shard 7 frozen, and shard 11 deleted for the second time.
+    move(5, 2, 1, 2)
+    move(11, 2, 1, 2)
+    five, eleven = move(5, 3, 2, 1), move(11, 3, 2, 1)
+    keys.put([5])
+    move(11, 4, 1, 2)
+    demand("OK", "it has the shard", 1, "freeze", 7, 4)
+    force_snapshots(cluster, keys.clerk, 0)
+    cluster.restart_group(1)
+
+    demand("OK", "it has installed the shard under this number", 1, "install", 5, 3, five)
+    demand("OLD", "it has answered number 3", 1, "freeze", 5, 2)
+    demand("OLD", "it has answered number 3", 1, "delete", 5, 2)
+    keys.check([5])
+    writer = cluster.clerk()
+    waiting = [keys.check_aside(7), cluster.spawn(lambda: put_alone(writer, key_in(7, "new"), "x", 0))]
+    demand("OLD", "it has answered number 4", 1, "install", 11, 3, eleven)
+    demand("WRONG_GROUP", "it has deleted the shard under this number", 1, "freeze", 11, 4)
+    demand("OK", "it has deleted the shard under this number", 1, "delete", 11, 4)
+    cluster.sleep(0.2)
+    move(7, 4, 1, 2)
+    move(7, 5, 2, 1)
+    for task in waiting:
+        task.join()

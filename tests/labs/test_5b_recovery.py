@@ -1,0 +1,89 @@
+"""Part 5B: groups and controllers fail in the middle of a change."""
+
+from __future__ import annotations
+
+from tester.parts import part
+from tester.shard_traffic import Keys, busy_clerks, change_until_cut_off
+
+MOVING = (7, 11)
+MOST_STEPS = 60
+
+
+def other_group(cluster) -> int:
+    return 3 - cluster.configuration.shards[MOVING[0]]
+
+
+@part("5B", points=10)
+def test_changes_wait_for_a_group(shard_cluster):
+    """A join and a leave wait for a group that is down, and end when it is back."""
+    cluster = shard_cluster()
+    keys = Keys(cluster, MOVING)
+    joined = cluster.moved(MOVING, 2)
+    for new in (joined, joined.left([2])):
+        cluster.crash_group(2)
+        change = cluster.spawn(lambda new=new: cluster.controller.change_to(new))
+        cluster.sleep(3)
+        assert not change.done, f"change_to returned {change.join()} while group 2 was down; it must wait for the group"
+        cluster.start_group(2)
+        assert change.join(), "change_to returned False, though group 2 is back and no other controller is at work"
+        cluster.demand_current([new], "after change_to has returned True")
+        keys.check()
+
+
+@part("5B", points=15)
+def test_successor_finishes_a_change(shard_cluster):
+    """Five times a controller is cut off in a change, and never comes back. Its successor may be cut off too."""
+    cluster = shard_cluster()
+    cluster.start_group(2)
+    keys = Keys(cluster, MOVING)
+    for _ in range(5):
+        new = cluster.moved(MOVING, other_group(cluster))
+        victims = [cluster.controller, *([cluster.new_controller()] if cluster.random.chance(400) else [])]
+        for victim in victims:
+            victim.cut_off_at(4 + cluster.random.below(6))
+            change_until_cut_off(cluster, victim, new, recovers=victim is not cluster.controller)
+            cluster.crash(victim.name)
+        cluster.take_over(new)
+        keys.put()
+    keys.check()
+
+
+@part("5B", points=10)
+def test_groups_restart_in_a_change(shard_cluster):
+    """The controller dies in a change, and both groups restart before its successor comes."""
+    cluster = shard_cluster(max_raft_state=400)
+    cluster.start_group(2)
+    keys = Keys(cluster, MOVING)
+    for _ in range(2):
+        new, victim = cluster.moved(MOVING, other_group(cluster)), cluster.controller
+        victim.cut_off_at(5 + cluster.random.below(4))
+        change_until_cut_off(cluster, victim, new)
+        cluster.crash(victim.name)
+        cluster.restart_group(1, 2)
+        cluster.take_over(new)
+        keys.put()
+    keys.check()
+
+
+@part("5B", points=20)
+def test_controller_dies_at_each_request(shard_cluster):
+    """A controller dies before its first request, the next one before its second, and so on, while clerks go on."""
+    cluster = shard_cluster()
+    cluster.start_group(2)
+    keys = Keys(cluster, MOVING)
+    idle = cluster.clerk()
+    with busy_clerks(cluster, 1, MOVING):
+        for step in range(1, MOST_STEPS):
+            new, victim = cluster.moved(MOVING, other_group(cluster)), cluster.controller
+            victim.cut_off_at(step)
+            change_until_cut_off(cluster, victim, new)
+            cluster.crash(victim.name)
+            # The idle clerk knows an older configuration, so it may put at the new group before that is published.
+            put = cluster.spawn(lambda: keys.put(MOVING[:1], clerk=idle)) if step % 2 else None
+            cluster.sleep(0.02)
+            cluster.take_over(new)
+            if put is not None:
+                put.join()
+            keys.check()
+            if not victim.is_cut_off:
+                break

@@ -1,0 +1,161 @@
+"""Part 5C: several controllers are at work at once."""
+
+from __future__ import annotations
+
+from tester.parts import part
+from tester.shard_cluster import described
+from tester.shard_traffic import Keys, busy_clerks, change_until_cut_off
+
+SHARD, OTHER = 7, 11
+MOST_STEPS = 60
+
+
+def demand_honesty(controller, said: bool, wanted, published) -> None:
+    """A controller may say True only of the configuration that was published under its number."""
+    assert not said or wanted == published, (
+        f"controller {controller.name[1:]}'s change_to returned True for {described(wanted)}, "
+        f"but {described(published)} was published"
+    )
+
+
+def elsewhere(cluster, *shards: int):
+    """The next configuration, in which `shards` are at that one of groups 1 and 2 that lacks the first of them."""
+    return cluster.moved(shards, 3 - cluster.configuration.shards[shards[0]])
+
+
+def rivals(cluster) -> None:
+    cluster.start_group(2)
+    keys = Keys(cluster, [SHARD, OTHER])
+    controllers = [cluster.new_controller() for _ in range(3)]
+    for controller in controllers:
+        controller.recover()
+
+    def change(controller, new, delay: float) -> bool:
+        cluster.sleep(delay)
+        return controller.change_to(new)
+
+    for spread in (0, 0.01, 0.05):
+        wanted = [elsewhere(cluster, SHARD), elsewhere(cluster, OTHER), elsewhere(cluster, 0)]
+        plans = [(*pair, cluster.random.between(0, spread)) for pair in zip(controllers, wanted, strict=True)]
+        said = [task.join() for task in [cluster.spawn(lambda plan=plan: change(*plan)) for plan in plans]]
+        for controller, result, new in zip(controllers, said, wanted, strict=True):
+            if result:
+                demand_honesty(controller, result, new, controller.current())
+        cluster.take_over(*wanted)
+        cluster.demand_current(wanted, "after three controllers have each tried a change")
+        keys.put()
+    keys.check()
+
+
+@part("5C", points=10)
+def test_rival_controllers(shard_cluster):
+    """Three controllers want different successors of one configuration. One of them wins."""
+    rivals(shard_cluster())
+
+
+@part("5C", points=10)
+def test_rival_controllers_unreliable(shard_cluster):
+    """The same, with losses."""
+    rivals(shard_cluster(reliable=False))
+
+
+@part("5C", points=5)
+def test_old_controller_returns(shard_cluster):
+    """A controller is cut off while the group that joins is down. It returns after its successor has finished."""
+    cluster = shard_cluster()
+    keys = Keys(cluster, [SHARD, OTHER])
+    old, new = cluster.controller, cluster.moved([SHARD, OTHER], 2)
+    change = cluster.spawn(lambda: old.change_to(new))
+    cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
+    cluster.sleep(0.1)
+    cluster.network.disconnect(old.name)
+    cluster.start_group(2)
+    cluster.take_over(new)
+    keys.put()
+    cluster.network.connect(old.name)
+    change.join()
+    cluster.take_over()
+    keys.check()
+
+
+def overtake(cluster, keys: Keys, step: int, later) -> bool:
+    """A new controller is cut off at `step` of recovering and moving a shard. Returns whether it got that far.
+
+    Meanwhile its successor moves the shard to each group of `later(its group, the group that it was meant for)`.
+    """
+    home = cluster.configuration.shards[SHARD]
+    target = home % len(cluster.configuration.groups) + 1
+    victim, wanted = cluster.new_controller(), cluster.moved([SHARD], target)
+    victim.cut_off_at(step, answers=True)
+    change = change_until_cut_off(cluster, victim, wanted, recovers=True)
+    was_cut_off = victim.is_cut_off
+    cluster.take_over(wanted)
+    if cluster.configuration != wanted:
+        cluster.change_to(cluster.moved([], home))  # another configuration takes the number
+    published = cluster.configuration
+    for group in later(home, target):
+        cluster.change_to(cluster.moved([SHARD], group))
+    keys.put()
+    cluster.network.connect(victim.name)
+    demand_honesty(victim, change.join(), wanted, published)
+    cluster.demand_current([cluster.configuration], "after an old controller has come back")
+    keys.check()
+    cluster.crash(victim.name)
+    return was_cut_off
+
+
+def old_controllers(cluster, clerks: int) -> None:
+    cluster.start_group(2)
+    keys = Keys(cluster, [SHARD])
+    cluster.change_to(cluster.moved([], 2))
+    with busy_clerks(cluster, clerks, [SHARD]):
+        for moves in cluster.random.sample([0, 1], 2):
+            overtake(cluster, keys, 4 + cluster.random.below(7), lambda home, _, moves=moves: [home] * moves)
+    cluster.take_over()
+
+
+@part("5C", points=5)
+def test_old_controllers(shard_cluster):
+    """One controller after the other is cut off at a drawn request, and returns when others have gone on."""
+    old_controllers(shard_cluster(), 0)
+
+
+@part("5C", points=5)
+def test_old_controllers_unreliable(shard_cluster):
+    """The same, with losses."""
+    old_controllers(shard_cluster(reliable=False), 0)
+
+
+@part("5C", points=5)
+def test_old_controllers_with_clerks(shard_cluster):
+    """The same, while clerks use the shard."""
+    old_controllers(shard_cluster(), 3)
+
+
+@part("5C", points=5)
+def test_old_controllers_with_clerks_unreliable(shard_cluster):
+    """The same, with clerks and losses."""
+    old_controllers(shard_cluster(reliable=False), 3)
+
+
+@part("5C", points=20)
+def test_controller_returns_at_each_request(shard_cluster):
+    """A controller is cut off at its first request, the next one at its second, and so on.
+
+    Each returns when the shard has moved on, and perhaps back.
+    """
+    cluster = shard_cluster(groups=3)
+    cluster.start_group(2, 3)
+    keys = Keys(cluster, [SHARD])
+    for group in (2, 3):
+        cluster.change_to(cluster.moved([], group))
+
+    def later(home: int, target: int) -> list[int]:
+        third = 6 - home - target
+        if cluster.configuration.shards[SHARD] == home:
+            return [target, third]
+        return [[home], [third, home], [home, target]][cluster.random.below(3)]
+
+    for step in range(1, MOST_STEPS):
+        if not overtake(cluster, keys, step, later):
+            break
