@@ -222,7 +222,7 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
     kept = rows[-block.rows :] if block.rows else []
     if not block.rows:
         head, left = lines[: begins - 1], ["…"]
-    return _console(command, ["…", *head, *left, *kept, "…"])
+    return _console(command, ["…", *(line if block.shows(line) else "…" for line in (*head, *left, *kept)), "…"])
 
 
 def _shrunk(story: Story, test: GradedTest, ended: Attempt, block: Block) -> str:

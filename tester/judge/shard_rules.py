@@ -66,6 +66,8 @@ class ShardRules:
         """(kind, shard, number) -> the controller that sent it first, and the group that it went to."""
         self._installs: dict[tuple[str, int], int] = {}
         """(group, shard) -> the highest number of an install that was sent there."""
+        self._newest: dict[tuple[str, int], int] = {}
+        """(group, shard) -> the highest number of any request that was sent there."""
         self._answers: dict[int, list[_Answer]] = {}
         """shard -> all answers with OK, in order."""
         self._highest: dict[tuple[str, int], _Answer] = {}
@@ -122,6 +124,7 @@ class ShardRules:
     def _move_sent(self, move: Move, body: Record, event: Sent) -> None:
         place, change = (move.group, move.shard), (move.shard, move.number)
         self._moves[event.message] = move, self._highest.get(place)
+        self._newest[place] = max(self._newest.get(place, 1), move.number)
         sent = f"{host_title(event.source)} sent group {move.group} the {move}"
         first, group = self._first_sent.setdefault((move.kind, *change), (event.source, move.group))
         if move.kind != DELETE and group != move.group:
@@ -146,6 +149,11 @@ class ShardRules:
         place, change = (move.group, move.shard), (move.shard, move.number)
         if (move.kind, err_of(reply)) in ((DELETE, "OK"), (FREEZE, "WRONG_GROUP")):
             self._deleted.add(change)
+        if err_of(reply) == "OLD" and self._newest[place] == move.number:
+            self._violation(
+                f"group {move.group} answered the {move} with OLD, though it was sent no newer number for that shard "
+                "(the same number again is not old)"
+            )
         if reply is None or err_of(reply) != "OK":
             return
         if highest is not None and highest.move.number > move.number:
@@ -187,16 +195,16 @@ class ShardRules:
                 f"{answered} {err}, though it had answered {frozen} "
                 "(from a freeze to the next install, gets and puts of the shard get WRONG_GROUP)"
             )
-        version = (reply if name == "get" else request).fields.get("version")
+        version = 0 if err == "NO_KEY" else (reply if name == "get" else request).fields.get("version")
         if type(version) is not int:
             return
         known = operation.version
-        if name == "get" and known is not None and version < known.version:
-            since = [each for each in self._answers.get(shard, ()) if each.at >= known.at]
-            between = f"; the last move in between was {since[-1]}, in group {since[-1].move.group}" if since else ""
+        if (name == "get" or err == "NO_KEY") and known is not None and version < known.version:
+            since = [each for each in self._answers.get(shard, ()) if each.at >= known.at and each.move.group == group]
+            between = f"; in between, group {group} last answered {since[-1]}" if since else ""
             self._violation(
-                f"{answered} version {version}, though group {known.group} had answered with version {known.version} "
-                f"at {known.at / 1e9:.3f} s (a put is lost)",
+                f"{answered} {f'version {version}' if version else err}, though group {known.group} had answered "
+                f"with version {known.version} at {known.at / 1e9:.3f} s (a put is lost)",
                 between,
             )
         shown = _Version(version + (name == "put"), group, event.at)

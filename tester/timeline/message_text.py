@@ -36,6 +36,9 @@ _LONG_NUMBER = 10**12
 _LONG_ID = re.compile(r"(?=.*\d)[\da-fA-F-]{13,}")
 """Of such a string within a value only both ends are shown."""
 
+_CONFIGURATION = re.compile(r"\[(\d+),\[((?:\d+,){11}\d+)\],\{[^{}]*\}\]")
+"""The text of a `labrpc.Configuration`. Only its number and the group of each shard are shown."""
+
 _STORED = ("key", "value", "version")
 """What requests to the store and its answers are about. Records of only these fields, and of `err`, need no names."""
 
@@ -223,6 +226,8 @@ def _words(value: Any, longest: int) -> str:
 
 
 def _quoted(text: str, longest: int) -> str:
+    if found := _CONFIGURATION.fullmatch(text):
+        return f"<configuration {found[1]}: {found[2].replace(',', ' ')}>"
     half = longest // 2
     return repr(text if len(text) <= longest else f"{text[:half]}…{text[half + 1 - longest :]}")
 

@@ -171,8 +171,10 @@ def test_shards_answer_while_others_move(shard_cluster):
     keys = Keys(cluster, SOME)
     change = cluster.spawn(lambda: cluster.change_to(cluster.moved([7, 11], 2)))
     cluster.sleep(0.3)
-    keys.put([0, 5])
-    keys.check([0, 5], clerk=cluster.clerk())
+    staying = cluster.spawn(lambda: (keys.put([0, 5]), keys.check([0, 5], clerk=cluster.clerk())))
+    assert cluster.wait_until(lambda: staying.done, within=20), (
+        "puts and gets of shards that stay in group 1 got no answer for 20 s, while other shards were moving"
+    )
     cluster.start_group(2)
     change.join()
     keys.check()
@@ -284,7 +286,7 @@ def test_groups_restart_during_changes(shard_cluster):
 @part("5A", points=3)
 def test_waiting_clerk_is_patient(shard_cluster):
     """A new group serves no shard. A clerk that it refuses again and again pauses between its requests."""
-    cluster = shard_cluster()
+    cluster = shard_cluster(latency=0.0005)
     cluster.start_group(2)
     cluster.crash_group(1)
     cluster.wait_until(lambda: cluster.leaders(2), within=5, every=0.2)

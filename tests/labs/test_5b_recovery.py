@@ -71,19 +71,19 @@ def test_controller_dies_at_each_request(shard_cluster):
     cluster = shard_cluster()
     cluster.start_group(2)
     keys = Keys(cluster, MOVING)
-    idle = cluster.clerk()
+    idle = {1: keys.clerk, 2: cluster.clerk()}  # each last saw the shards at its group
     with busy_clerks(cluster, 1, MOVING):
         for step in range(1, MOST_STEPS):
             new, victim = cluster.moved(MOVING, other_group(cluster)), cluster.controller
             victim.cut_off_at(step)
             change_until_cut_off(cluster, victim, new)
             cluster.crash(victim.name)
-            # The idle clerk knows an older configuration, so it may put at the new group before that is published.
-            put = cluster.spawn(lambda: keys.put(MOVING[:1], clerk=idle)) if step % 2 else None
-            cluster.sleep(0.02)
+            # This clerk knows an older configuration, so it may put at the new group before that is published.
+            clerk = idle[other_group(cluster)]
+            put = cluster.spawn(lambda clerk=clerk: keys.put(clerk=clerk))
+            cluster.wait_until(lambda put=put: put.done, within=0.06, every=0.02)
             cluster.take_over(new)
-            if put is not None:
-                put.join()
-            keys.check()
+            put.join()
+            keys.check(clerk=idle[cluster.configuration.shards[MOVING[0]]])
             if not victim.is_cut_off:
                 break
