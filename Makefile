@@ -98,7 +98,7 @@ RELEASED := .raftlab/release-check
 release-check: $(READY)
 	rm -rf $(RELEASED)
 	$(BIN)/tester release $(RELEASED) >/dev/null
-	rm -rf $(RELEASED)/raft $(RELEASED)/kvraft && cp -r raft kvraft $(RELEASED)
+	for package in mapreduce raft kvraft shardkv; do rm -rf $(RELEASED)/$$package && cp -r $$package $(RELEASED); done
 	cd $(RELEASED) && PYTHONPATH=$(CURDIR)/$(RELEASED) $(CURDIR)/$(BIN)/pytest --runs $(RUNS) -n auto -rs
 
 bench: $(READY)

@@ -187,6 +187,8 @@ class Coordinator(EventLoop):
             before_effect: if it is k > 0, the host ends later instead: in place of its k-th next effect.
         """
         self._check_usable()
+        if before_effect % 1:
+            raise UsageError(f"before_effect {before_effect} must be a whole number; draw it with random.below")
         if before_effect < 0:
             raise UsageError(f"before_effect {before_effect} must be 0 or more")
         node = self._nodes.get(name)

@@ -12,6 +12,7 @@ Methods take a server's number or a host's name; see `labrpc.host_names`.
 
 from __future__ import annotations
 
+import difflib
 import math
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -22,7 +23,7 @@ from labrpc.host_names import host_order, host_title, is_clerk
 from labrpc.network_climate import Climate
 from labrpc.random_streams import Events, Stream, Streams
 
-__all__ = ["Counts", "Fate", "Network", "host_title", "is_clerk"]
+__all__ = ["Counts", "Fate", "Network", "check_per_thousand", "host_title", "is_clerk"]
 
 MS = 1_000_000
 
@@ -34,6 +35,8 @@ _IN_TURN = 333
 _REORDER_LEAST_NS = 200 * MS
 _REORDER_MOST_NS = 2_200 * MS
 _DUPLICATE_LATER_NS = 10 * MS
+
+_SETTINGS = ("reliable", "long_reordering", "late_requests", "long_delays")
 
 _LEAST_LATENCY_NS = MS // 5
 _MOST_LATENCY_NS = 2 * MS
@@ -135,6 +138,16 @@ class Network:
         self.clock_listeners: list[Callable[[str, int, int], None]] = []
         self.pause_listeners: list[Callable[[str, bool], None]] = []
 
+    def __setattr__(self, name: str, value: object) -> None:
+        # A misspelt setting would make a test pass without its fault.
+        if (
+            not name.startswith("_")
+            and name not in _SETTINGS
+            and (near := difflib.get_close_matches(name, _SETTINGS, cutoff=0.8))
+        ):
+            raise UsageError(f"the network has no setting {name}; is {near[0]} meant?")
+        super().__setattr__(name, value)
+
     # -------------------------------------------------------------- weather
 
     @property
@@ -194,6 +207,7 @@ class Network:
         """Delivers `per_thousand` of 1000 messages twice from now on."""
         if not 0 <= per_thousand <= 1000:
             raise UsageError(f"per_thousand {per_thousand} is not in 0..1000")
+        check_per_thousand(per_thousand)
         if per_thousand and not self._events.happens("duplication", str(per_thousand)):
             return
         self._duplicates_per_thousand = per_thousand
@@ -407,6 +421,12 @@ class Network:
     def _tell(self, kind: str, detail: str) -> None:
         for listener in self.listeners:
             listener(kind, detail)
+
+
+def check_per_thousand(per_thousand: float) -> None:
+    """Raises `UsageError` if somebody has given a probability, such as 0.1, in place of a count out of 1000."""
+    if 0 < per_thousand < 1:
+        raise UsageError(f"{per_thousand} is meant as a count out of 1000; write {round(1000 * per_thousand)}")
 
 
 def _upper(stream: Stream, number: int, per_thousand: int, most_ns: int) -> int | None:

@@ -10,6 +10,7 @@ Tests never touch the objects of a server, so the same test runs in every world.
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Sequence
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
@@ -18,6 +19,7 @@ from labrpc.errors import UsageError
 from labrpc.event_loop import HarnessTask
 from labrpc.host_names import check_server_name, group_of, is_clerk
 from labrpc.journal import Journal
+from labrpc.network import check_per_thousand
 from labrpc.random_streams import Events, Stream
 from labrpc.shutdown import Shutdown
 from tester.judge.control_results import checked
@@ -194,6 +196,7 @@ class Cluster:
         return self.coordinator.is_up(self.network.name_of(index)) and self.network.is_connected(index)
 
     def _host(self, host: int | str) -> str:
+        host = getattr(host, "name", host)  # a handle on a server or a client
         return host if isinstance(host, str) and is_clerk(host) else self._name(host)
 
     def _name(self, index: int | str) -> str:
@@ -225,9 +228,11 @@ class Cluster:
             self.sleep(every)
         return True
 
-    def spawn(self, function: Callable[[], Any]) -> Task:
-        """Runs `function` beside the rest of the test. An exception in it fails the test at once."""
-        return Task(self, self.coordinator.spawn(function))
+    def spawn(self, function: Callable[..., Any], *args: Any) -> Task:
+        """Runs `function(*args)` beside the rest of the test. An exception in it fails the test at once."""
+        if not callable(function):
+            raise UsageError(f"spawn takes a function and its arguments, not the result {function!r:.40}")
+        return Task(self, self.coordinator.spawn(functools.partial(function, *args)))
 
     # -------------------------------------------------------------- what happened
 
@@ -276,6 +281,7 @@ class _Choices:
 
     def chance(self, per_thousand: int) -> bool:
         """Returns True in `per_thousand` of 1000 cases."""
+        check_per_thousand(per_thousand)
         return self._stream.draw(1000) < per_thousand
 
     def between(self, low: float, high: float) -> float:

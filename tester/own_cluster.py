@@ -47,9 +47,10 @@ class _Methods:
 
         def method(*args: Any, **named: Any) -> Any:
             if named:
-                raise UsageError(f"pass {', '.join(named)} to {name}() by position: controls take no keywords")
+                raise UsageError(f"pass {', '.join(named)} to {name}() by position: keywords cannot be sent")
             return self.call(name, *args)
 
+        method.__qualname__ = name
         return method
 
 
@@ -194,6 +195,8 @@ class OwnCluster(Cluster):
         """
         if not self.history:
             raise UsageError("the history is empty: only calls of a cluster.client(…) are in it, not those of servers")
+        if not (callable(model) or isinstance(model, Model)):
+            raise UsageError(f"pass the class {type(model).__name__} itself as the model, not an object of it")
         chosen = model if isinstance(model, Model) else class_model(model, key)
         why = why_not_linearizable(chosen, self.history)
         self._checked = chosen, list(self.history)

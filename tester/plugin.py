@@ -184,7 +184,7 @@ def lab_run(request: pytest.FixtureRequest, run_number: int) -> Iterator[Run]:
     config = request.config
     settings, test = config.stash[_settings_key], PytestTest(request.node)
     replayed = settings.replayed
-    if replayed is not None and replayed.test != test.name:
+    if replayed is not None and replayed.test not in (test.name, test.name.partition("-")[0]):
         raise UsageError(f"--shrunk {config.option.shrunk} is a run of {replayed.test}, not of {test.name}")
     make_run = config.stash.get(MAKE_RUN, None) or functools.partial(
         DebuggedRun, terminal=functools.partial(on_terminal, config)

@@ -87,6 +87,11 @@ class Controller:
     def is_cut_off(self) -> bool:
         return not self._cluster.network.is_connected(self.name)
 
+    @property
+    def has_reached_step(self) -> bool:
+        """Whether it has come to the step of `cut_off_at`. A shrunk run may leave out that it is cut off there."""
+        return not self._steps_left
+
     def observe(self, event: Sent) -> None:
         """Takes a message from or to this controller, before the network does."""
         if not self._steps_left:

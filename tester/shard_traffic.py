@@ -72,7 +72,7 @@ def busy_clerks(cluster: ShardCluster, count: int, shards: Sequence[int]) -> Ite
     keys = [key_in(shard, "busy") for shard in shards]
     clients = [TrafficClient(cluster, cluster.clerk(), keys, _PAUSE_PER_CLERK * count**0.5) for _ in range(count)]
     goes_on = True
-    tasks = [cluster.spawn(functools.partial(client.work, lambda: goes_on)) for client in clients]
+    tasks = [cluster.spawn(client.work, lambda: goes_on) for client in clients]
     yield
     goes_on = False
     for task in tasks:

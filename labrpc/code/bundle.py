@@ -12,11 +12,12 @@ import functools
 import importlib.util
 import linecache
 import marshal
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from types import CodeType
 from typing import Any, NamedTuple
 
+from labrpc.code.disk_cache import cached
 from labrpc.code.instrument import instrument, order_sets
 from labrpc.code.project import Project, modules_in
 from labrpc.errors import UsageError
@@ -135,16 +136,35 @@ class CodeBundle:
 
 def _compile(path: Path, is_package: bool, *, is_server: bool, instrumented: bool, ordered: bool = False) -> ModuleCode:
     try:
-        source: bytes | ast.Module = path.read_bytes()
-        if instrumented or ordered:  # otherwise no tree: Python 3.11 cannot parse on two threads at once
-            tree = ast.parse(source, str(path))
-            source = instrument(tree) if instrumented else order_sets(tree)
-        code = compile(source, str(path), "exec", dont_inherit=True)
+        source = path.read_bytes()
+        if is_server and instrumented:
+            kept = cached(lambda: marshal.dumps(_code_of(source, path, instrument)), source, _instrumenter())
+            code = _placed(marshal.loads(kept), str(path))
+        else:
+            code = _code_of(source, path, instrument if instrumented else order_sets if ordered else None)
         return ModuleCode(str(path), is_package, is_server, code, None)
     except SyntaxError as error:
         return ModuleCode(str(path), is_package, is_server, None, (error.msg or "invalid syntax", error.lineno or 0))
     except (ValueError, RecursionError, MemoryError) as error:
         return ModuleCode(str(path), is_package, is_server, None, (f"cannot be compiled: {error}", 0))
+
+
+def _code_of(source: bytes, path: Path, change: Callable[[ast.Module], ast.Module] | None) -> CodeType:
+    # Without a change there is no tree: Python 3.11 cannot parse on two threads at once.
+    changed = source if change is None else change(ast.parse(source, str(path)))
+    return compile(changed, str(path), "exec", dont_inherit=True)
+
+
+def _placed(code: CodeType, path: str) -> CodeType:
+    """`code` as if it had been compiled from the file `path`."""
+    constants = tuple(_placed(each, path) if isinstance(each, CodeType) else each for each in code.co_consts)
+    return code.replace(co_filename=path, co_consts=constants)
+
+
+@functools.cache
+def _instrumenter() -> bytes:
+    """The source of what adds the step points."""
+    return Path(__file__).with_name("instrument.py").read_bytes()
 
 
 @functools.cache

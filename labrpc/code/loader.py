@@ -255,7 +255,8 @@ class Loader:
             advice = "only the standard library and labrpc"
             kind = ModuleNotFoundError  # as if it were not installed, so that `try: import orjson` can fall back
         if project is not None and top != "labrpc":
-            advice += "; to allow it, add it to raftlab_imports in pytest's settings"
+            simulate = "add it to raftlab_packages to simulate it" if kind is ModuleNotFoundError else advice
+            advice = f"{simulate}; or add it to raftlab_imports in pytest's settings, to allow it as it is"
         raise kind(f"server code may not import {full}: {advice}", name=full)
 
     def _is_private(self, full: str) -> bool:

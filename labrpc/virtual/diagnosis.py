@@ -92,7 +92,9 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
         why = f"which took it {forgotten}" if forgotten else f"in {where(host, owner)}, where it {_state(host, owner)}"
         held = f", held by {thread_name(owner)} ({why})"
     text = f"thread {thread_name(me)} has waited {LOCK_WAIT_LIMIT_NS / 1e9:g} s for {lock_name(host, lock)}{held}"
-    host.report("deadlock", text, where(host, me), describe_threads(host))
+    host.report(
+        "wait-under-lock" if host.may_hold_locks_long else "deadlock", text, where(host, me), describe_threads(host)
+    )
 
 
 def _where_forgotten(host: Kernel, lock: Any) -> str:

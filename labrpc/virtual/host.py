@@ -61,6 +61,7 @@ class Host(HostBase, Scheduler):
         )  # fmt: skip
         Scheduler.__init__(self, streams, stalls)
         self.bundle = bundle
+        self.may_hold_locks_long = bundle.project is not None
         self.loader = VirtualLoader(self, bundle)
         self.persister = HostPersister(self)
         self.lock_count = 0

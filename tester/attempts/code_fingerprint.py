@@ -19,6 +19,7 @@ from pathlib import Path
 
 import labrpc
 import tester
+from labrpc.code.disk_cache import cached
 from tester.material import LABS, material_root
 
 __all__ = ["judge", "solution"]
@@ -50,9 +51,13 @@ def judge(*more: str) -> str:
         *(path for room in _ROOMS for path in (judge / room).rglob("*.py")),
         *(judge / name for name in more),
     ]
-    said = sorted(hashlib.sha256(_without_places(path.read_bytes())).hexdigest() for path in files)
+    sources = sorted(path.read_bytes() for path in files)  # this file is among them
+
+    def said() -> bytes:
+        return "".join(sorted(hashlib.sha256(_without_places(each)).hexdigest() for each in sources)).encode()
+
     labs = sorted((material_root() / LABS).rglob("*.py"))
-    return _digest(((path.name, path) for path in labs), "".join(said))
+    return _digest(((path.name, path) for path in labs), cached(said, *sources).decode())
 
 
 def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:

@@ -10,7 +10,7 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.material import LABS, material_root
 
-__all__ = ["find_graded_test", "find_test"]
+__all__ = ["file_name_of", "find_graded_test", "find_test"]
 
 _TEST = re.compile(r"^def (test_\w+)\(", re.MULTILINE)
 _EXAMPLE = f"{LABS}/test_2a_election.py::test_re_election"
@@ -27,7 +27,7 @@ def find_test(test: str) -> str:
         if not Path(file).is_file():
             raise UsageError(f"there is no test {test}: {file} is no file")
         return test
-    own = _own_files_with(test)
+    own = _own_files_with(test.partition("[")[0])
     if len(own) > 1:
         raise UsageError(f"there is more than one {test}; write {' or '.join(f'{each}::{test}' for each in own)}")
     return f"{own[0]}::{test}" if own else find_graded_test(test)
@@ -46,6 +46,13 @@ def find_graded_test(test: str) -> str:
     near = difflib.get_close_matches(test, known, n=1, cutoff=0.8)
     hint = f"is {near[0]} meant?" if near else f"name one, or write it as pytest does: {_EXAMPLE}"
     raise UsageError(f"there is no graded test {test}; {hint}")
+
+
+def file_name_of(test: str) -> str:
+    """Names the files of a test's runs: `test_x` itself, and `test_x-2-a_b` for its case `test_x[2-a b]`."""
+    name, _, case = test.partition("[")
+    safe = re.sub(r"[^\w.-]", "_", case.removesuffix("]"))[:80]
+    return "-".join(filter(None, (name.rpartition("::")[2], safe)))
 
 
 def _own_files_with(test: str) -> list[Path]:

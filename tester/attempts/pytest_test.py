@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from tester.attempts.find_test import file_name_of
 from tester.attempts.pytest_prompt import without_prompts
 from tester.run import Options, Run
 
@@ -24,8 +25,18 @@ class PytestTest:
 
     @property
     def name(self) -> str:
-        """The function's name, without what --runs and parameters add to it."""
-        return self._item.name.partition("[")[0]
+        """The function's name, with its own parameters if it has any."""
+        return file_name_of(self._case)
+
+    @property
+    def _case(self) -> str:
+        """Its node ID within its file, without what --runs adds."""
+        name, _, case = self._item.nodeid.partition("::")[2].partition("[")
+        parts = case.removesuffix("]").split("-")
+        number = getattr(getattr(self._item, "callspec", None), "params", {}).get("run_number")
+        if f"run{number}" in parts:
+            parts.remove(f"run{number}")
+        return f"{name}[{'-'.join(parts)}]" if case and parts else name
 
     def attempt(self, run: Run) -> Exception | None:
         """Runs it once more; returns what it raised. `run` must be the one that its fixtures have."""
@@ -44,12 +55,7 @@ class PytestTest:
         Args:
             shrunk: the file that holds what is left of the run; None: it is whole.
         """
-        item = self._item
-        name = item.nodeid.partition("::")[2]
-        fixed = getattr(item, "callspec", None)
-        if fixed is None or set(fixed.params) == {"run_number"}:
-            name = name.partition("[")[0]
-        arguments = [f"{os.path.relpath(item.path, folder)}::{name}", "--seed", str(run.seed)]
+        arguments = [f"{os.path.relpath(self._item.path, folder)}::{self._case}", "--seed", str(run.seed)]
         options = run.options
         if options.is_real:
             arguments += ["--clock", options.clock]
@@ -67,7 +73,7 @@ class PytestTest:
 
     def replay_command(self, run: Run, folder: Path) -> str:
         """The command that runs it on the virtual clock, under the same seed; to be typed in `folder`."""
-        command = ["tester", "replay", self.name, "--seed", str(run.seed)]
+        command = ["tester", "replay", self._case.rpartition("::")[2], "--seed", str(run.seed)]
         if run.options.solution is not None:
             command += ["--solution", os.path.relpath(run.options.solution, folder)]
         return shlex.join(command)

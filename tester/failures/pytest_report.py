@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shlex
 import sys
 import traceback
@@ -114,7 +115,8 @@ def _explain(
         shrunk_from=None if known.shrunk is None else known.shrunk.before,
     )
     if not isinstance(error, AssertionError):  # the harness's fault, or the test's own: the stack matters
-        text += "\n" + "".join(traceback.format_exception(error))
+        stack = traceback.format_exception(error)
+        text += "\n" + "".join(entry for entry in stack if not re.match(r'  File ".*/(_pytest|pluggy)/', entry))
     was_stopped = isinstance(error, KeyboardInterrupt)  # with --pdb pytest reports that, too
     shown = excerpt(text)
     if run.clusters and not (config.option.keep_no_failures or was_stopped):

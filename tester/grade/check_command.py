@@ -29,7 +29,7 @@ def check_command(
     folder: Annotated[
         Path,
         typer.Argument(
-            metavar="DIR", help="The folder that holds raft/ and kvraft/.", show_default="the current folder"
+            metavar="DIR", help="The folder that holds your packages, such as raft/.", show_default="the current folder"
         ),
     ] = Path(),
     parts: Annotated[str, PARTS] = "",

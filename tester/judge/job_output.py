@@ -29,8 +29,9 @@ class ExpectedOutput:
             if name not in self._files:
                 return f"there is a file {name}, but the output of this job is {', '.join(self._files)}"
         lines = [(name, line) for name, (text, _) in sorted(outputs.items()) for line in str(text).split("\n") if line]
+        absent = " and no ".join(name for name in self._files if name not in outputs)
         if sorted(line for _, line in lines) == sorted(self._lines.values()):
-            return ""
+            return absent and f"there is no {absent} (a reduce task without keys writes an empty file)"
         found: dict[str, tuple[str, str]] = {}
         for name, line in lines:
             key = max((key for key in self._lines if line.startswith(f"{key} ")), key=len, default=None)
@@ -43,6 +44,5 @@ class ExpectedOutput:
             if line != self._lines[key]:
                 return f"{name} has the line {line[:80]!r}, but a run without machines gives {self._lines[key]!r}"
         lacking = sorted(self._lines.keys() - found.keys())
-        absent = " and no ".join(name for name in self._files if name not in outputs)
         text = f"the output lacks {len(lacking)} of {len(self._lines)} keys, such as {lacking[0]!r}"
         return f"{text}; there is no {absent}" if absent else text

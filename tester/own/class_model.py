@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+from collections import deque
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, NamedTuple
 
@@ -64,7 +65,7 @@ def _step(state: Any, asked: Asked, told: Told | None) -> tuple[bool, Any]:
 
 def _contents(state: Any) -> Any:
     """All that a copy is made of: attributes, slots, and the items of a model that is a container itself."""
-    is_container = type(state).__eq__ is not object.__eq__ and hasattr(state, "__len__")
+    is_container = isinstance(state, dict | list | set | deque)
     return state.__getstate__(), state if is_container else None
 
 
@@ -82,6 +83,6 @@ def _describe(asked: Asked, told: Told | None) -> str:
 
 
 def _describe_state(state: Any) -> str:
-    if type(state).__repr__ is not object.__repr__ or not hasattr(state, "__dict__"):
+    if repr(state) != object.__repr__(state) or not hasattr(state, "__dict__"):
         return repr(state)
     return ", ".join(f"{name}={value!r}" for name, value in vars(state).items())

@@ -61,7 +61,7 @@ class Storage:
             return True
 
     @rpc
-    def names(self, args: None) -> list[str]:
+    def list(self, args: None) -> Any:
         with self._mu:
             return sorted(self._files)
 
@@ -98,7 +98,7 @@ class StorageClient:
             raise FileNotFoundError(f"the storage has no file {old!r} to rename")
 
     def list(self) -> Any:
-        return self._server.call("Storage.names", None)
+        return self._server.call("Storage.list", None)
 
 
 def _check_text(method: str, *args: object) -> None:

@@ -52,7 +52,7 @@ class WatchedWorker:
         return self._functions[0](name, contents)
 
     def _reduce(self, key: str, values: list[str]) -> str:
-        self._called("reduce", key, f"from {key!r} on")
+        self._called("reduce", key, f"{key!r} and the other keys")
         return self._functions[1](key, list(values))
 
     def _called(self, function: str, subject: str, text: str) -> None:

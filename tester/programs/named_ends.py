@@ -12,7 +12,7 @@ __all__ = ["connector"]
 
 def connector(host: ProgramHost) -> Callable[[str], ClientEnd]:
     """`connect` for a host whose configuration has the `names` of its ends."""
-    ends = dict(zip(host.config["names"], host.ends, strict=True))
+    ends: dict[str, ClientEnd] = dict(zip(host.config["names"], host.ends, strict=True))
 
     def connect(name: str) -> ClientEnd:
         if name not in ends:

@@ -21,7 +21,7 @@ from rich.console import Console
 from labrpc.disturbance import SCHEDULES, check_schedule
 from labrpc.errors import HarnessError, UsageError
 from labrpc.host_names import host_named
-from tester.attempts.find_test import find_test
+from tester.attempts.find_test import file_name_of, find_test
 from tester.attempts.pytest_command import run_pytest
 from tester.material import LABS
 from tester.run import SERVERS, Options, parse_seed
@@ -125,7 +125,7 @@ def replay(
         test=test,
         name=name,
         seed=number,
-        folder=FOLDER / f"{name.partition('[')[0]}-seed-{number}",
+        folder=FOLDER / f"{file_name_of(test)}-seed-{number}",
         until_ns=None if until is None else parse_end("--until", until),
         breaks=[parse_break(text, server=host) for text in breaks or ()],
         solution=solution,

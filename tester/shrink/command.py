@@ -11,7 +11,7 @@ from rich.text import Text
 
 from labrpc.disturbance import check_schedule
 from labrpc.errors import UsageError
-from tester.attempts.find_test import find_test
+from tester.attempts.find_test import file_name_of, find_test
 from tester.attempts.pytest_command import run_pytest
 from tester.run import Options, parse_seed
 from tester.shrink.delta_debugging import parse_budget
@@ -58,7 +58,7 @@ def shrink(
     command = [test, "--seed", str(number), "--shrink", "--shrink-budget", budget, "-q", "--schedule", schedule]
     if solution is not None:
         command += ["--solution", str(solution)]
-    name = test.rpartition("::")[2].partition("[")[0]
+    name = file_name_of(test)
     file = Path(".raftlab") / "shrunk" / f"{name}-{number}.json"
     before = _changed_at(file)
     colour = "yes" if console.is_terminal and not console.no_color else "no"

@@ -114,9 +114,9 @@ def request_text(message: Message) -> str:
 
 
 def _plain(request: Message, most: int) -> str:
-    """A request of which nothing is known, as a call with all its fields."""
+    """A request of which nothing is known, as a call."""
     body = request.body
-    args = list(body.fields.values()) if isinstance(body, Record) else body if isinstance(body, tuple) else [body]
+    args = body if isinstance(body, tuple) else [body]
     return call_text(request.method.rpartition(".")[2], [] if body is None else args, most)
 
 

@@ -52,7 +52,7 @@ _BRACKETS = 3
 
 def legend(reading: Reading) -> str:
     """What the lanes of this run show."""
-    return LEGEND if reading.has_raft else "a lane for each server (- down)"
+    return LEGEND if reading.has_raft else "a lane for each server (· up, - down)"
 
 
 def lines(
@@ -224,7 +224,7 @@ class _Drawing:
             return Text(f"== {text}", style="bold magenta")
         actor = row.actor
         if not self._has_lanes and not is_clerk(actor):
-            actor = f"{actor} {self._states.of(actor)}"
+            actor = f"{actor} {self._states.of(actor)}".removesuffix(" ·")
         return Text.assemble((f"{actor} ", "bold"), text)
 
 
@@ -317,19 +317,22 @@ class _States:
 
 
 def _role_text(span: RoleSpan) -> str:
-    """Role and term, as L7; "-" if it is down, "" where there are no roles."""
-    return span.role if span.role in ("-", "") else f"{span.role}{span.term}"
+    """Role and term, as L7; "-" if it is down, "·" where there are no roles."""
+    return (span.role or "·") if span.role in ("-", "") else f"{span.role}{span.term}"
 
 
 def _changes(reading: Reading) -> Iterator[tuple[int, str, str, str]]:
     """(order, what, host, new value)"""
     for span in reading.roles:
         yield span.order, "role", span.lane, _role_text(span)
+    crashes = {note.host: note.order for note in reading.notes if note.kind == "crash"}
     for call in reading.calls:
         if is_clerk(call.host):
             yield call.order, "waiting", call.host, "1"
             if call.end is not None:
                 yield call.end_order, "waiting", call.host, "-1"
+            elif call.host in crashes:
+                yield crashes[call.host], "waiting", call.host, "-1"
     for band in reading.bands:
         if band.kind in ("disconnected", "paused"):
             for value, order in (("1", band.order), ("", band.end_order)):

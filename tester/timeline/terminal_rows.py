@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_right
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
@@ -21,7 +22,7 @@ from tester.judge.payload_decoding import err_of
 from tester.judge.shard_moves import shard_in
 from tester.timeline.lock_holds import Hold, holds_of
 from tester.timeline.message_text import call_text, kind_of, request_text, result_text, words
-from tester.timeline.run_elements import Call, Message, Note, Reading
+from tester.timeline.run_elements import RAFT, STORE, Call, Message, Note, Reading
 
 __all__ = ["DETAIL", "KEY", "ROUTINE", "Row", "rows_of"]
 
@@ -112,9 +113,25 @@ def rows_of(reading: Reading) -> list[Row]:
         *_faults(reading),
     ]
     rows.sort(key=lambda row: row.order)
+    if reading.services.isdisjoint((RAFT, STORE)):
+        _hide_polling(rows)
     _tell_once(rows)
     _tell_second_votes(rows)
     return rows
+
+
+def _hide_polling(rows: Iterable[Row]) -> None:
+    """Makes a row routine from its third time on, until something happens that has not happened before."""
+    seen: set[object] = set()
+    times: Counter[object] = Counter()
+    for row in rows:
+        what = row.actor, row.text, row.targets
+        if row.weight == KEY or (row.weight == DETAIL and what not in seen):
+            times.clear()
+        seen.add(what)
+        times[what] += 1
+        if times[what] > 2 and row.kind != "print":
+            row.weight = ROUTINE
 
 
 def _tell_once(rows: Iterable[Row]) -> None:
@@ -346,12 +363,14 @@ def _calls(reading: Reading) -> Iterator[Row]:
     told: dict[str, list[tuple[int, str]]] = {}
     """clerk -> (time, server) of each reply that it received, in order"""
     for message in reading.messages.values():
-        if message.reply_to and message.arrivals and is_clerk(message.target):
+        if message.reply_to and message.arrivals and message.is_of_the_lab and is_clerk(message.target):
             told.setdefault(message.target, []).append((message.arrivals[0], message.source))
     for replies in told.values():
         replies.sort()
     holds = {hold.order: hold for hold in holds_of(reading)}
     for call in reading.calls:
+        if call.name == "send" and call.host.startswith("k") and reading.holdings:
+            continue  # a request of the test's own: the group's answer has a row
         if is_clerk(call.host):
             yield from _operation(call, reading.end, told.get(call.host, ()), holds.get(call.end_order))
         else:

@@ -25,11 +25,12 @@ MOST_EFFECTS = 100
 
 @part("1A", points=5)
 def test_word_count(mapreduce_cluster):
-    """Three workers count words, and get what a run without machines gets."""
-    cluster = mapreduce_cluster(TEXTS)
-    for _ in range(3):
-        cluster.worker(map_takes=0.2)
-    cluster.finish()
+    """Three workers count words, and get what a run without machines gets. Then they do a job without input."""
+    for texts in ({**TEXTS, "chorus.txt": "la " * 10_001}, {}):
+        cluster = mapreduce_cluster(texts)
+        for _ in range(3):
+            cluster.worker(map_takes=0.2)
+        cluster.finish()
 
 
 @part("1A", points=5)
@@ -48,7 +49,7 @@ def demand_parallel(cluster, function: str) -> None:
     first, *others = sorted(cluster.began[function].values()) or [0.0]
     assert any(each < first + SLOW for each in others), (
         f"while one worker was in {function} for {SLOW:g} s, neither of two others called {function}: "
-        "tasks must run in parallel"
+        f"tasks must run in parallel{', and keys must be spread over them' * (function == 'reduce')}"
     )
 
 
@@ -69,7 +70,7 @@ def test_no_task_twice(mapreduce_cluster):
     """Nothing fails, so each file is mapped once and each key is reduced once, though the job takes long."""
     cluster = mapreduce_cluster(TEXTS, reduces=2, stalls="steps", latency=0)
     cluster.sleep(SLOW)
-    workers = [cluster.worker(map_takes=8, reduce_takes=8) for _ in range(5)]
+    workers = [cluster.worker(map_takes=9, reduce_takes=9) for _ in range(5)]
     cluster.wait_for_job()
     calls = Counter(call for worker in workers for call in cluster.calls_of(worker))
     for (function, subject), times in calls.items():
@@ -100,8 +101,11 @@ def test_workers_crash_and_stall(mapreduce_cluster):
             cluster.crash(worker, before_effect=2 + random.below(18))
         if cluster.wait_until(cluster.is_done, within=random.between(2, 14), every=1):
             break
+        if cluster.is_at_work(worker) and random.chance(300):
+            cluster.crash(worker)  # while it works, sleeps or waits for an answer
     cluster.worker()
-    cluster.wait_until(cluster.is_done, within=2 * PATIENCE, every=1)  # stalled workers may take more tasks, and crash
+    # Each of the eight may yet hold up the job twice: when it stalls, and when it crashes.
+    cluster.wait_until(cluster.is_done, within=8 * 2 * TASK_TIMEOUT, every=1)
     cluster.finish()
 
 
@@ -138,7 +142,7 @@ def give_up(cluster, function: str) -> str:
 @part("1A", points=7)
 def test_worker_comes_back(mapreduce_cluster):
     """A worker was given up, and comes back when another has done its task, or is doing it. Then it may crash."""
-    for function, crashes in (("reduce", True), ("map", True), ("map", False)):
+    for function, effect in (("reduce", 2), ("map", 2), ("map", 4), ("map", 6), ("map", 0)):
         cluster = mapreduce_cluster(SHORT, reduces=3)
         late = give_up(cluster, function)
         other = cluster.worker(reduce_takes=2 * (function == "map"))
@@ -146,8 +150,8 @@ def test_worker_comes_back(mapreduce_cluster):
             cluster.wait_for_call(other, "reduce")
         else:
             cluster.wait_for_job()
-        if crashes:
-            cluster.crash(late, before_effect=2 + (2 * cluster.random.below(3) if function == "map" else 0))
+        if effect:
+            cluster.crash(late, before_effect=effect)
         cluster.network.resume(late)
         cluster.finish()
 

@@ -276,7 +276,7 @@ def test_groups_restart_during_changes(shard_cluster):
     keys = Keys(cluster, [7, 11])
     with busy_clerks(cluster, 2, [7, 11]):
         for group in (2, 1, 2):
-            change = cluster.spawn(lambda group=group: cluster.change_to(cluster.moved([7, 11], group)))
+            change = cluster.spawn(cluster.change_to, cluster.moved([7, 11], group))
             cluster.sleep(cluster.random.between(0, 0.06))
             cluster.restart_group(1 + cluster.random.below(2))
             change.join()
@@ -334,12 +334,13 @@ def test_requests_come_again(shard_cluster):
     demand("OLD", "it has answered number 3", 1, "delete", 5, 2)
     keys.check([5])
     writer = cluster.clerk()
-    waiting = [keys.check_aside(7), cluster.spawn(lambda: put_alone(writer, key_in(7, "new"), "x", 0))]
+    # The frozen shard must refuse these two. They need never end, since this test publishes no configuration.
+    keys.check_aside(7)
+    cluster.spawn(lambda: put_alone(writer, key_in(7, "new"), "x", 0))
     demand("OLD", "it has answered number 4", 1, "install", 11, 3, eleven)
     demand("WRONG_GROUP", "it has deleted the shard under this number", 1, "freeze", 11, 4)
     demand("OK", "it has deleted the shard under this number", 1, "delete", 11, 4)
     cluster.sleep(0.2)
     move(7, 4, 1, 2)
     move(7, 5, 2, 1)
-    for task in waiting:
-        task.join()
+    keys.check([7])

@@ -21,7 +21,7 @@ def test_changes_wait_for_a_group(shard_cluster):
     joined = cluster.moved(MOVING, 2)
     for new in (joined, joined.left([2])):
         cluster.crash_group(2)
-        change = cluster.spawn(lambda new=new: cluster.controller.change_to(new))
+        change = cluster.spawn(cluster.controller.change_to, new)
         cluster.sleep(3)
         assert not change.done, f"change_to returned {change.join()} while group 2 was down; it must wait for the group"
         cluster.start_group(2)
@@ -85,5 +85,5 @@ def test_controller_dies_at_each_request(shard_cluster):
             cluster.take_over(new)
             put.join()
             keys.check(clerk=idle[cluster.configuration.shards[MOVING[0]]])
-            if not victim.is_cut_off:
+            if not victim.has_reached_step:
                 break

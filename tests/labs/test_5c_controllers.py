@@ -37,7 +37,7 @@ def rivals(cluster) -> None:
     for spread in (0, 0.01, 0.05):
         wanted = [elsewhere(cluster, SHARD), elsewhere(cluster, OTHER), elsewhere(cluster, 0)]
         plans = [(*pair, cluster.random.between(0, spread)) for pair in zip(controllers, wanted, strict=True)]
-        said = [task.join() for task in [cluster.spawn(lambda plan=plan: change(*plan)) for plan in plans]]
+        said = [task.join() for task in [cluster.spawn(change, *plan) for plan in plans]]
         for controller, result, new in zip(controllers, said, wanted, strict=True):
             if result:
                 demand_honesty(controller, result, new, controller.current())
@@ -88,7 +88,6 @@ def overtake(cluster, keys: Keys, step: int, later) -> bool:
     victim, wanted = cluster.new_controller(), cluster.moved([SHARD], target)
     victim.cut_off_at(step, answers=True)
     change = change_until_cut_off(cluster, victim, wanted, recovers=True)
-    was_cut_off = victim.is_cut_off
     cluster.take_over(wanted)
     if cluster.configuration != wanted:
         cluster.change_to(cluster.moved([], home))  # another configuration takes the number
@@ -101,7 +100,7 @@ def overtake(cluster, keys: Keys, step: int, later) -> bool:
     cluster.demand_current([cluster.configuration], "after an old controller has come back")
     keys.check()
     cluster.crash(victim.name)
-    return was_cut_off
+    return victim.has_reached_step
 
 
 def old_controllers(cluster, clerks: int) -> None:

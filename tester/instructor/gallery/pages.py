@@ -115,7 +115,7 @@ def index(exhibits: Sequence[Exhibit]) -> str:
     for number, exhibit in enumerate(exhibits, start=1):
         link = f"[{exhibit.entry.name}]({exhibit.mutant.name}.md)"
         rows.append(f"| {number} | {link} | {exhibit.mutant.part} | {_escaped(exhibit.verdict)} |")
-    count = {10: "Ten"}.get(len(exhibits), str(len(exhibits)))
+    count = len(exhibits)
     return _INDEX.format(count=count, table="\n".join(rows))
 
 

@@ -97,7 +97,8 @@ def grade_command(
 ) -> None:
     """Grade submissions: run every test on each of them, under many seeds.
 
-    Only raft/**/*.py and kvraft/**/*.py of a submission are graded. Each server
+    Only the Python files in raft/, kvraft/, shardkv/ and mapreduce/ of a
+    submission are graded. Each server
     runs in its own process, on the virtual clock. To repeat a failing run:
     tester replay TEST --seed N
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import PurePosixPath
 
 from labrpc.errors import UsageError
@@ -62,13 +62,28 @@ def leaks(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
     for line in manifest.common_lines:
         if secret.pop(line, None) is None and not is_package(manifest.root):
             raise UsageError(f"release.toml, absence: {line!r} is no longer a line of the solution; remove it")
+    search = _Search(secret)
     for name, content in sorted(tree.items()):
         text = content.decode("utf-8")
-        for line, file in sorted(secret.items()):
-            if line in text:
-                number = text[: text.index(line)].count("\n") + 1
-                found.append(f"{name}:{number} contains a line of the solution in {file}: {line}")
+        for line in search.within(text):
+            number = text[: text.index(line)].count("\n") + 1
+            found.append(f"{name}:{number} contains a line of the solution in {secret[line]}: {line}")
     return found
+
+
+class _Search:
+    """Looks for thousands of strings at once. It tries only those whose longest inner word is a word of the text."""
+
+    def __init__(self, wanted: Iterable[str]) -> None:
+        self._by_word: dict[str, list[str]] = {}
+        for each in wanted:
+            inner = re.split(r"\W+", each)[1:-1]  # the first and the last may be parts of longer words
+            self._by_word.setdefault(max(inner, key=len, default=""), []).append(each)
+
+    def within(self, text: str) -> list[str]:
+        """Those that `text` contains, sorted."""
+        words = self._by_word.keys() & {"", *re.findall(r"\w+", text)}
+        return sorted(each for word in words for each in self._by_word[word] if each in text)
 
 
 def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
@@ -82,19 +97,25 @@ def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
     for known in manifest.known_names:  # with the folders or packages that contain them
         sign = "/" if "/" in known else "."
         names -= {known, *(sign.join(known.split(sign)[:end]) for end in range(2, known.count(sign) + 1))}
-    root = str(manifest.root)
+    root, search = str(manifest.root), _Search(names)
     found = []
     for name, content in sorted(tree.items()):
         text = content.decode("utf-8")
-        there = [each for each in names if each in text]
-        word = re.compile(
-            r"(?<![\w./-])(?:" + "|".join(map(re.escape, sorted(there))) + r")(?![\w-])" if there else r"(?!)"
-        )
+        there = search.within(text)
+        word = re.compile(r"(?<![\w./-])(?:" + "|".join(map(re.escape, there)) + r")(?![\w-])" if there else r"(?!)")
         for number, line in enumerate(text.splitlines() if there or root in text else (), start=1):
             match = word.search(line)
             if match or root in line:
                 found.append(f"{name}:{number} mentions {match[0] if match else root}, which students do not have")
     return found
+
+
+def _statements(node: ast.AST) -> Iterator[ast.AST]:
+    """As `ast.walk`, but without expressions, which are most of a tree."""
+    for child in ast.iter_child_nodes(node):
+        if not isinstance(child, ast.expr):
+            yield child
+            yield from _statements(child)
 
 
 def missing_modules(tree: Mapping[str, bytes]) -> list[str]:
@@ -104,7 +125,7 @@ def missing_modules(tree: Mapping[str, bytes]) -> list[str]:
     for name, content in sorted(tree.items()):
         if not name.endswith(".py"):
             continue
-        for node in ast.walk(ast.parse(content, name)):
+        for node in _statements(ast.parse(content, name)):
             wanted: list[str] = []
             if isinstance(node, ast.Import):
                 wanted = [alias.name for alias in node.names]

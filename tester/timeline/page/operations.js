@@ -2,7 +2,9 @@
 
 const named = new Set(data.named); // the calls that the verdict names
 
-const shownEnd = (call) => Math.min(calls.end[call], END);
+const crashedAt = new Map([...notes.kind.keys()].filter((note) => NOTE_KINDS[notes.kind[note]] === "crash"
+  && !isServer(notes.host[note])).map((note) => [notes.host[note], notes.at[note]]));
+const shownEnd = (call) => Math.min(calls.end[call], crashedAt.get(calls.host[call]) ?? END);
 
 function drawOperations(c, lane) {
   const rows = callRows[lane.host];

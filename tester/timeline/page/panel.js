@@ -32,7 +32,7 @@ function stateRows(host) {
   const row = document.createElement("tr");
   row.dataset.host = hosts[host];
   const letter = role ? role.role : "";
-  const chip = node("span", role ? letter : "?", `chip chip-${letter === "-" ? "down" : letter}`);
+  const chip = node("span", role ? letter || "up" : "?", `chip chip-${letter === "-" ? "down" : letter}`);
   chip.title = role ? ROLES[letter].word : "has not started";
   const holder = cell("");
   holder.append(chip);

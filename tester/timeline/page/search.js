@@ -2,14 +2,14 @@
 
 const FILTERS = [
   ["vote", "votes", "vote"], ["append", "appends", "append"], ["heartbeat", "heartbeats", "heartbeat"],
-  ["snapshot", "snapshots", "snapshot"], ["client", "clerks'", "client"], ["other", "others", "other"],
+  ["snapshot", "snapshots", "snapshot"], ["client", "clients'", "client"], ["other", "others", "other"],
   ["reply", "replies", "soft"], ["lost", "✗ lost", ""],
   ["apply", "● applies", ""], ["save", "▾ saves", ""], ["print", "» prints", ""], ["annotate", "¶ notes", ""],
   ["call", "▸ calls", ""],
 ];
 const FILTER_TITLES = {
   vote: "RequestVote", append: "AppendEntries with entries", heartbeat: "AppendEntries without entries (key h)",
-  snapshot: "InstallSnapshot", client: "messages between clerks and servers", other: "other messages",
+  snapshot: "InstallSnapshot", client: "messages between clients and servers", other: "other messages",
   reply: "replies, dashed", lost: "messages that were lost", apply: "entries that servers apply",
   save: "saves to disk", print: "lines that servers print",
   annotate: "annotations: instants and intervals", call: "the test's calls on servers",

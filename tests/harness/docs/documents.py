@@ -8,6 +8,7 @@ A comment before a block changes that:
     <!-- not run: REASON -->             the block is not run
     <!-- collected only: REASON -->      pytest only has to select tests
     <!-- tree: skeleton -->              commands run in a student's tree as released, without the reference
+    <!-- project: FOLDER -->             commands run in a copy of that folder of docs/examples, outside any lab
     <!-- fragment -->                    Python is only compiled
     <!-- file: PATH -->                  the block is a piece of that file
     <!-- story: NAME/BLOCK -->           docs/stories.py writes the block
@@ -171,7 +172,7 @@ def settings(tree: Path) -> dict[str, str]:
     """The environment of commands that are to find a tree's packages."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST", "COV"))}
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    added = {"PATH": path, "PYTHONPATH": str(tree), "COLUMNS": "100", "TERM": "dumb", "PYTHONDONTWRITEBYTECODE": "1"}
+    added = {"PATH": path, "PYTHONPATH": str(tree), "COLUMNS": "100", "TERM": "dumb"}
     return {**kept, **added}
 
 

@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 
+from labrpc.code.bundle import SERVER_PACKAGES
 from tester.attempts.graded import graded_tests
 from tester.parts import PARTS
 from tests.harness.docs.documents import (
@@ -46,7 +47,7 @@ def student_tree(tmp_path_factory) -> Path:
     """What a student has whose work is done: the lab, its tests and pages, and the reference as the work."""
     tree = tmp_path_factory.mktemp("student") / "lab"
     tree.mkdir()
-    for name in ("raft", "kvraft", "docs", "tests/labs"):
+    for name in ("raft", "kvraft", "shardkv", "mapreduce", "docs", "tests/labs"):
         shutil.copytree(ROOT / name, tree / name, ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("labrpc", "tester"):
         (tree / name).symlink_to(ROOT / name)
@@ -85,6 +86,11 @@ def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton)
     check(skeleton, block)
 
 
+@pytest.mark.parametrize("block", of_kind("console", "project"), ids=str)
+def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
+    check(ROOT, block, folder=Path(shutil.copytree(DOCS / "examples" / block.said, tmp_path / "project")))
+
+
 def test_few_blocks_are_not_run_and_each_says_why():
     left_out = of_kind("console", "not run") + of_kind("python", "not run")
     assert len(left_out) <= MOST_NOT_RUN, [str(block) for block in left_out]
@@ -94,7 +100,7 @@ def test_few_blocks_are_not_run_and_each_says_why():
 
 def test_every_mark_is_known():
     marks = {
-        "console": {"", "tree", "collected only", "not run", "story", *CLUSTERS},
+        "console": {"", "tree", "collected only", "not run", "story", "project", *CLUSTERS},
         "python": {"", "fragment", "file", "not run", "cluster"},
         "diff": {"", "file"},
         "text": {"", "printed", "file"},
@@ -189,7 +195,9 @@ def test_each_time_and_clerk_that_a_story_names_is_in_what_is_shown(page):
         assert time in shown, f"{page.name} tells of {time}, which its blocks do not show"
 
 
-@pytest.mark.parametrize("name", ["no-consistency-check", "race"])
+@pytest.mark.parametrize(
+    "name", ["no-consistency-check", "race", "output-written-in-place", "install-again-overwrites"]
+)
 def test_a_story_can_be_followed(name, stories, student_tree, tmp_path):
     """Its commands print what its blocks show, where the mistake is the student's own."""
     [story] = [each for each in stories.load_stories() if each.name == name]
@@ -245,7 +253,7 @@ def test_a_handout_tells_of_every_graded_test_and_its_points(part):
 def test_a_handout_quotes_nothing_of_the_reference(part):
     """No line of 25 characters or more of the reference's code is on it, but for interfaces."""
     text = (DOCS / "handouts" / f"{part.lower()}.md").read_text(encoding="utf-8")
-    for file in [*(ROOT / "raft").glob("*.py"), *(ROOT / "kvraft").glob("*.py")]:
+    for file in (file for package in SERVER_PACKAGES for file in (ROOT / package).glob("*.py")):
         for line in file.read_text(encoding="utf-8").splitlines():
             code = line.strip()
             if len(code) >= 25 and not code.startswith(("def ", "class ", "import ", "from ", '"""', "@")):
@@ -270,7 +278,9 @@ def test_links_within_the_project_lead_somewhere(page):
 def test_files_that_a_page_names_exist(page):
     text = re.sub(r"^```.*?^```$", "", page.read_text(encoding="utf-8"), flags=re.MULTILINE | re.DOTALL)
     examples = {f"tests/labs/{path.name}" for path in (DOCS / "examples").iterdir()}  # a copy of the project has them
-    named = set(re.findall(r"`((?:benchmarks|deploy|docs|kvraft|labrpc|raft|tester|tests)/[\w./-]+)`", text))
+    named = set(
+        re.findall(r"`((?:benchmarks|deploy|docs|kvraft|labrpc|mapreduce|raft|shardkv|tester|tests)/[\w./-]+)`", text)
+    )
     made = {path for path in named if "_build" in path or path == "tester/material/"}  # by `make docs` and setup.py
     assert [path for path in sorted(named - examples - made) if not (ROOT / path).exists()] == []
 

@@ -59,7 +59,7 @@ def test_the_readme_is_short():
 
 
 def test_the_readme_counts_the_graded_tests_of_each_part():
-    rows = re.findall(r"^\| ([2-4][A-D]) \|.*\| (\d+) \|$", (ROOT / "README.md").read_text(), re.MULTILINE)
+    rows = re.findall(r"^\| ([1-5][A-D]) \|.*\| (\d+) \|$", (ROOT / "README.md").read_text(), re.MULTILINE)
     tests = {}
     for part in PARTS:
         (file,) = (ROOT / "tests" / "labs").glob(f"test_{part.lower()}_*.py")

@@ -9,6 +9,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from labrpc.journal import Sent
+from tester.attempts.graded import graded_tests
 from tester.instructor import correct_designs
 from tester.instructor.planted_changes import CORRECT
 from tester.judge.payload_decoding import message_body
@@ -26,6 +27,10 @@ SAMPLE = [
     "test_persist_more", "test_persist_partitioned_leader", "test_late_acknowledgements",
     "test_snapshot_install_crash_unreliable", "test_snapshot_all_crash",
     "test_rsm_restart_submit", "test_old_leader", "test_snapshot_rpc",
+    "test_no_task_twice", "test_crash_at_each_effect", "test_worker_comes_back",
+    "test_put_across_a_move", "test_requests_come_again", "test_many_clerks_during_changes_unreliable",
+    "test_controller_dies_at_each_request", "test_rival_controllers_unreliable",
+    "test_controller_returns_at_each_request",
 ]  # fmt: skip
 
 
@@ -35,9 +40,17 @@ def planted(tmp_path_factory) -> dict[str, Path]:
     return {name: variant.plant(ROOT, tmp_path_factory.mktemp("variants") / name) for name, variant in VARIANTS.items()}
 
 
-@pytest.mark.parametrize("test", SAMPLE)
-@pytest.mark.parametrize("name", VARIANTS)
-def test_a_correct_raft_of_another_design_passes(planted, name, test):
+@pytest.mark.parametrize(
+    ("name", "test"),
+    [
+        (name, test.name)
+        for name, variant in VARIANTS.items()
+        for part in variant.parts
+        for test in graded_tests(part)
+        if test.name in SAMPLE
+    ],
+)
+def test_a_correct_solution_of_another_design_passes(planted, name, test):
     assert attempt(test, 1, solution=planted[name]) is None
 
 

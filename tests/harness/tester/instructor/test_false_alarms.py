@@ -151,7 +151,8 @@ def test_the_judge_is_what_has_a_say():
     assert fingerprint.judge("grade/grading_options.py") != judge
 
 
-def test_threads_may_ask_for_it_at_once():
+def test_threads_may_ask_for_it_at_once(monkeypatch, tmp_path):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     fingerprint.judge.cache_clear()
     with ThreadPoolExecutor(4) as pool:
         told = {each.result() for each in [pool.submit(fingerprint.judge.__wrapped__) for _ in range(8)]}

@@ -108,7 +108,7 @@ def own(lab, tmp_path) -> Path:
 def run(lab: Path, *command: str, check: bool = True) -> str:
     """What a command prints that runs in the tree, with the tree's packages."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST", "COV"))}
-    environment = {**kept, "PYTHONPATH": str(lab), "PYTHONDONTWRITEBYTECODE": "1", "COLUMNS": "100", "TERM": "dumb"}
+    environment = {**kept, "PYTHONPATH": str(lab), "COLUMNS": "100", "TERM": "dumb"}
     done = subprocess.run(
         [sys.executable, *command], cwd=lab, env=environment, capture_output=True, text=True, check=False
     )

@@ -1,0 +1,57 @@
+"""Keeps what is slow to derive from source code, so that the next process need not parse that code again.
+
+    $XDG_CACHE_HOME/raftlab, or ~/.cache/raftlab      it may be removed at any time
+
+A result is found by a hash of all that it depends on, so it is never out of date. There is a fixed number of files, and
+a new result replaces the one in its place. A cache that is damaged or cannot be written only costs time.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+__all__ = ["cached"]
+
+_FILES = 2048
+_LARGEST = 1 << 18
+"""Bytes of the largest result that is kept."""
+_SEAL_BYTES = 32
+
+
+def cached(make: Callable[[], bytes], *inputs: bytes) -> bytes:
+    """What `make` returns. It may depend on `inputs` and on this Python only."""
+    python = f"{sys.version} {sys.flags.optimize}".encode()
+    key = hashlib.sha256(b"".join(hashlib.sha256(each).digest() for each in (python, *inputs))).digest()
+    folder = _folder()
+    if folder is None:
+        return make()
+    file = folder / str(int.from_bytes(key) % _FILES)
+    with contextlib.suppress(OSError):
+        kept = file.read_bytes()
+        if kept[:_SEAL_BYTES] == _seal(key, kept[_SEAL_BYTES:]):  # not so while another process writes it
+            return kept[_SEAL_BYTES:]
+    result = make()
+    if len(result) <= _LARGEST:
+        with contextlib.suppress(OSError):
+            file.write_bytes(_seal(key, result) + result)
+    return result
+
+
+def _seal(key: bytes, result: bytes) -> bytes:
+    return hashlib.sha256(key + result).digest()
+
+
+def _folder() -> Path | None:
+    """The cache's folder, if it is this user's alone: it holds code that will be executed."""
+    try:
+        folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "raftlab")
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        found = folder.stat()
+        return folder if found.st_uid == os.getuid() and not found.st_mode & 0o077 else None
+    except (OSError, RuntimeError, AttributeError):  # no home, or a system without user ids
+        return None

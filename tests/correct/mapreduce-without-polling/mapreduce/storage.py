@@ -1,0 +1,1 @@
+../../../../mapreduce/storage.py

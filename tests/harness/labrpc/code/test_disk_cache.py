@@ -1,0 +1,48 @@
+"""The cache of compiled code never changes a result."""
+
+from __future__ import annotations
+
+import pytest
+
+from labrpc.code import disk_cache
+from labrpc.code.bundle import CodeBundle
+from labrpc.code.disk_cache import cached
+
+
+@pytest.fixture(autouse=True)
+def folder(monkeypatch, tmp_path):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    return tmp_path / "raftlab"
+
+
+def test_a_result_is_kept_for_its_inputs_only(monkeypatch):
+    monkeypatch.setattr(disk_cache, "_FILES", 1)
+    assert cached(lambda: b"first", b"a", b"b") == cached(lambda: b"second", b"a", b"b") == b"first"
+    assert cached(lambda: b"third", b"ab", b"") == b"third"
+
+
+def test_a_damaged_file_is_not_believed(folder):
+    cached(lambda: b"first", b"a")
+    [file] = folder.iterdir()
+    file.write_bytes(file.read_bytes()[:-1])
+    assert cached(lambda: b"second", b"a") == b"second"
+
+
+def test_a_folder_that_others_may_write_is_not_used(folder):
+    cached(lambda: b"first", b"a")
+    folder.chmod(0o777)
+    assert cached(lambda: b"second", b"a") == b"second"
+
+
+def test_it_works_without_a_folder(folder):
+    folder.touch()
+    assert cached(lambda: b"first", b"a") == b"first"
+
+
+def test_equal_code_in_two_places_has_its_own_path_in_each(tmp_path):
+    for name in ("one", "other"):
+        file = tmp_path / name / "raft" / "__init__.py"
+        file.parent.mkdir(parents=True)
+        file.write_text("def f(): pass\n")
+        code = CodeBundle.build(tmp_path / name, {}).modules["raft"].code
+        assert {code.co_filename, code.co_consts[0].co_filename} == {str(file)}

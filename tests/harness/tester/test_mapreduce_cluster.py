@@ -1,0 +1,66 @@
+"""Part 1: every planted mistake is caught, and a wrong output is described."""
+
+from __future__ import annotations
+
+import pytest
+
+from tester.attempts.attempt import attempt
+from tester.attempts.graded import graded_test, graded_tests
+from tester.failures.evidence import Evidence
+from tester.instructor import mutants
+from tester.judge.job_output import ExpectedOutput
+from tester.mapreduce_cluster import MapReduceCluster
+from tester.run import Options, Run
+from tester.timeline.journal_reader import read
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import plant_mutant
+
+
+def first_failure(solution, tests) -> str:
+    """The verdict and the clues of the first run that fails within 20 seeds; "" if none does."""
+    for seed in range(1, 21):
+        for test in tests:
+            with attempt(test, Run(seed, Options(solution=solution))) as made:
+                if made.error is not None:
+                    assert isinstance(made.error, AssertionError), made.error
+                    evidence = Evidence(made.run, made.error, test.name)
+                    return "; ".join([evidence.verdict, *(clue.text for clue in evidence.clues)])
+    return ""
+
+
+@pytest.mark.parametrize("name", [each.name for each in mutants.load_all(ROOT / mutants.FOLDER) if each.part == "1A"])
+def test_a_mistake_is_caught(tmp_path, name):
+    assert first_failure(plant_mutant(name, tmp_path), graded_tests("1A"))
+
+
+@pytest.mark.parametrize(
+    ("name", "clue"),
+    [("map-files-written-in-place", "had written half of it"), ("one-draft-for-a-task", "had used the same name")],
+)
+def test_a_clue_names_the_other_worker(tmp_path, name, clue):
+    assert clue in first_failure(plant_mutant(name, tmp_path), [graded_test("test_worker_comes_back")])
+
+
+@pytest.mark.parametrize(
+    ("outputs", "fault"),
+    [
+        ({"out-0": "", "out-1": "b 1\na 2"}, ""),
+        ({"out-1": "b 1\na 2"}, "there is no out-0"),
+        ({"out-0": "a 2\n"}, "the output lacks 1 of 2 keys, such as 'b'; there is no out-1"),
+        ({"out-0": "a 1\nb 1\n"}, "out-0 has the line 'a 1', but a run without machines gives 'a 2'"),
+        ({"out-0": "a 1\n", "out-1": "a 1\nb 1\n"}, "key 'a' is in out-0 and again in out-1"),
+        ({"out-0": "a\t2\n"}, "out-0 has the line 'a\\t2', which is not a key of the job, a blank and a result"),
+        ({"out-2": "a 2\nb 1\n"}, "there is a file out-2, but the output of this job is out-0, out-1"),
+    ],
+)
+def test_what_is_wrong_with_an_output(outputs, fault):
+    found = ExpectedOutput("count", {"in": "a b a"}, 2).fault_in({name: (text, "") for name, text in outputs.items()})
+    assert found.partition(" (")[0] == fault
+
+
+def test_each_task_is_a_bar_on_its_workers_lane():
+    with MapReduceCluster(Run(1), {"in": "a b a"}, reduces=1) as cluster:
+        cluster.worker(map_takes=2, reduce_takes=1)
+        cluster.finish()
+    bars = [(bar.lane, bar.topic, round((bar.end - bar.start) / 1e9)) for bar in read(cluster.journal).intervals]
+    assert bars == [("w0", "map()", 2), ("w0", "reduce()", 1)]

@@ -1,0 +1,106 @@
+"""Part 5: each rule of the judge names its mistake, and timelines show where the shards are."""
+
+from __future__ import annotations
+
+import json
+import shutil
+
+import pytest
+
+from tester.failures.evidence import Evidence
+from tester.grade.course_rules import load_course
+from tester.instructor.planted_changes import Change, ChangedSolution
+from tester.run import Options, Run
+from tester.sandboxed import sandboxed_run
+from tester.shard_cluster import ShardCluster
+from tester.shard_traffic import Keys
+from tester.timeline import perfetto
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import attempt, plant_mutant
+
+
+@pytest.mark.parametrize(
+    ("mutant", "test", "verdict"),
+    [
+        ("frozen-shard-answers-gets", "test_requests_come_again", "though it had answered the freeze of shard 7"),
+        ("refused-freeze-installed", "test_controller_dies_at_each_request", "with a state that no freeze"),
+        ("install-again-overwrites", "test_requests_come_again", "group 1 last answered the install of shard 5"),
+        ("deleted-before-installed", "test_group_joins", "before any group had answered its install"),
+        ("number-deleted-with-its-shard", "test_requests_come_again", "an older number gets OLD"),
+        ("install-again-is-old", "test_requests_come_again", "the same number again is not old"),
+        ("current-read-before-next", "test_controller_returns_at_each_request", "or a controller has skipped one"),
+        ("published-before-deleted", "test_controller_dies_at_each_request", "still keeps shard"),
+        ("shard-shares-its-dictionary-with-messages", "test_server_misses_changes", "in group 2, server 1 sent diff"),
+        ("maybe-forgotten-between-groups", "test_put_across_a_move", "may have taken effect: MAYBE"),
+        ("wrong-group-taken-for-doubt", "test_shards_move_to_and_fro", "its only attempt was refused"),
+        ("deleted-shard-keeps-its-keys", "test_moved_shards_are_freed", "does delete drop the keys?"),
+        ("whole-group-frozen", "test_shards_answer_while_others_move", "shards that stay in group 1 got no answer"),
+        ("clerk-never-pauses", "test_waiting_clerk_is_patient", "400 are allowed"),
+        ("same-number-taken-for-won", "test_rival_controllers", "change_to returned True for configuration 2"),
+    ],
+)
+def test_a_mistake_is_named(tmp_path, mutant, test, verdict):
+    assert verdict in str(attempt(test, 1, solution=plant_mutant(mutant, tmp_path)))
+
+
+def test_a_clerk_may_wait_for_a_new_configuration_after_wrong_group(tmp_path):
+    before = "                return reply.value, reply.version, reply.err\n"
+    waits = (
+        "            while reply is not None and self.directory.current().configuration == self.known:\n"
+        "                time.sleep(RETRY_INTERVAL)\n"
+    )
+    ChangedSolution("waiting", ROOT, "", [Change("shardkv/clerk.py", before, before + waits)]).write(tmp_path)
+    assert attempt("test_requests_come_again", 1, solution=tmp_path) is None
+
+
+def test_the_disks_of_a_group_are_probed(tmp_path):
+    shutil.copytree(ROOT / "shardkv", plant_mutant("vote-not-saved", tmp_path) / "shardkv")
+    verdict = str(attempt("test_one_group", 1, solution=tmp_path))
+    assert verdict.startswith("in group 1, server ")
+    assert "answered before it had saved" in verdict
+
+
+def test_an_older_file_of_messages_is_told_what_it_lacks(tmp_path):
+    for folder in ("raft", "shardkv", "tests/correct/store/kvraft"):
+        shutil.copytree(ROOT / folder, tmp_path / folder.rpartition("/")[2])
+    messages = tmp_path / "kvraft" / "rpc.py"
+    messages.write_text(messages.read_text().replace('OLD = "OLD"', ""))
+    assert "part 5 needs two more members of Err" in str(attempt("test_one_group", 1, solution=tmp_path))
+
+
+@pytest.mark.parametrize("test", ["test_old_controller_returns", "test_worker_comes_back"])
+def test_it_passes_in_the_sandbox(test):
+    assert sandboxed_run(ROOT, test, 1, allow_unsandboxed=True).text == ""
+
+
+@pytest.mark.parametrize("servers", ["threads", "processes"])
+def test_it_passes_on_the_real_clock(run_pytest, servers):
+    tests = "test_groups_answer_while_others_are_down or test_word_count"
+    result = run_pytest("--clock", "real", "--servers", servers, "-k", tests, tests=str(ROOT / "tests" / "labs"))
+    result.assert_outcomes(passed=2)
+
+
+def test_a_solution_of_parts_2_to_4_is_not_asked_for_more(run_pytest, tmp_path):
+    solution = plant_mutant("double-vote", tmp_path)
+    result = run_pytest("-m", "1A or 5B", "--solution", str(solution), tests=str(ROOT / "tests" / "labs"))
+    result.assert_outcomes(skipped=13)
+    assert list(load_course(None).parts) == ["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"]
+    assert list(load_course(None, parts=["5A", "1A"]).parts) == ["1A", "5A"]
+
+
+def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
+    with ShardCluster(Run(1, Options())) as cluster:
+        cluster.start_group(2)
+        Keys(cluster, [7])
+        cluster.change_to(cluster.moved([7], 2))
+    evidence = Evidence(cluster.run, AssertionError("look at shard 7"), "test")
+    served, frozen, moved = (each for each in evidence.reading.holdings if each.shard == 7)
+    assert [(each.group, each.is_frozen) for each in (served, frozen, moved)] == [("1", 0), ("1", 1), ("2", 0)]
+    assert served.end == frozen.start < moved.start < frozen.end < moved.end
+    marked = [line for line in evidence.report(place="").splitlines() if line.startswith("*") and "k0's" in line]
+    assert [line.partition("k0's ")[2] for line in marked] == [
+        f"{kind}(shard 7, number 2): OK" for kind in ("freeze", "install", "delete")
+    ]
+    assert "shard 7, frozen" in json.dumps(perfetto.trace_events(evidence.reading))
+    evidence.keep(tmp_path)
+    assert "2.1" in open_in_browser(tmp_path / "timeline.html").locator("html[data-ready] #states").inner_text()
