@@ -265,9 +265,10 @@ def _print_output(console: Console, reading: Reading) -> None:
     shown = printed[-_OUTPUT_LINES:]
     more = f", the last {len(shown)} of {len(printed)} lines" if len(printed) > len(shown) else ""
     section(console, f"what the servers printed{more}")
+    widest = max(3, *(len(event.host) for event in shown))
     for event in shown:
         text = clipped(event.text, most=_MOST_OUTPUT)
-        console.print(Text(f"{event.at / 1e9:10.4f}  {event.host:>3}  {text}"), soft_wrap=True)
+        console.print(Text(f"{event.at / 1e9:10.4f}  {event.host:>{widest}}  {text}"), soft_wrap=True)
 
 
 def section(console: Console, title: str) -> None:

@@ -84,6 +84,9 @@ class RaftRoles:
         for span in reading.roles:
             if span.role != "-" and (not reading.has_raft or (has_groups and not group_of(span.lane))):
                 span.role = ""
+        without_log = {span.lane for span in reading.roles if not span.role}
+        without_log -= {each.lane for each in reading.progress if each.last_index}
+        reading.progress = [each for each in reading.progress if each.lane not in without_log]
         return list(self._servers)
 
     def sent(self, event: Sent, body: Any) -> None:

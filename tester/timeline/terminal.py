@@ -19,7 +19,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from rich.text import Span, Text
 
 from labrpc.host_names import is_clerk
-from tester.timeline.run_elements import Band, Reading, RoleSpan
+from tester.timeline.run_elements import RAFT, STORE, Band, Reading, RoleSpan
 from tester.timeline.terminal_row_selection import Cited, Gap, between, near, quieten_groups, single_out
 from tester.timeline.terminal_rows import DETAIL, Row, rows_of
 
@@ -97,8 +97,9 @@ def lines(
         yield from drawing.draw(rows)
         return
     most = _MOST_LINES
+    loops = bool(reading.services - {RAFT, STORE})  # nobody knows which messages of other services are routine
     while True:
-        drawn = list(drawing.draw(near(rows, most=most, focus=focus, cited=cited)))
+        drawn = list(drawing.draw(near(rows, most=most, focus=focus, cited=cited, loops=loops)))
         if len(drawn) <= _MOST_LINES + 4 or most <= 4:
             break
         most -= max(1, len(drawn) - _MOST_LINES - 4)

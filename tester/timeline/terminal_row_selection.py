@@ -147,7 +147,9 @@ def single_out(rows: Sequence[Row], cited: Cited) -> None:
             row.weight = DETAIL
 
 
-def near(rows: Sequence[Row], *, most: int, focus: int | None = None, cited: Cited | None = None) -> list[Row | Gap]:
+def near(
+    rows: Sequence[Row], *, most: int, focus: int | None = None, cited: Cited | None = None, loops: bool = False
+) -> list[Row | Gap]:
     """Chooses at most `most` rows: those that led up to `focus`, and of the earlier ones those that are cited or key.
 
     Rows that are equal but for their time are folded into one, unless something cited or key happened between them.
@@ -155,11 +157,12 @@ def near(rows: Sequence[Row], *, most: int, focus: int | None = None, cited: Cit
     Args:
         rows: as `between` returns them. A `Gap` takes the place of the rows that are left out.
         focus: ns; None: the end of the run.
+        loops: whether to fold rows even if their host did something else in between, as long as that is nothing new.
     """
     if cited is not None:
         for row in rows:
             row.cited = row.cited or cited.names(row)
-    rows = _folded(rows)
+    rows = _folded(rows, loops)
     place = len(rows) if focus is None else bisect_right(rows, focus, key=lambda row: row.at)
     stop = min(len(rows), place + _AFTER)
     if stop <= most:
@@ -194,21 +197,26 @@ def _latest(rows: Sequence[Row], most: int) -> Iterator[int]:
             return
 
 
-def _folded(rows: Iterable[Row]) -> list[Row]:
+def _folded(rows: Iterable[Row], loops: bool) -> list[Row]:
     folded: list[Row] = []
-    latest: dict[str, Row] = {}
-    """actor -> its latest row since the last one that is cited or key"""
+    seen: set[object] = set()
+    latest: dict[object, Row] = {}
+    """actor, with `loops` also the text -> its latest row since the last one that is cited or key"""
     for row in rows:
         if row.cited or row.weight == KEY:
             latest.clear()
             folded.append(row)
             continue
-        before = latest.get(row.actor)
+        key = (row.actor, row.text, row.targets) if loops else row.actor
+        if loops and key not in seen:
+            seen.add(key)
+            latest.clear()
+        before = latest.get(key)
         if before is not None and _is_like(before, row):
             before.times += row.times
             before.until = row.at
             continue
-        latest[row.actor] = row = replace(row)
+        latest[key] = row = replace(row)
         folded.append(row)
     return folded
 

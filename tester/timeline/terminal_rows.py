@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_right
-from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
@@ -22,7 +21,7 @@ from tester.judge.payload_decoding import err_of
 from tester.judge.shard_moves import shard_in
 from tester.timeline.lock_holds import Hold, holds_of
 from tester.timeline.message_text import call_text, kind_of, request_text, result_text, words
-from tester.timeline.run_elements import RAFT, STORE, Call, Message, Note, Reading
+from tester.timeline.run_elements import Call, Message, Note, Reading
 
 __all__ = ["DETAIL", "KEY", "ROUTINE", "Row", "rows_of"]
 
@@ -113,25 +112,9 @@ def rows_of(reading: Reading) -> list[Row]:
         *_faults(reading),
     ]
     rows.sort(key=lambda row: row.order)
-    if reading.services.isdisjoint((RAFT, STORE)):
-        _hide_polling(rows)
     _tell_once(rows)
     _tell_second_votes(rows)
     return rows
-
-
-def _hide_polling(rows: Iterable[Row]) -> None:
-    """Makes a row routine from its third time on, until something happens that has not happened before."""
-    seen: set[object] = set()
-    times: Counter[object] = Counter()
-    for row in rows:
-        what = row.actor, row.text, row.targets
-        if row.weight == KEY or (row.weight == DETAIL and what not in seen):
-            times.clear()
-        seen.add(what)
-        times[what] += 1
-        if times[what] > 2 and row.kind != "print":
-            row.weight = ROUTINE
 
 
 def _tell_once(rows: Iterable[Row]) -> None:
