@@ -31,6 +31,7 @@ REPETITIONS = 3
 GROUPS = {
     "2A to 2D": ({"2A": "at most 0.7 s", "2B": "", "2C": "", "2D": ""}, "at most 8 s"),
     "3A to 4B": ({"3A": "", "3B": "", "4A": "", "4B": ""}, "at most 10 s"),
+    "5A to 5C": ({"5A": "", "5B": "", "5C": ""}, "at most 12 s"),
 }
 """Groups of parts: the target of each part, and the target of the group."""
 ELECTIONS = ("test_initial_election", "test_re_election", "test_many_elections")

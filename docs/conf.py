@@ -51,7 +51,7 @@ nitpick_ignore_regex = [
     (r"py:.*", r"(collections\.abc|os|pathlib|queue|types|typing)\..*"),
     (r"py:.*", r"collections\.abc\.Callable\[\["),
     (r"py:class", r"labrpc\.[a-z_]+\..*|Coordinator|StepMachines|True|False"),
-    (r"py:class", r"tester\.(clues|own|timeline)\..*|Clue|Reading|Model|Operation"),
+    (r"py:class", r"tester\.(clerks|clues|own|timeline)\..*|Clue|Reading|Model|Operation"),
 ]
 
 html_theme = "furo"

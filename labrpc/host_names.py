@@ -54,6 +54,8 @@ def check_server_name(name: str) -> None:
             f"{name!r} is no name for a server; use a word in lower case, such as 'primary' "
             "(c, k or w with a number is a client's name)"
         )
+    if host_named(name) != name:
+        raise UsageError(f"commands would take {name!r} for {host_title(host_named(name))}; put a _ before its number")
 
 
 def host_named(text: str) -> str:

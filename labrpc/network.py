@@ -133,6 +133,8 @@ class Network:
         self.total = Counts()
         self.name_of: Callable[[int | str], str] = str
         """Gives the name of the host that a test means. A cluster whose servers have names replaces it."""
+        self.places: dict[str, str] = {}
+        """server -> its number among its peers, if that is not its name. Slow links are drawn by these numbers."""
         self.listeners: list[Listener] = []
         """Called with (kind, detail) when a fault begins or ends, for the journal."""
         self.clock_listeners: list[Callable[[str, int, int], None]] = []
@@ -405,14 +407,17 @@ class Network:
         other = (host + 1 + self._streams.stream("slow-link").at(0, 2)) % 3
         match self.climate.slow:
             case "host":
-                return lambda source, target: str(host) in (_number(source), _number(target))
+                return lambda source, target: str(host) in (self._place(source), self._place(target))
             case "link":
-                return lambda source, target: (_number(source), _number(target)) == (str(host), str(other))
+                return lambda source, target: (self._place(source), self._place(target)) == (str(host), str(other))
             case "way":
                 return lambda source, target: (
                     not (is_clerk(source) or is_clerk(target)) and host_order(source) < host_order(target)
                 )
         return lambda source, target: False
+
+    def _place(self, host: str) -> str:
+        return self.places.get(host, host)
 
     def _changed(self, kind: str, detail: str) -> None:
         self._faulty = bool(self._isolated or self._cut or self._group or self._deleted)
@@ -435,8 +440,3 @@ def _upper(stream: Stream, number: int, per_thousand: int, most_ns: int) -> int 
     harmless = 1_000_000 - share
     value = stream.at(number, 1_000_000, harmless)
     return None if value < harmless else (value - harmless) * most_ns // share
-
-
-def _number(host: str) -> str:
-    """The name of `host` within its group: each group has the same slow links."""
-    return host.rpartition(".")[2]

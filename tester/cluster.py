@@ -122,6 +122,7 @@ class Cluster:
         self.network = self.coordinator.network
         if not isinstance(servers, int):
             self.network.name_of = self._host
+            self.network.places = {name: str(self.peers_of(name).index(name)) for name in self.names}
         streams = self.coordinator.streams
         self.events = Events(streams)
         self._spared: set[str] = set()

@@ -116,7 +116,7 @@ def _work(cluster: ReplicatedKVCluster, workers: list[TrafficClient], *, partiti
     def goes_on() -> bool:
         return cluster.now < end or not all(fault.done for fault in faults)
 
-    tasks = [cluster.spawn(lambda worker=worker: worker.work(goes_on)) for worker in workers]  # type: ignore[misc]
+    tasks = [cluster.spawn(worker.work, goes_on) for worker in workers]
     for task in (*faults, *tasks):
         task.join()
 

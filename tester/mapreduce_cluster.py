@@ -33,7 +33,10 @@ PATIENCE = 30.0
 """Seconds within which a job ends once nothing fails any more, and within which its workers then leave."""
 
 _TIME_LIMIT = 300.0
-_SERVERS = {"coordinator": "mapreduce:Coordinator", "storage": "tester.programs.mapreduce_storage:Storage"}
+_SERVERS = {
+    "coordinator": "tester.programs.mapreduce_coordinator:build",
+    "storage": "tester.programs.mapreduce_storage:Storage",
+}
 
 
 class MapReduceCluster(OwnCluster):
@@ -46,6 +49,7 @@ class MapReduceCluster(OwnCluster):
     """
 
     clients_letter = "w"
+    passes_timeouts = False
 
     def __init__(
         self, run: Run, inputs: Mapping[str, str], *, job: str = "count", reduces: int = 3, **options: Any

@@ -63,6 +63,10 @@ class OwnServer(_Methods, Server):
         """Calls the method with the name `control`."""
         return self._cluster.control(self.name, control, *args)
 
+    def ask(self, *args: Any) -> Any:
+        """Calls the server's own method `ask`."""
+        return self.call("ask", *args)
+
 
 class OwnClient(_Methods):
     """A handle on one client. It has the public methods of the client's class, and does one of them at a time."""
@@ -126,6 +130,8 @@ class OwnCluster(Cluster):
     server_class = OwnServer
     clients_letter = "c"
     """How the names of its clients begin; see `labrpc.host_names`."""
+    passes_timeouts = True
+    """Whether a `TimeoutError` of a method is raised in the test. Otherwise it fails the run, like any exception."""
 
     def __init__(
         self,
@@ -165,8 +171,7 @@ class OwnCluster(Cluster):
         self._clients += 1
         name = f"{self.clients_letter}{number}"
         given = _checked(arguments or {}, [cls])
-        config = {"class": name_of(cls), "names": self.names, "me": number, "arguments": given}
-        self.coordinator.boot(name, self.program, self.names, config)
+        self._boot_object(name, name_of(cls), me=number, arguments=given)
         return OwnClient(self, name)
 
     def control(self, host: str, method: str, *args: Any) -> Any:
@@ -175,8 +180,10 @@ class OwnCluster(Cluster):
         Raises:
             TimeoutError: the method has raised it.
         """
+        if not isinstance(method, str):
+            raise UsageError(f"call takes the name of a method first, not {method!r:.40}")
         result = self.coordinator.control(host, method, *args, limit_ns=self._patience_ns)
-        if isinstance(result, Record) and result.type_name == "RaisedTimeout":
+        if self.passes_timeouts and isinstance(result, Record) and result.type_name == "RaisedTimeout":
             raise TimeoutError(f"{method}() of {host_title(host)} timed out: {result.fields.get('text')}")
         return result if self.run.options.project is None else _copy(result)
 
@@ -190,7 +197,7 @@ class OwnCluster(Cluster):
             key: for a class: takes an operation's method and arguments. Different keys are checked apart.
 
         Raises:
-            NotLinearizable: they could not. The text names an operation that has no place in any order.
+            AssertionError: they could not. The text names an operation that has no place in any order.
             UsageError: there are no operations, or the class lacks a method.
         """
         if not self.history:
@@ -214,8 +221,11 @@ class OwnCluster(Cluster):
 
     def _boot(self, name: str) -> None:
         peers = self.peers_of(name)
-        config = {"class": self._classes[name], "names": self.names, "peers": peers, "me": peers.index(name)}
-        self.coordinator.boot(name, self.program, self.names, {**config, "arguments": self._arguments})
+        self._boot_object(name, self._classes[name], me=peers.index(name), peers=peers, arguments=self._arguments)
+
+    def _boot_object(self, host: str, cls: str, **more: Any) -> None:
+        config = {"class": cls, "names": self.names, "passes_timeouts": self.passes_timeouts, **more}
+        self.coordinator.boot(host, self.program, self.names, config)
 
 
 def _by_name(

@@ -8,7 +8,6 @@ A run is repeated to find later symptoms, and to shrink it. It never stops then.
 from __future__ import annotations
 
 import contextlib
-import functools
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -28,7 +27,6 @@ class LeftDebugger(BaseException):
     """The user has quit pdb, which ends the run. It is no Exception, because tests may catch those."""
 
 
-@functools.lru_cache(maxsize=8)
 def calls_breakpoint(code: CodeBundle | Path) -> bool:
     """Whether the code under test calls `breakpoint()`. A path is the folder of a solution."""
     if isinstance(code, Path):

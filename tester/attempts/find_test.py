@@ -10,7 +10,7 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.material import LABS, material_root
 
-__all__ = ["file_name_of", "find_graded_test", "find_test"]
+__all__ = ["file_name_of", "find_graded_test", "find_test", "has_own_servers"]
 
 _TEST = re.compile(r"^def (test_\w+)\(", re.MULTILINE)
 _EXAMPLE = f"{LABS}/test_2a_election.py::test_re_election"
@@ -55,8 +55,13 @@ def file_name_of(test: str) -> str:
     return "-".join(filter(None, (name.rpartition("::")[2], safe)))
 
 
+def has_own_servers(file: Path) -> bool:
+    """Whether a file of tests, or the conftest.py beside it, uses the fixture for servers of one's own."""
+    return any(each.is_file() and b"own_cluster" in each.read_bytes() for each in (file, file.with_name("conftest.py")))
+
+
 def _own_files_with(test: str) -> list[Path]:
     """The files here and in tests/ that test servers of one's own, and have a test of that name."""
     files = sorted((*Path().glob("test_*.py"), *Path("tests").rglob("test_*.py")))
     texts = {file: file.read_text(encoding="utf-8", errors="replace") for file in files if file.is_file()}
-    return [file for file, text in texts.items() if "own_cluster" in text and test in _TEST.findall(text)]
+    return [file for file, text in texts.items() if test in _TEST.findall(text) and has_own_servers(file)]

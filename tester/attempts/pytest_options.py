@@ -64,7 +64,7 @@ def add_options(parser: pytest.Parser, failures: Path) -> None:
         metavar="SECONDS",
         help="with --clock real: how long a thread keeps the interpreter while others want it (Python's own: 0.005)",
     )
-    group.addoption("--solution", metavar="DIR", help="test the raft/ and kvraft/ in DIR, not the nearest ones")
+    group.addoption("--solution", metavar="DIR", help="test the solution in DIR, not the nearest one")
     group.addoption(
         "--schedule",
         metavar="|".join(SCHEDULES),

@@ -7,12 +7,14 @@ These folders are at its top or one folder down. A submission that is malicious 
 
 from __future__ import annotations
 
+import contextlib
 import re
 import unicodedata
 from collections.abc import Iterable, Iterator, Sequence
 
 from tester.grade.folders_and_archives import ARCHIVES, MOST_FILE, Kind, Member, Refused, Source
 from tester.grade.submission_names import PACKAGES, is_name
+from tester.parts import ELECTIVE
 
 __all__ = [
     "MOST_FILES", "OTHER_ARCHIVES", "NothingToGrade", "checked", "files_of", "is_passed_over", "one_line", "plain_path",
@@ -25,6 +27,7 @@ MOST_LEFT_OUT = 50
 OTHER_ARCHIVES = (".rar", ".7z", ".gz", ".xz", ".bz2", ".zst")
 """Names of archives that cannot be read end like this."""
 
+_ELECTIVE = sorted({*ELECTIVE.values()})
 _MOST_PATH = 4096
 _MOST_FOLDERS = 64
 _NOT_LOOKED_INTO = ("__MACOSX", "__pycache__")
@@ -48,6 +51,30 @@ def files_of(source: Source) -> tuple[dict[str, bytes], list[str], list[str]]:
         Refused: there is nothing to grade, or something is not allowed.
     """
     members = list(checked(source.members()))
+    try:
+        return _files_among(source, members)
+    except Refused as refusal:
+        # What is wrong with the folder of an elective part must not cost the points of the other parts.
+        for packages in (*([each] for each in _ELECTIVE), _ELECTIVE):
+            rest = [member for member in members if _package_of(member) not in packages]
+            if len(rest) < len(members):
+                with contextlib.suppress(Refused):
+                    files, left_out, notes = _files_among(source, rest)
+                    return (
+                        files,
+                        left_out,
+                        [f"nothing of {_list(packages)} was taken: {one_line(str(refusal))}", *notes],
+                    )
+        raise
+
+
+def _package_of(member: Member) -> str:
+    """The package that a file would be in, at the top or one folder down; "" if none."""
+    names = {_alike(part) for part in plain_path(member.path).split("/")[:2]}
+    return next((package for package in PACKAGES if package in names), "")
+
+
+def _files_among(source: Source, members: Sequence[Member]) -> tuple[dict[str, bytes], list[str], list[str]]:
     written: dict[str, Member] = {}
     for member in members:
         path = plain_path(member.path)
@@ -140,7 +167,8 @@ def _root_of(members: Sequence[Member]) -> str:
         else:
             loose = loose or (member.path if is_code and member.kind is Kind.FILE else "")
     if not found:
-        hint = f"; {deeper}" if deeper else f"; there is {loose}: put it into raft/ or kvraft/" if loose else ""
+        advice = "put it into raft/ or kvraft/, or for parts 1 and 5 into mapreduce/ or shardkv/"
+        hint = f"; {deeper}" if deeper else f"; there is {loose}: {advice}" if loose else ""
         archives = [member.path for member in members if member.path.lower().endswith((*ARCHIVES, *OTHER_ARCHIVES))]
         if archives:
             hint += f"; archives inside it, such as {archives[0]!a}, are not opened"

@@ -130,7 +130,6 @@ class ClerkRules:
         attempts = self._attempts[clerk]
         self.begin(clerk)
         mine = [attempt for attempt in attempts if is_about(attempt.method, attempt.args, asked)]
-        mine = [attempt for attempt in mine if err_of(attempt.reply) != "WRONG_GROUP"]  # these did nothing
         if asked.op == "get":
             self._judge_get(clerk, asked, result, mine)
         else:
@@ -157,6 +156,7 @@ class ClerkRules:
         basis = "VERSION" if result.err == "MAYBE" else result.err
         if basis not in told:
             self._violation(clerk, f"{title} returned {result.err}, but no server answered {basis}")
+        # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
         if result.err == "MAYBE" and len(attempts) == 1:
             self._violation(clerk, f"{title} returned MAYBE after its only attempt was refused: it did not take effect")
         unanswered = [attempt for attempt in attempts if attempt.reply is None]

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import copy
-from collections import deque
-from collections.abc import Callable, Hashable, Sequence
+import enum
+import re
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from types import BuiltinFunctionType, FunctionType, NoneType
 from typing import Any, NamedTuple
 
 from labrpc.errors import UsageError
 from tester.porcupine import Model, Operation
 
 __all__ = ["Asked", "Told", "class_model"]
+
+_NEVER_COPIED = (NoneType, int, str, bytes, type, enum.Enum, FunctionType, BuiltinFunctionType, re.Pattern)
 
 
 class Asked(NamedTuple):
@@ -50,8 +54,8 @@ def class_model(make: Callable[[], Any], key: Callable[..., Hashable] | None = N
         step=_step,
         partition=partition,
         validate=validate,
-        equal=lambda one, other: bool(_contents(one) == _contents(other)),
-        hash=lambda state: _hash(_contents(state)),
+        equal=lambda one, other: _contents(one, {}) == _contents(other, {}),
+        hash=lambda state: hash(_contents(state, {})),
         describe_operation=_describe,
         describe_state=_describe_state,
     )
@@ -59,23 +63,32 @@ def class_model(make: Callable[[], Any], key: Callable[..., Hashable] | None = N
 
 def _step(state: Any, asked: Asked, told: Told | None) -> tuple[bool, Any]:
     after, args = copy.deepcopy((state, asked.args))
-    result = getattr(after, asked.method)(*args)
+    try:
+        result = getattr(after, asked.method)(*args)
+    except (LookupError, AssertionError):  # the checker also tries orders that never happened
+        return False, state
     return told is None or bool(result == told.result), after
 
 
-def _contents(state: Any) -> Any:
-    """All that a copy is made of: attributes, slots, and the items of a model that is a container itself."""
-    is_container = isinstance(state, dict | list | set | deque)
-    return state.__getstate__(), state if is_container else None
+def _contents(value: Any, seen: dict[int, tuple[int, Any]]) -> Hashable:
+    """All that a copy of `value` is made of. Unlike `==`, it tells types and the order of a dict's keys apart.
 
-
-def _hash(value: Any) -> int:
-    """Equal for equal values, including those that Python does not hash."""
-    if isinstance(value, dict):
-        return sum(hash((key, _hash(item))) for key, item in value.items())
-    if isinstance(value, list | tuple):
-        return hash(tuple(map(_hash, value)))
-    return hash(value) if isinstance(value, str | bytes | int | float) else 0
+    Args:
+        seen: id -> (a number, the object), of the mutable objects met so far.
+    """
+    if isinstance(value, float):
+        return float, repr(value)
+    if type(value) is tuple:
+        return tuple, *(_contents(each, seen) for each in value)
+    if isinstance(value, _NEVER_COPIED):
+        return type(value), value
+    if id(value) in seen:
+        return seen[id(value)][0]
+    seen[id(value)] = len(seen), value
+    if isinstance(value, set | frozenset):
+        return type(value), frozenset(_contents(each, dict(seen)) for each in value)
+    parts = (tuple(each) if isinstance(each, Iterator) else each for each in value.__reduce_ex__(4)[1:])
+    return type(value), *(_contents(each, seen) for each in parts)
 
 
 def _describe(asked: Asked, told: Told | None) -> str:

@@ -26,7 +26,8 @@ class RaisedTimeout:
 class Controls:
     """Passes the test's calls on to `target`."""
 
-    def __init__(self, target: object) -> None:
+    def __init__(self, target: object, passes_timeouts: bool) -> None:
+        self._passes_timeouts = passes_timeouts
         self._target = target
 
     def __getattr__(self, name: str) -> Callable[..., Any]:
@@ -45,6 +46,8 @@ class Controls:
         try:
             return method(*args)
         except TimeoutError as error:
+            if not self._passes_timeouts:
+                raise
             return RaisedTimeout(str(error))
 
 
@@ -64,9 +67,9 @@ def boot(host: ProgramHost) -> Controls:
     named = {each.name: offered[each.name] for each in wanted if each.name in offered}
     takes_any = any(each.kind is each.VAR_KEYWORD for each in wanted)
     target = cls(**(decode(config["arguments"]) | named if takes_any else named))
-    if any(getattr(getattr(cls, name, None), "__rpc__", False) for name in dir(cls)):
+    if any(getattr(getattr(type(target), name, None), "__rpc__", False) for name in dir(type(target))):
         host.serve(target)
-    return Controls(target)
+    return Controls(target, config["passes_timeouts"])
 
 
 def _offered(host: ProgramHost) -> dict[str, Any]:

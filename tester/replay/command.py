@@ -21,9 +21,8 @@ from rich.console import Console
 from labrpc.disturbance import SCHEDULES, check_schedule
 from labrpc.errors import HarnessError, UsageError
 from labrpc.host_names import host_named
-from tester.attempts.find_test import file_name_of, find_test
+from tester.attempts.find_test import file_name_of, find_test, has_own_servers
 from tester.attempts.pytest_command import run_pytest
-from tester.material import LABS
 from tester.run import SERVERS, Options, parse_seed
 from tester.shrink.command import Solution, Test
 from tester.shrink.shrunk_run_file import ShrunkRun
@@ -133,7 +132,7 @@ def replay(
         schedule=schedule,
         shrunk=shrunk,
     )
-    if LABS in Path(test.partition("::")[0]).resolve().as_posix():  # of another test, only its run knows the code
+    if not has_own_servers(Path(test.partition("::")[0])):  # else only the run knows the code under test
         check_lines(request.options.bundle(), request.breaks)
     if not host:
         arguments = [f"--replay-break={text}" for text in breaks or ()]

@@ -20,7 +20,7 @@ __all__ = ["Solution", "Test", "register", "shrink"]
 
 Test = Annotated[str, typer.Argument(help="The test: a graded test's name, or a pytest node ID.", show_default=False)]
 Solution = Annotated[
-    Path | None, typer.Option(help="The folder with the raft/ and kvraft/ to test.", show_default="this repository")
+    Path | None, typer.Option(help="The folder with the solution to test.", show_default="this repository")
 ]
 
 _NOT_FOUND = (4, 5)

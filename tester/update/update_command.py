@@ -31,7 +31,7 @@ def update_command(
     this command. So install a newer package first; or go to the folder of a newer
     lab, and run: python -m tester update DIR
 
-    Your raft/ and kvraft/, your own files and the settings that you changed stay
+    Your solution, your own files and the settings that you changed stay
     as they are. If you edited a file of the lab that has changed, your version is
     kept in kept-edits/, and named.
 

@@ -174,7 +174,7 @@ def test_a_worked_example_does_what_its_page_says(block, tmp_path):
 
 
 def test_every_example_is_in_a_page():
-    told = {Path(block.said).name for block in OWN if block.mark == "file" and "docs/examples/" in block.said}
+    told = {Path(block.said).name for block in OWN if block.mark == "file" and (ROOT / block.said).parent == EXAMPLES}
     assert told == {path.name for path in EXAMPLES.iterdir() if path.is_file()}
 
 

@@ -8,6 +8,7 @@ from tester.attempts.attempt import attempt
 from tester.attempts.graded import graded_test, graded_tests
 from tester.failures.evidence import Evidence
 from tester.instructor import mutants
+from tester.instructor.planted_changes import Change, ChangedSolution
 from tester.judge.job_output import ExpectedOutput
 from tester.mapreduce_cluster import MapReduceCluster
 from tester.run import Options, Run
@@ -56,6 +57,24 @@ def test_a_clue_names_the_other_worker(tmp_path, name, clue):
 def test_what_is_wrong_with_an_output(outputs, fault):
     found = ExpectedOutput("count", {"in": "a b a"}, 2).fault_in({name: (text, "") for name, text in outputs.items()})
     assert found.partition(" (")[0] == fault
+
+
+@pytest.mark.parametrize(
+    ("file", "before", "after", "verdict"),
+    [
+        (
+            "worker",
+            "        while True:",
+            "        raise TimeoutError\n        while True:",
+            "TimeoutError at mapreduce/",
+        ),
+        ("coordinator", "reduces: int) -> None:", "n_reduce: int) -> None:\n        reduces = n_reduce", "None"),
+    ],
+)
+def test_the_conventions_of_other_projects_do_not_apply(tmp_path, file, before, after, verdict):
+    ChangedSolution("changed", ROOT, "", [Change(f"mapreduce/{file}.py", before, after)]).write(tmp_path)
+    with attempt(graded_test("test_index"), Run(1, Options(solution=tmp_path))) as made:
+        assert verdict in str(made.error)
 
 
 def test_each_task_is_a_bar_on_its_workers_lane():

@@ -226,6 +226,8 @@ def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in
         (lambda shop, build: build(shop.Node).assert_linearizable(Register), "the history is empty"),
         (lambda shop, build: build(shop.Node).crash(0, before_effect=2.5), "must be a whole number"),
         (lambda shop, build: build(shop.Node).random.chance(0.5), "write 500"),
+        (lambda shop, build: build({"server1": shop.Node}), "put a _ before its number"),
+        (lambda shop, build: build(shop.Node).server(0).ask(3), "Node has no method ask"),
         (lambda shop, build: build(shop.Node).network.duplicate(0.1), "write 100"),
         (lambda shop, build: setattr(build(shop.Node).network, "unreliable", True), "is reliable meant"),
     ],

@@ -32,7 +32,6 @@ from tests.harness.solutions import attempt, plant_mutant
         ("published-before-deleted", "test_controller_dies_at_each_request", "still keeps shard"),
         ("shard-shares-its-dictionary-with-messages", "test_server_misses_changes", "in group 2, server 1 sent diff"),
         ("maybe-forgotten-between-groups", "test_put_across_a_move", "may have taken effect: MAYBE"),
-        ("wrong-group-taken-for-doubt", "test_shards_move_to_and_fro", "its only attempt was refused"),
         ("deleted-shard-keeps-its-keys", "test_moved_shards_are_freed", "does delete drop the keys?"),
         ("whole-group-frozen", "test_shards_answer_while_others_move", "shards that stay in group 1 got no answer"),
         ("clerk-never-pauses", "test_waiting_clerk_is_patient", "400 are allowed"),
@@ -51,6 +50,12 @@ def test_a_clerk_may_wait_for_a_new_configuration_after_wrong_group(tmp_path):
     )
     ChangedSolution("waiting", ROOT, "", [Change("shardkv/clerk.py", before, before + waits)]).write(tmp_path)
     assert attempt("test_requests_come_again", 1, solution=tmp_path) is None
+
+
+def test_a_clerk_may_have_missed_a_wrong_group_that_was_delivered(tmp_path):
+    change = Change("shardkv/clerk.py", "in_doubt or has_failed", "in_doubt or has_failed or err is Err.WRONG_GROUP")
+    ChangedSolution("impatient", ROOT, "", [change]).write(tmp_path)
+    assert attempt("test_shards_move_to_and_fro", 1, solution=tmp_path) is None
 
 
 def test_the_disks_of_a_group_are_probed(tmp_path):

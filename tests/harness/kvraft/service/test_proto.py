@@ -38,8 +38,8 @@ def test_the_generated_code_is_of_the_proto(tmp_path):
     assert all(service in stubs for service in services)
 
 
-def test_every_err_of_the_lab_is_on_the_wire_but_the_clerks_own():
-    assert {err.name for err in Err} - set(pb.Err.keys()) == {"MAYBE"}
+def test_every_err_of_the_lab_is_on_the_wire_but_the_clerks_own_and_those_of_shards():
+    assert {err.name for err in Err} - set(pb.Err.keys()) == {"MAYBE", "WRONG_GROUP", "OLD"}
 
 
 def test_health_and_reflection(local):

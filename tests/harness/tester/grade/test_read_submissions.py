@@ -297,8 +297,14 @@ def test_what_cannot_be_understood_or_is_too_large_is_refused(tmp_path, files, e
     ("file", "expected"),
     [
         ("a/b/raft/x.py", "; raft/ is in a/b/: hand in that folder"),
-        ("raft.py", "; there is raft.py: put it into raft/ or kvraft/"),
-        ("lab/raft.py", "; there is lab/raft.py: put it into raft/ or kvraft/"),
+        (
+            "raft.py",
+            "; there is raft.py: put it into raft/ or kvraft/, or for parts 1 and 5 into mapreduce/ or shardkv/",
+        ),
+        (
+            "lab/raft.py",
+            "; there is lab/raft.py: put it into raft/ or kvraft/, or for parts 1 and 5 into mapreduce/ or shardkv/",
+        ),
     ],
 )
 def test_code_in_another_place_is_pointed_at(tmp_path, file, expected):
@@ -691,3 +697,12 @@ def test_damaged_archives_are_taken_or_refused_and_nothing_else(tmp_path, form):
             assert all(map(is_name, said["files"]))
             assert all(content.decode("utf-8") is not None for content in said["files"].values())
     assert refused > 30
+
+
+@pytest.mark.parametrize("other", ["lab1/mapreduce/w.py", "MapReduce/w.py", "mapreduce/w.py"])
+@pytest.mark.parametrize(("make", "name"), [(make_zip, "ada.zip"), (make_tar, "ada.tar")])
+def test_a_faulty_folder_of_an_elective_part_does_not_cost_the_others(tmp_path, make, name, other):
+    good = {**GOOD, "shardkv/__init__.py": b""}
+    (taken,) = take_all([str(make(tmp_path / name, {**good, other: b"# caf\xe9"}))])
+    assert taken.result.files == good
+    assert "nothing of mapreduce/ was taken: " in repr(taken)

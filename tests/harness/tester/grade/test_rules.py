@@ -100,7 +100,7 @@ def test_policies_are_exact():
         ("runs = 0", "course.toml: runs is 0, not a whole number in 1..100000"),
         ("runs = true", "runs is True, not a whole number"),
         ("runs = 1.5", "runs is 1.5, not a whole number"),
-        ('parts = ["2E"]', "parts names '2E', not one of 2A"),
+        ('parts = ["2E"]', "parts names '2E', not one of 1A, 2A"),
         ("parts = []", "parts is [], not a list"),
         ('policy = "some"', "policy is 'some', not one of all, fraction, threshold"),
         ('[part.2A]\npolicy = "threshold"', 'part.2A.policy is "threshold", which needs a threshold'),

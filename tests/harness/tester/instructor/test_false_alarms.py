@@ -47,8 +47,8 @@ def test_correct_designs_pass_and_the_page_tells_of_all_that_is_known():
     page = Path("page.md").read_text()
     assert f"None of {5 * tests} runs failed." in page
     batching = next(row for row in page.splitlines() if row.startswith("| [batching]"))
-    assert "| [reference](../raft/raft.py) | the solution that the project is built on | 3 |  |" in page
-    assert f"under way at a time | 2 |  |  |  |  |  |  |  | {2 * tests} |" in batching
+    assert "| [reference](../raft/raft.py) | the solution that the project is built on |  | 3 |  |" in page
+    assert f"under way at a time |  | 2 |  |  |  |  |  |  |  |  |  |  | {2 * tests} |" in batching
     assert "`test_fast_backup` is not run on plain-repair" in page
     commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=False).stdout
     assert f"at commit {commit[:7]}" in page or not commit
@@ -184,7 +184,7 @@ def test_docstrings_may_be_worded_better(tmp_path, code, does_the_same):
     ("arguments", "expected"),
     [
         (["no-such"], "there is no design no-such; there are reference, a-thread-a-call, actor, "),
-        (["--part", "2E"], "there is no part 2E; there are 2A, 2B"),
+        (["--part", "2E"], "there is no part 2E; there are 1A, 2A, 2B"),
         (["--out", "no/such/page.md"], "no/such is not a folder"),
         (["--record", "no/such/passed.json"], "no/such is not a folder"),
         (["--record", f"{ROOT}/README.md"], "README.md is not a record of passed runs"),

@@ -42,7 +42,7 @@ def folder(tmp_path, monkeypatch) -> Path:
 def test_the_pages_are_what_the_kept_runs_show():
     result = command_line("gallery", "--check")
     assert result.exit_code == 0, result.output
-    assert "21 files are up to date" in result.output
+    assert "27 files are up to date" in result.output
 
 
 def test_a_changed_page_is_named_and_can_be_renewed(folder):

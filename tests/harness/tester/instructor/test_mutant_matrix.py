@@ -90,7 +90,7 @@ def test_each_mistake_that_others_have_reported_names_source_and_harm():
 def test_there_are_enough_mistakes_of_each_part_and_no_two_are_the_same():
     known = mutants.load_all(FOLDER)
     count = Counter(mutant.part for mutant in known)
-    least = {"2A": 10, "2B": 12, "2C": 8, "2D": 8, "3A": 5, "3B": 7}
+    least = {"1A": 15, "5A": 15, "5B": 5, "5C": 5, "2A": 10, "2B": 12, "2C": 8, "2D": 8, "3A": 5, "3B": 7}
     assert {part: count[part] for part in least if count[part] < least[part]} == {}
     assert count["4A"] + count["4B"] >= 10
     for what in ("title", "misconception"):
@@ -285,7 +285,7 @@ def test_what_only_one_schedule_finds_and_what_it_finds_much_sooner():
     ("arguments", "expected"),
     [
         (["no-such"], "no mutant no-such; there are acknowledgements-added-up, "),
-        (["--part", "2E"], "there is no part 2E; there are 2A, 2B"),
+        (["--part", "2E"], "there is no part 2E; there are 1A, 2A, 2B"),
         (["double-vote", "--part", "3A"], "none of the named mutants is of part 3A"),
         (["--json", "no/such/file"], "no/such is not a folder"),
         (["--schedule", "often"], "--schedule often is not one of mix, uniform, swarm, pct, none"),

@@ -205,8 +205,8 @@ def test_labels_say_what_a_message_wants_or_answers():
         said("KV.put", kind="client", key="k" * 99, value="v" * 99, version=3)
         == "put('kkkkkk…kkkkk', 'vvvvvv…vvvvv', 3)"
     )
-    assert said("Mine.do", what="x" * 500).endswith("xxx')")
-    assert label_of(Message(1, 0, "0", "1", "Mine.do", 0, 0, None), "other") == "do"
+    assert said("Mine.do", what="x" * 500).endswith("xxx'))")
+    assert label_of(Message(1, 0, "0", "1", "Mine.do", 0, 0, None), "other") == "do()"
 
 
 def test_values_are_shortened():

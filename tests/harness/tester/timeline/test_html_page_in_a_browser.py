@@ -153,9 +153,9 @@ def test_the_state_at_the_cursor_is_that_of_its_time(show):
 def test_where_nobody_sends_a_message_of_raft_no_role_is_shown(show):
     without = [event for event in journal() if not getattr(event, "method", "").startswith("Raft.")]
     page = show(read(without), link="#t=0.1")
-    assert [states(page)[server][:2] for server in "012"] == [["", ""]] * 3
+    assert [states(page)[server][:2] for server in "012"] == [["up", ""]] * 3
     page = show(read(without), link="#t=0.24")
-    assert [states(page)[server][0] for server in "012"] == ["-", "", ""]
+    assert [states(page)[server][0] for server in "012"] == ["-", "up", "up"]
     assert "follower" not in page.locator("#events").inner_text()
 
 

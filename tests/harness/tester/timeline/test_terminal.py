@@ -182,7 +182,7 @@ def test_a_client_is_told_by_whom():
     ]
     assert story(events) == ["c0 get('x') -> ('1', 1, 'OK'), told by 0", "c0 put('x', '2', 1) …"]
     line = table(events)[-1]
-    assert line.split()[1] == "c0", "where there is no Raft, there are no roles"
+    assert line.split()[1:3] == ["·", "c0"], "where there is no Raft, there are no roles"
 
 
 def test_what_follows_at_once_is_one_row():
@@ -261,7 +261,7 @@ def test_where_nobody_sends_a_message_of_raft_there_are_no_roles():
     events = [*booted("0", "1"), Faulted(1, "disconnect", "0"), Stopped(2, "1", 1, "crash"), Booted(3, "1", 2, 0, 0)]
     assert [span.role for span in read([*events, REFUSAL]).roles if span.lane == "1"] == ["F", "-", "F"]
     assert [span.role for span in read(events).roles if span.lane == "1"] == ["", "-", ""]
-    assert [line.split()[1:3] for line in table(events)[-2:]] == [["x", "-"], ["x", "1"]]
+    assert [line.split()[1:3] for line in table(events)[-2:]] == [["·x", "-"], ["·x", "·"]]
 
 
 def test_sides_of_a_partition_have_letters_and_a_bracket_spans_it():

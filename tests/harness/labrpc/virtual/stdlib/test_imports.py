@@ -23,7 +23,7 @@ from tests.harness.labrpc.virtual.stdlib.conftest import Run
         ("import os; os._exit(1)", "the test stops or crashes it"),
         ("import os.path; os.path.exists('x')", "os.path.exists: a server has no files"),
         ("import os; os.environ['X'] = '1'", "read-only"),
-        ("import sys; sys.path.append('x')", "raft/ and kvraft/"),
+        ("import sys; sys.path.append('x')", "the packages under test"),
         ("import sys; sys.setrecursionlimit(10)", "use a loop"),
         ("import sys; sys.nonsense", "sys.nonsense"),
         ("import logging; logging.basicConfig(filename='x')", "a server has no files"),

@@ -362,7 +362,7 @@ def test_another_secret_is_refused(folder, students):
         (["no-such", "--seeds", "seeds"], "no-such does not exist"),
         (["."], "choose the seeds with either --hidden-seed-file FILE"),
         ([".", "--seeds", "seeds", "--hidden-seed-file", "secret"], "choose the seeds with"),
-        ([".", "--seeds", "seeds", "--parts", "2E"], "there is no part 2E; there are 2A, 2B"),
+        ([".", "--seeds", "seeds", "--parts", "2E"], "there is no part 2E; there are 1A, 2A, 2B"),
         ([".", "--seeds", "seeds", "--runs", "4"], "4 runs of a test need as many seeds, and there are 3"),
         ([".", "--seeds", "seeds", "--course", "none.toml"], "none.toml cannot be read"),
         ([".", "--seeds", "seeds", "--submitted", "a", "--late-by-commit"], "both say how late a submission is"),

@@ -160,7 +160,7 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
         ('tables = [', 'tables = ["tool.black", ', "names tool.black of pyproject.toml, which no longer exists"),
         ('addopts_without = [', 'addopts_without = ["-q", ', "addopts no longer contain -q"),
         ('[modules."kvraft/lock.py"]', '[modules."kvraft/locks.py"]', "rules for exactly the modules under made"),
-        ('student = ["raft", "kvraft"]', 'student = ["raft"]', "rules for exactly the modules under made"),
+        ('student = ["raft", "kvraft",', 'student = ["raft",', "rules for exactly the modules under made"),
         ('student =', 'student', "tester/instructor/release/release.toml: "),
     ],
     ids=range(14),

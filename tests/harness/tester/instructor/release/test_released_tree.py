@@ -26,7 +26,7 @@ from tester.update.marker import MARKER, Marker, digest_of, marker_in
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
-MISSING = re.compile(r"[\w.]+ is not implemented yet; (?P<part>\d[A-D]): [^()]+.* \((raft|kvraft)/\w+\.py:\d+\)")
+MISSING = re.compile(r"[\w.]+ is not implemented yet; (?P<part>\d[A-D]): [^()]+.* \(\w+/\w+\.py:\d+\)")
 
 # Leader election and nothing more: no log, nothing saved. Each body takes the place of a `raise` in the skeleton.
 ELECTION = {

@@ -156,7 +156,7 @@ def test_names_are_offered_to_other_modules_only_if_they_stay():
         ({"docstrings": {"Client": "x"}}, "Client no longer exists"),
         ({"left_out": RULES.left_out | {"LIMIT"}}, "LIMIT is named twice"),
         ({"cut": {**RULES.cut, "LIMIT": Cut("2A", "x")}, "given": RULES.given - {"LIMIT"}}, "LIMIT is not a function"),
-        ({"cut": {**RULES.cut, "Server.ask": Cut("9Z", "answer")}}, "part '9Z' is not one of 2A"),
+        ({"cut": {**RULES.cut, "Server.ask": Cut("9Z", "answer")}}, "part '9Z' is not one of 1A, 2A"),
         ({"cut": {**RULES.cut, "Server.ask": Cut("2A", 'say "x"')}}, "not contain a double quote"),
         ({"cut": {**RULES.cut, "Server.ask": Cut()}}, "Server.ask would have an empty body"),
         ({"cut": {**RULES.cut, "Server.__init__": Cut(keep=("self.end = ends",))}}, "0 times, not once"),
