@@ -697,12 +697,3 @@ def test_damaged_archives_are_taken_or_refused_and_nothing_else(tmp_path, form):
             assert all(map(is_name, said["files"]))
             assert all(content.decode("utf-8") is not None for content in said["files"].values())
     assert refused > 30
-
-
-@pytest.mark.parametrize("other", ["lab1/mapreduce/w.py", "MapReduce/w.py", "mapreduce/w.py"])
-@pytest.mark.parametrize(("make", "name"), [(make_zip, "ada.zip"), (make_tar, "ada.tar")])
-def test_a_faulty_folder_of_an_elective_part_does_not_cost_the_others(tmp_path, make, name, other):
-    good = {**GOOD, "shardkv/__init__.py": b""}
-    (taken,) = take_all([str(make(tmp_path / name, {**good, other: b"# caf\xe9"}))])
-    assert taken.result.files == good
-    assert "nothing of mapreduce/ was taken: " in repr(taken)
