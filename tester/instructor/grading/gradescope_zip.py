@@ -29,7 +29,7 @@ from tester.run import reference_root
 __all__ = ["LEAST_MINUTES", "MOST_MINUTES", "SEED_S", "Settings", "autograder_zip", "minutes_needed"]
 
 SEED_S = {
-    "1A": 4,
+    "1A": 3,
     "2A": 3,
     "2B": 5,
     "2C": 12,
@@ -38,9 +38,9 @@ SEED_S = {
     "3B": 5,
     "4A": 15,
     "4B": 16,
-    "5A": 20,
-    "5B": 5,
-    "5C": 10,
+    "5A": 12,
+    "5B": 4,
+    "5C": 8,
 }
 """For each part, the CPU time in seconds to run all its tests once on a correct submission, sandboxed."""
 LEAST_MINUTES = 3
