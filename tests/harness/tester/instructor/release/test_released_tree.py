@@ -343,7 +343,8 @@ def test_every_option_and_file_in_the_readme_exists(lab):
     for command, said in helps(lab).items():
         assert f"`tester {command}" in text or command == "check-history"
         helped += said
-    for option in sorted(set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", text)) - {"--help"}):
+    ours = re.sub(r"`git [^`]*`", "", text)
+    for option in sorted(set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", ours)) - {"--help"}):
         assert option in helped, option
     for path in re.findall(r"\]\(([^):]+)\)", text):
         assert (lab / path).exists(), path
