@@ -129,6 +129,8 @@ class RaftCluster(Cluster):
     def next_leader(self, servers: Sequence[int]) -> int:
         """Waits for up to 5 s until one of `servers` leads, and returns it.
 
+        No other server may be able to lead them: a correct Raft may keep such a leader for ever.
+
         Raises:
             AssertionError: none does.
         """
@@ -144,10 +146,10 @@ class RaftCluster(Cluster):
             f"{self._overdue()}"
         )
 
-    def somebody_leads(self) -> bool:
-        """Whether a server leads within 5 s."""
+    def somebody_leads(self, servers: Sequence[int] | None = None) -> bool:
+        """Waits for up to 5 s until a server leads, or one of `servers`; returns whether one does."""
         try:
-            self.next_leader(range(self.n))
+            self.next_leader(range(self.n) if servers is None else servers)
         except AssertionError as error:
             if type(error) is not AssertionError:  # a crash, or a broken rule
                 raise

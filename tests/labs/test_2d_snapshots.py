@@ -172,7 +172,9 @@ def test_snapshot_late(raft_cluster):
             cluster.next_leader([1, 2])
             cluster.connect(0)
             cluster.one(cluster.command(), 3, retry=True)
-        leader = cluster.next_leader([1, 2])
+        leader = cluster.next_leader([1, 2, 0])
+        if leader == 0:
+            continue  # it was elected again
         cluster.network.cut(0, leader)  # it gets all entries, and the leader does not learn it
         cluster.server(leader).call("be_busy", 0.3)  # its snapshot comes when the others have applied more
         for _ in range(SNAPSHOT_INTERVAL):

@@ -114,7 +114,7 @@ def test_old_leader(replicated_kv_cluster):
 
 @part("4A", points=5)
 def test_half_cut_leader(replicated_kv_cluster):
-    """The leader loses one of its two followers, which is then elected by the other. A moment ago the old leader still
+    """The leader loses one of its two followers, which the other may then elect. A moment ago the old leader still
     heard from a majority. Its clients must not see old values all the same."""
     cluster = replicated_kv_cluster(servers=3)
     reader, writer = cluster.clerk(), cluster.clerk()
@@ -124,7 +124,7 @@ def test_half_cut_leader(replicated_kv_cluster):
         reader.get("k")  # this client knows the leader now
         others = [server for server in range(3) if server != leader]
         cluster.network.enable(leader, others[cluster.random.below(2)], False)
-        cluster.next_leader(others)
+        cluster.somebody_leads(others)  # with pre-votes nobody does, until the partition
         cluster.network.partition([leader, reader.name], [*others, writer.name])
         healing = cluster.now + 0.5
 

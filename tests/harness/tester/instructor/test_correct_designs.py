@@ -63,6 +63,18 @@ def test_what_a_variant_lacks_is_demanded(planted, name, test):
     assert "does next_index go back by one entry a rejection?" in str(error)
 
 
+@pytest.mark.parametrize(
+    ("name", "test", "seed"),
+    [
+        pytest.param("pre-vote", "test_half_cut_leader", 1, id="a leader keeps its place with one follower"),
+        pytest.param("preferred-leader", "test_snapshot_late", 2, id="a deposed leader is elected again"),
+        pytest.param("preferred-leader", "test_deaf_leader", 1, id="a deaf leader steps down and stands"),
+    ],
+)
+def test_no_test_demands_an_election_that_raft_does_not_promise(planted, name, test, seed):
+    assert attempt(test, seed, solution=planted[name]) is None
+
+
 class Candidacies:
     """A listener: who has stood in which term, and who came back from a crash in an older one."""
 
