@@ -1,6 +1,8 @@
 """What verdicts depend on, hashed: a run that is kept counts for as long as it would end the same.
 
 judge()                 the simulated world, the judge, the graded tests
+without_tests()         the same without the graded tests
+file_of_tests(FILE)     the graded tests in one file
 solution(RAFT, KVRAFT)  the code under test: of kvraft/ the lab's modules, without the service that stands on them
 
 What files say counts, not where they lie: when a module of the judge moves, nothing has to run again. Nor when a
@@ -22,7 +24,7 @@ import tester
 from labrpc.code.disk_cache import cached
 from tester.material import LABS, material_root
 
-__all__ = ["judge", "solution"]
+__all__ = ["file_of_tests", "judge", "solution", "without_tests"]
 
 _ROOMS = ("attempts", "judge", "porcupine", "programs")
 """Of `tester/`: what has a say in a verdict. The other rooms show runs, keep them or have them made."""
@@ -44,6 +46,18 @@ def judge(*more: str) -> str:
     Args:
         more: files in other rooms of `tester/` that have a say, too, as "grade/grading_options.py".
     """
+    labs = sorted((material_root() / LABS).rglob("test_*.py"))
+    return _digest(((path.name, path) for path in labs), without_tests(*more))
+
+
+def file_of_tests(file: Path) -> str:
+    """Of a file of graded tests. Such files do not import each other."""
+    return _digest([(file.name, file)])
+
+
+@functools.cache
+def without_tests(*more: str) -> str:
+    """As `judge`, without the graded tests. Other modules in their folder count, since any test may import them."""
     judge, world = Path(tester.__file__).parent, Path(labrpc.__file__).parent
     files = [
         *world.rglob("*.py"),
@@ -56,8 +70,8 @@ def judge(*more: str) -> str:
     def said() -> bytes:
         return "".join(sorted(hashlib.sha256(_without_places(each)).hexdigest() for each in sources)).encode()
 
-    labs = sorted((material_root() / LABS).rglob("*.py"))
-    return _digest(((path.name, path) for path in labs), cached(said, *sources).decode())
+    shared = sorted(path for path in (material_root() / LABS).rglob("*.py") if not path.match("test_*.py"))
+    return _digest(((path.name, path) for path in shared), cached(said, *sources).decode())
 
 
 def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:

@@ -28,7 +28,7 @@ from tester.instructor.correct_designs import REFERENCE, Variant
 from tester.instructor.matrix import passed_runs_file
 from tester.instructor.matrix.kept_results import Known, Results, Trial
 from tester.instructor.matrix.kill_matrix import check_arguments
-from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
+from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tester.instructor.matrix.run_missing import run_missing
 from tester.instructor.planted_changes import CORRECT
 from tester.parts import PARTS
@@ -110,7 +110,8 @@ def false_alarms(
     chosen = [variant for name, variant in designs.items() if not names or name in names]
     keys = {(name, schedule): key_of(variant, root) for name, variant in designs.items()}
     plans = list(_plans(chosen, parts or list(PARTS), runs, schedule))
-    results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, fresh={plan.subject for plan in plans} if fresh else ())
+    again = {plan.subject for plan in plans} if fresh else ()
+    results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, tests=keys_of_tests(), fresh=again)
     if record_file is not None:
         passed_runs_file.read(record_file, keys, results)
     ended = run_missing(err, root, results, plans, workers, describe=_describe)

@@ -2,7 +2,7 @@
 
     .raftlab/mutants/runs.jsonl     {"solution": "double-vote", "schedule": "mix", "key": "…", "test": …, "seed": 2, …}
 
-The key is a hash of the solution and of all code that can change a verdict. A line with another key is outdated and
+The key is made of hashes: of the judge, the solution and the test's file. A line with another key is outdated and
 does not count; nor does a line that is incomplete because the process was killed.
 """
 
@@ -46,12 +46,21 @@ class Results:
 
     Args:
         keys: the current key of each subject; results of these subjects under other keys are dropped.
+        tests: the current key of each test; likewise.
         fresh: the subjects whose runs are to be repeated. Their old results count until the new ones are there.
     """
 
-    def __init__(self, file: Path, keys: Mapping[Subject, str], *, fresh: Collection[Subject] = ()) -> None:
+    def __init__(
+        self,
+        file: Path,
+        keys: Mapping[Subject, str],
+        *,
+        tests: Mapping[str, str] | None = None,
+        fresh: Collection[Subject] = (),
+    ) -> None:
         self._file = file
         self.keys = keys
+        self.tests = tests or {}
         self._lock = threading.Lock()
         self._known: dict[Subject, dict[tuple[str, int], Trial]] = {subject: {} for subject in keys}
         lines = file.read_text(encoding="utf-8").splitlines() if file.exists() else []
@@ -72,10 +81,13 @@ class Results:
         except (ValueError, TypeError, KeyError, AttributeError):
             return False
         if subject in self.keys:
-            if key != self.keys[subject]:
+            if key != self._key(subject, trial):
                 return False
             self._known[subject][trial.test, trial.seed] = trial
         return True
+
+    def _key(self, subject: Subject, trial: Trial) -> str:
+        return self.keys[subject] + self.tests.get(trial.test, "")
 
     def known(self, subject: Subject) -> Known:
         """All results of `subject`."""
@@ -96,7 +108,9 @@ class Results:
     def add(self, subject: Subject, trial: Trial) -> None:
         """Adds one result, also to `file`; any thread may call it."""
         solution, schedule = subject
-        line = json.dumps({"solution": solution, "schedule": schedule, "key": self.keys[subject], **asdict(trial)})
+        line = json.dumps(
+            {"solution": solution, "schedule": schedule, "key": self._key(subject, trial), **asdict(trial)}
+        )
         with self._lock:
             for runs in (self._known[subject], self._again.get(subject, {})):
                 runs[trial.test, trial.seed] = trial

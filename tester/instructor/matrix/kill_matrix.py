@@ -19,7 +19,7 @@ from tester.instructor import mutants
 from tester.instructor.matrix.kept_results import Known, Results
 from tester.instructor.matrix.mutant_result import Finding
 from tester.instructor.matrix.mutants_page import SURVIVES, page, rates, table
-from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
+from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tester.instructor.matrix.run_missing import run_missing
 from tester.instructor.matrix.schedule_comparison import Row, compare, comparison_table
 from tester.instructor.mutants import Mutant
@@ -71,7 +71,7 @@ def kill_matrix(
     keys = {mutant.name: key_of(mutant, root) for mutant in chosen}
     plans = [_plan(mutant, name, runs=runs, full=full, all_parts=all_parts) for name in compared for mutant in chosen]
     subjects = {plan.subject: keys[plan.planted.name] for plan in plans}
-    results = Results(Path.cwd() / _RESULTS, subjects, fresh=subjects if fresh else ())
+    results = Results(Path.cwd() / _RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if fresh else ())
     if not run_missing(err, root, results, plans, workers, describe=_caught):
         return STOPPED
     all_findings = [Finding.of(plan, results.known(plan.subject)) for plan in plans]

@@ -1,9 +1,9 @@
 """Reads and writes a record of passed runs that is small enough to commit, so that other machines need not repeat them.
 
-    tests/correct/passed.json   [{"solution": "batching", "schedule": "mix", "key": "…", "passed": {"test_…": 100}}]
+    [{"solution": "batching", "schedule": "mix", "key": "…", "tests": ["…"], "passed": {"test_…": 100}}]
 
-The number means that the test has passed under all seeds from 1 to it. An entry counts only if its key is current, like
-the lines of `kept_results.py`. Failures are not recorded, so the next run finds them again.
+The number means that the test has passed under all seeds from 1 to it. An entry counts only if its key is current, and
+a test only if the current key of its file is among "tests". Failures are not recorded, so they are found again.
 """
 
 from __future__ import annotations
@@ -29,7 +29,8 @@ def read(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
     for subject, entry in _entries(file).items():
         if entry["key"] == keys.get(subject):
             for test, seeds in entry["passed"].items():
-                results.assume(subject, (Trial(test, seed) for seed in range(1, seeds + 1)))
+                if results.tests.get(test, "") in entry.get("tests", ()):
+                    results.assume(subject, (Trial(test, seed) for seed in range(1, seeds + 1)))
 
 
 def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
@@ -38,7 +39,14 @@ def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
     for subject, key in keys.items():
         if passed := _passed(results.known(subject)):
             solution, schedule = subject
-            entries[subject] = {"solution": solution, "schedule": schedule, "key": key, "passed": passed}
+            tests = sorted({results.tests.get(test, "") for test in passed})
+            entries[subject] = {
+                "solution": solution,
+                "schedule": schedule,
+                "key": key,
+                "tests": tests,
+                "passed": passed,
+            }
     written = file.with_suffix(".new")
     written.write_text(json.dumps(list(entries.values()), indent=1) + "\n", encoding="utf-8")
     written.replace(file)
@@ -51,6 +59,8 @@ def _entries(file: Path) -> dict[Subject, dict[str, Any]]:
         entries = json.loads(file.read_text(encoding="utf-8"))
         for entry in entries:
             if not isinstance(entry["key"], str) or not all(type(seeds) is int for seeds in entry["passed"].values()):
+                raise TypeError
+            if not isinstance(entry.get("tests", []), list):
                 raise TypeError
         return {(entry["solution"], entry["schedule"]): entry for entry in entries}
     except (ValueError, TypeError, KeyError, AttributeError, OSError):

@@ -8,10 +8,12 @@ from pathlib import Path
 from typing import Generic, Protocol, TypeVar
 
 from tester.attempts import code_fingerprint as fingerprint
+from tester.attempts.graded import graded_parts, graded_tests
 from tester.instructor.matrix.kept_results import Known, Subject, Trial
+from tester.material import material_root
 from tester.run import Options
 
-__all__ = ["Group", "PlannedRuns", "Planted", "key_of", "order"]
+__all__ = ["Group", "PlannedRuns", "Planted", "key_of", "keys_of_tests", "order"]
 
 P = TypeVar("P", bound="Planted")
 
@@ -39,8 +41,15 @@ class Planted(Protocol):
 
 
 def key_of(planted: Planted, root: Path) -> str:
-    """A hash of all that a run's result depends on: the solution, the simulator, the judge and the graded tests."""
-    return f"{fingerprint.judge()[:16]}-{planted.fingerprint(root)[:16]}"
+    """A hash of all that a run's result depends on beside its test: the solution, the simulator and the judge."""
+    return f"{fingerprint.without_tests()[:16]}-{planted.fingerprint(root)[:16]}"
+
+
+def keys_of_tests() -> dict[str, str]:
+    """Each graded test -> a hash of its file. So a change of one part's tests leaves the runs of the others valid."""
+    files = {test.name: test.file for part in graded_parts() for test in graded_tests(part)}
+    keys = {file: fingerprint.file_of_tests(material_root() / file)[:16] for file in set(files.values())}
+    return {test: keys[file] for test, file in files.items()}
 
 
 @dataclass(frozen=True)

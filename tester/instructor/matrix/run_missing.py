@@ -23,7 +23,7 @@ from tester.grade.jobs_and_outcomes import Job
 from tester.grade.progress import RunProgress
 from tester.grade.worker_pool import Limits, LocalPool, Lost, Task, Worker
 from tester.instructor.matrix.kept_results import Known, Results, Trial
-from tester.instructor.matrix.planned_runs import PlannedRuns, key_of
+from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests
 
 __all__ = ["run_missing"]
 
@@ -118,6 +118,6 @@ def _files(plan: PlannedRuns[Any], root: Path) -> dict[str, bytes]:
 
 def _check_code(plan: PlannedRuns[Any], root: Path, results: Results) -> None:
     """The worker has read the code by now: it must be the code that the results are stored for."""
-    fingerprint.judge.cache_clear()
-    if key_of(plan.planted, root) != results.keys[plan.subject]:
+    fingerprint.without_tests.cache_clear()
+    if key_of(plan.planted, root) != results.keys[plan.subject] or keys_of_tests() != results.tests:
         raise UsageError("the code has changed since this command began; run it again to test the new code")

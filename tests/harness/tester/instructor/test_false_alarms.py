@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -19,6 +20,7 @@ from tester.instructor import correct_designs
 from tester.instructor.correct_designs import Variant
 from tester.instructor.matrix import false_alarms, passed_runs_file, run_missing
 from tester.instructor.matrix.kept_results import Results, Trial
+from tester.instructor.matrix.planned_runs import keys_of_tests
 from tests.harness.conftest import ROOT
 
 RUNS = Path(".raftlab") / "false-alarms" / "runs.jsonl"
@@ -114,6 +116,27 @@ def test_a_record_is_of_passes_without_a_gap_on_the_code_as_it_is(tmp_path):
     assert [entry["schedule"] for entry in json.loads(file.read_text())] == ["pct", "mix"], "others' entries stay"
 
 
+def test_a_changed_file_of_tests_voids_only_its_own_runs(tmp_path):
+    record, subject = tmp_path / "passed.json", ("a", "mix")
+    keys, before = {subject: "1"}, keys_of_tests()
+    assert before["test_idle"] == before["test_re_election"] != before["test_backup"]
+    results = Results(tmp_path / "runs.jsonl", keys, tests=before)
+    for test in ("test_idle", "test_backup"):
+        results.add(subject, Trial(test, 1))
+    passed_runs_file.write(record, keys, results)
+
+    after = {**before, "test_idle": "changed"}
+    here, elsewhere = (Results(tmp_path / name, keys, tests=after) for name in ("runs.jsonl", "elsewhere.jsonl"))
+    passed_runs_file.read(record, keys, elsewhere)
+    assert list(here.known(subject)) == list(elsewhere.known(subject)) == [("test_backup", 1)]
+
+
+def test_no_file_of_graded_tests_imports_another():
+    files = sorted((ROOT / "tests" / "labs").glob("test_*.py"))
+    assert files
+    assert [file.name for file in files if re.search(r"^\s*(from|import) .*\btest_", file.read_text(), re.M)] == []
+
+
 def test_what_fails_is_told_with_the_command_that_replays_it(tmp_path, monkeypatch):
     """Of a Raft that votes twice, taken for a correct one."""
     odd = tmp_path / "odd"
@@ -147,16 +170,17 @@ def test_a_run_counts_until_its_design_changes(tmp_path):
 def test_the_judge_is_what_has_a_say():
     judge = fingerprint.judge()
     fingerprint.judge.cache_clear()
+    fingerprint.without_tests.cache_clear()
     assert fingerprint.judge() == judge
     assert fingerprint.judge("grade/grading_options.py") != judge
 
 
 def test_threads_may_ask_for_it_at_once(monkeypatch, tmp_path):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    fingerprint.judge.cache_clear()
+    fingerprint.without_tests.cache_clear()
     with ThreadPoolExecutor(4) as pool:
-        told = {each.result() for each in [pool.submit(fingerprint.judge.__wrapped__) for _ in range(8)]}
-    assert told == {fingerprint.judge()}
+        told = {each.result() for each in [pool.submit(fingerprint.without_tests.__wrapped__) for _ in range(8)]}
+    assert told == {fingerprint.without_tests()}
 
 
 @pytest.mark.parametrize(
