@@ -89,7 +89,10 @@ class CodeBundle:
         found = (module for package in SERVER_PACKAGES for module in modules_in(package, root / package))
         wanted = [(name, path) for name, path in found if not any(map(path.relative_to(root).is_relative_to, left_out))]
         if not wanted:
-            raise UsageError(f"no raft/ or kvraft/ package in {root}; --solution names the folder that holds them")
+            raise UsageError(
+                f"no raft/ or kvraft/ package in {root}, and no mapreduce/ or shardkv/; "
+                "--solution names the folder that holds them"
+            )
         return cls._of(wanted, programs, instrumented, None)
 
     @classmethod

@@ -40,6 +40,9 @@ _OF_PYTHON = frozenset(
 )
 """Modules whose objects hold nothing that a server changes."""
 
+_KEPT_BY_PYTHON = frozenset({"_abc_impl", "__annotate__", "__annotate_func__"})
+"""From Python 3.14 on, annotations are functions that close over their class's names."""
+
 
 class Definitions:
     """What `modules` hold now. What they import from elsewhere counts as fixed."""
@@ -110,4 +113,6 @@ def _is_same(space: Mapping[str, Any], names: tuple[str, ...], values: tuple[Any
 
 def _is_pythons(name: str, value: Any) -> bool:
     """Whether Python itself, or a decorator, keeps `value` under `name`, and code under test has no business there."""
-    return (name.startswith("__") and name.endswith("__") and type(value) is not FunctionType) or name == "_abc_impl"
+    return name in _KEPT_BY_PYTHON or (
+        name.startswith("__") and name.endswith("__") and type(value) is not FunctionType
+    )

@@ -362,5 +362,8 @@ def test_a_flipped_bit_gives_a_journal_or_a_value_error(place: int, bit: int) ->
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="this system has no /dev/full")
 def test_a_full_disk_is_reported_with_what_to_do(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tempfile, "TemporaryFile", lambda **_: open("/dev/full", "r+b"))  # noqa: SIM115
+    journal = Journal(spill_bytes=50)
     with pytest.raises(HarnessError, match=r"No space left on device; set TMPDIR"):
-        journal_of(EVENTS, spill_bytes=50)
+        for event in EVENTS:
+            journal.append(event)
+    journal.close()
