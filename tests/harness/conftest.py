@@ -17,6 +17,7 @@ from labrpc.random_streams import Streams
 from labrpc.virtual.untrusted_child import Bounds
 from tester.cluster import Cluster
 from tester.run import Options, Run
+from tests.harness.own_pytest import TEMPORARY_ROOT
 
 SNIPPET = "tests.harness.programs.snippet"
 ROOT = Path(__file__).parents[2]
@@ -54,6 +55,14 @@ class FixedDisturbance(Disturbance):
         self.mean_gap_steps = mean_gap_steps
         self.longest_stall_ns = longest_stall_ns
         self.longest_async_save_ns = longest_async_save_ns
+
+
+@pytest.fixture(scope="session", autouse=True)
+def own_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """A pytest that a test starts must not delete what earlier runs of these tests have left: that takes minutes."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv(TEMPORARY_ROOT, str(tmp_path_factory.mktemp("pytests")))
+        yield
 
 
 @pytest.fixture(params=["threads", "processes"])

@@ -36,6 +36,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from types import MappingProxyType
 
+from tests.harness.own_pytest import outside_of_pytest
+
 __all__ = [
     "DOCS",
     "GALLERY",
@@ -170,7 +172,7 @@ def of_kind(kind: str, *marks: str) -> list[Block]:
 
 def settings(tree: Path) -> dict[str, str]:
     """The environment of commands that are to find a tree's packages."""
-    kept = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST", "COV"))}
+    kept = outside_of_pytest()
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     added = {"PATH": path, "PYTHONPATH": str(tree), "COLUMNS": "100", "TERM": "dumb"}
     return {**kept, **added}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import getpass
 import importlib.util
 import io
 import re
@@ -317,3 +318,13 @@ def test_every_graded_test_is_in_the_crosswalk():
 )
 def test_output_is_compared_line_by_line(shown: tuple[str, ...], printed: str, wrong: Any):
     assert differs(shown, printed) == wrong
+
+
+def test_a_command_of_a_page_leaves_the_folders_of_other_pytests_alone(tmp_path):
+    old = tmp_path / f"pytest-of-{getpass.getuser()}"
+    for number in range(5):
+        (old / f"pytest-{number}").mkdir(parents=True)
+    (tmp_path / "test_folder.py").write_text("def test_folder(tmp_path):\n    assert tmp_path.is_dir()\n")
+    printed, code = run(ROOT, "pytest test_folder.py", folder=tmp_path, added={"TMPDIR": str(tmp_path)})
+    assert code == 0, printed
+    assert (old / "pytest-0").exists()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 import sys
@@ -18,6 +17,7 @@ from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import make_tree
 from tester.update.marker import MARKER, Marker, digest_of, marker_in
 from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import outside_of_pytest
 
 pytestmark = pytest.mark.xdist_group("packages")  # they share what is built
 
@@ -26,7 +26,7 @@ POINTS = sum(test.points for test in graded_tests("2A"))
 
 def run(*command: str | Path, folder: Path, expected: int = 0) -> str:
     """What a command prints in `folder`, where no other lab is in sight."""
-    kept = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHONPATH", "PYTEST", "COV"))}
+    kept = outside_of_pytest("PYTHONPATH")
     environment = {**kept, "COLUMNS": "100", "TERM": "dumb"}
     done = subprocess.run(
         command, cwd=folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False

@@ -6,7 +6,6 @@ import ast
 import importlib.metadata
 import importlib.util
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -24,6 +23,7 @@ from tester.instructor.release.write_release import write_release
 from tester.parts import PARTS
 from tester.update.marker import MARKER, Marker, digest_of, marker_in
 from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.solutions import plant_mutant
 
 MISSING = re.compile(r"[\w.]+ is not implemented yet; (?P<part>\d[A-D]): [^()]+.* \(\w+/\w+\.py:\d+\)")
@@ -107,7 +107,7 @@ def own(lab, tmp_path) -> Path:
 
 def run(lab: Path, *command: str, check: bool = True) -> str:
     """What a command prints that runs in the tree, with the tree's packages."""
-    kept = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST", "COV"))}
+    kept = outside_of_pytest()
     environment = {**kept, "PYTHONPATH": str(lab), "COLUMNS": "100", "TERM": "dumb"}
     done = subprocess.run(
         [sys.executable, *command], cwd=lab, env=environment, capture_output=True, text=True, check=False
@@ -298,7 +298,7 @@ def test_it_installs_into_a_fresh_environment(own, tmp_path):
     [folder] = (tmp_path / "venv" / "lib").glob("python*/site-packages")
     ours = [path for path in sys.path if path.endswith("site-packages")]
     (folder / "lab-needs.pth").write_text("\n".join(ours) + "\n")
-    kept = {name: value for name, value in os.environ.items() if name != "PYTHONPATH" and not name.startswith("PYTEST")}
+    kept = outside_of_pytest("PYTHONPATH")
     environment = {**kept, "PIP_NO_INDEX": "1", "PIP_DISABLE_PIP_VERSION_CHECK": "1"}
 
     def do(*command: str | Path, expected: int = 0) -> str:
