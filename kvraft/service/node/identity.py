@@ -58,7 +58,8 @@ def check_identity(settings: Settings) -> int:
             f"{settings.data} belongs to node {found.get('id')} of {found.get('nodes')} in cluster "
             f"{found.get('cluster')!r}, not to node {settings.id} of {settings.founding_size} in cluster "
             f"{settings.cluster!r}: a node that starts from another's state may vote twice or lose what it "
-            f"acknowledged. Name the right directory, or an empty one if the node is new"
+            f"acknowledged. Name the right directory, or an empty one if the node is new; if this directory is right, "
+            f"correct --id, --peers or --cluster"
         )
     if not log.is_dir():
         raise UsageError(
