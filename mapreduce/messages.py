@@ -30,7 +30,7 @@ class Task:
         number: among the tasks of its kind, from 0.
         attempt: differs each time that any task is handed out.
         file: the input of a map task.
-        maps, reduces: how many tasks of each kind the job has.
+        maps: how many map tasks the job has; `reduces` is the same for reduce tasks.
     """
 
     kind: Kind

@@ -53,7 +53,8 @@ shows under how many seeds the tests of each part have run:
 {seeds}
 
 {lacks}{measured}`make false-alarms SEEDS=100` makes the missing runs of the current code and updates this page.
-[passed.json](../tests/correct/passed.json) lists the runs for each test, from all machines.
+[passed.json](../tests/correct/passed.json) lists the runs for each test, from all machines. A change of the simulator
+or the judge voids all of them. A change of a solution, or of one part's tests, voids only their runs.
 """
 
 

@@ -100,6 +100,8 @@ def test_each_run_that_is_told_is_in_its_page(site, monkeypatch):
     [
         ("reference/raft", "raft.Raft.append_entries"),
         ("reference/kvraft", "kvraft.RSM.submit"),
+        ("reference/mapreduce", "mapreduce.Coordinator"),
+        ("reference/shardkv", "shardkv.Controller"),
         ("reference/labrpc", "labrpc.Persister.save"),
         ("reference/tester", "tester.raft_cluster.RaftCluster.one_leader"),
         ("reference/porcupine", "tester.porcupine.check_operations"),
