@@ -24,7 +24,6 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "one-waiting-thread-woken": ("test_many_elections", 1, "asked only 1 of the 6 others"),
     "vote-outlives-its-term": ("test_re_election", 1, "gave its vote to nobody in that term"),
     "same-timeout-for-all": ("test_many_elections", 1, "does each draw a new random timeout"),
-    "steps-down-after-one-silence": ("test_deaf_leader", 9, "times a leader stopped sending"),
     "wait-without-a-second-look": ("test_re_election", 1, "never asked for a vote in it"),
     "loop-variable-shared-by-threads": ("test_initial_election", 1, "has sent nothing to server 1"),
     "leader-is-no-copy": ("test_follower_failure", 1, "with its own copy 2 of 3, and does not commit it"),
@@ -114,6 +113,14 @@ def test_a_clue_tells_what_the_mistake_does(mistake, tmp_path):
         assert made.error is not None
         clues = [clue.text for clue in Evidence(made.run, made.error, test).clues]
     assert any(told in clue for clue in clues), clues
+
+
+def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
+    """No graded test fails for that alone."""
+    planted = mutants.find(ROOT / mutants.FOLDER, "steps-down-after-one-silence").plant(ROOT, tmp_path)
+    with attempt(graded_test("test_deaf_leader"), Run(9, Options(solution=planted))) as made:
+        clues = find_clues(Evidence(made.run, None, made.test.name).reading, "none of servers 0, 1 and 3 leads")
+    assert any("times a leader stopped sending" in clue.text for clue in clues), clues
 
 
 @pytest.mark.parametrize("test", ["test_backup", "test_figure8_unreliable", "test_lock_many_clients_unreliable"])
