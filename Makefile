@@ -48,8 +48,9 @@ demo: $(READY)
 demo-cluster: $(READY)
 	$(BIN)/kvraft scenario leader-churn --seconds 30 --rate 300
 
+# The limit is for tests that hang. The longest take a minute, and six times that on a busy machine.
 test: lint $(READY)
-	$(BIN)/pytest tests -n $(WORKERS) --dist loadgroup -rs
+	$(BIN)/pytest tests -n $(WORKERS) --dist loadgroup -rs --timeout 900
 
 lint: $(READY)
 	$(BIN)/ruff format --check .

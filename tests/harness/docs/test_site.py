@@ -43,7 +43,7 @@ def site(tmp_path_factory) -> Path:
         env={**os.environ, "PYTHONPATH": os.pathsep.join([str(ROOT), *sys.path]), "PYTHONDONTWRITEBYTECODE": "1"},
         capture_output=True,
         text=True,
-        timeout=240,
+        timeout=600,
         check=False,
     )
     assert made.returncode == 0, made.stderr

@@ -421,7 +421,7 @@ def test_a_sound_cluster_holds_and_leaves_nothing_behind(tmp_path):
         ],
         capture_output=True,
         text=True,
-        timeout=120,
+        timeout=600,
         env={**environment(), "TMPDIR": str(tmp_path)},
         cwd=ROOT,
         check=False,

@@ -44,7 +44,7 @@ def run_on(disk: Path, *, saves: int) -> subprocess.CompletedProcess[str]:
         text=True,
         cwd=ROOT,
         env={"TMPDIR": str(disk), "PATH": "/usr/bin:/bin", "PYTHONPATH": str(ROOT)},
-        timeout=120,
+        timeout=600,
         check=False,
     )
 
@@ -84,7 +84,7 @@ def test_without_any_place_the_error_says_what_to_set(small_disk):
         capture_output=True,
         text=True,
         env={"TMPDIR": "/proc", "PATH": "/usr/bin:/bin:/usr/sbin", "PYTHONPATH": str(ROOT)},
-        timeout=120,
+        timeout=600,
         check=False,
     )
     assert "set TMPDIR to a folder" in done.stderr, done.stderr

@@ -290,6 +290,6 @@ def test_a_test_that_is_ended_leaves_nothing(pytester, kill, number, told):
     judge = subprocess.Popen(command, cwd=pytester.path, stdout=subprocess.PIPE, start_new_session=True, text=True)
     wait_until(lambda: (pytester.path / "started").exists(), patience=120)
     kill(judge.pid, number)
-    output, _ = judge.communicate(timeout=120)
+    output, _ = judge.communicate(timeout=600)
     assert told in output
     check_that_nothing_is_left_of_forever(pytester.path)

@@ -58,13 +58,13 @@ class Session:
         command = [*(["-m", module] if module else self.command), *arguments]
         done = subprocess.run(
             [sys.executable, *command], cwd=self.folder, env=self.environment, input=typed, text=True,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=600,
         )  # fmt: skip
         return done.returncode, done.stdout
 
     def on_terminal(self, *arguments: str) -> pexpect.spawn:
         return pexpect.spawn(
-            sys.executable, [*self.command, *arguments], cwd=str(self.folder), env=self.environment, timeout=120,
+            sys.executable, [*self.command, *arguments], cwd=str(self.folder), env=self.environment, timeout=600,
             encoding="utf-8",
         )  # fmt: skip
 

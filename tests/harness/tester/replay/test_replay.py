@@ -68,7 +68,7 @@ def replay(tmp_path, monkeypatch):
             environment.pop(name, None)
         done = subprocess.run(
             [sys.executable, "-m", "tester", "replay", test, *arguments],
-            cwd=tmp_path, env=environment, input=commands, capture_output=True, text=True, timeout=120, check=False,
+            cwd=tmp_path, env=environment, input=commands, capture_output=True, text=True, timeout=600, check=False,
         )  # fmt: skip
         return done.returncode, done.stdout + done.stderr
 

@@ -120,7 +120,7 @@ def _run(root: Path, python: str = sys.executable) -> tuple[dict[str, Any], str]
     """results.json, and what only the instructor sees."""
     environment = {"PATH": os.environ["PATH"], "AUTOGRADER_ROOT": str(root), "AUTOGRADER_PYTHON": python}
     done = subprocess.run(
-        [root / "source" / "run_autograder"], env=environment, cwd=root, capture_output=True, text=True, timeout=240
+        [root / "source" / "run_autograder"], env=environment, cwd=root, capture_output=True, text=True, timeout=600
     )
     assert done.returncode == 0, done.stderr
     return json.loads((root / "results" / "results.json").read_text()), done.stdout + done.stderr
