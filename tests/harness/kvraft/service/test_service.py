@@ -322,7 +322,7 @@ def test_snapshots_bound_the_log_and_serve_those_who_were_away(local):
         eventually(lambda: node.store.index == leader.store.index)
         assert node.store._entries == leader.store._entries
         assert node.raft.log.last_included_index > 50
-        assert installed
+        eventually(lambda: installed)
         assert all(index == applied for index, applied in installed)
         # After a restart it begins with the snapshot that it was sent.
         cluster.stop(away)

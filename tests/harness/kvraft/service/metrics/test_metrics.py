@@ -244,7 +244,7 @@ def test_an_election_is_told_before_the_role_that_it_gives(local):
     cluster = local(1)
     cluster.stop(0)
     cluster.start(0, listeners=[Order()])
-    cluster.leader()
+    eventually(lambda: "leader" in told)  # listeners are told a moment after the node leads
     assert told[-2:] == ["won", "leader"]
 
 
