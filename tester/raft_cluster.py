@@ -129,7 +129,7 @@ class RaftCluster(Cluster):
     def next_leader(self, servers: Sequence[int]) -> int:
         """Waits for up to 5 s until one of `servers` leads, and returns it.
 
-        No other server may be able to lead them: a correct Raft may keep such a leader for ever.
+        Call it only if no other server can lead them: a correct Raft may keep such a leader for ever.
 
         Raises:
             AssertionError: none does.
