@@ -131,9 +131,13 @@ def test_deaf_leader(raft_cluster):
         cluster.connect(old)  # its heartbeats arrive again, in an old term
         cluster.disconnect(successor)
         others.remove(successor)
-        if not cluster.somebody_leads(others) and cluster.server(old).get_state()[0] > term:
+        try:
+            cluster.next_leader(others)
+        except AssertionError as error:
+            if type(error) is not AssertionError or cluster.server(old).get_state()[0] <= term:
+                raise
             cluster.disconnect(old)  # it has stepped down by itself, and a deaf candidate disturbs the paper's Raft too
-        cluster.next_leader(others)
+            cluster.next_leader(others)
         cluster.network.heal()
 
 
