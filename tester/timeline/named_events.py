@@ -1,4 +1,4 @@
-"""Finds the events that a verdict's sentence names: operations of clients, and who held or wrote a lock.
+"""Finds the events that a verdict's sentence names: operations of clients, answers to them, and who held a lock.
 
     "client c0's get('k') -> '0' (called at 2.38, returned at 2.39) needs …" --> its call and its return, and 2.39 s
 
@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from labrpc.codec import Record
+from labrpc.host_names import group_of
 from tester.judge.payload_decoding import err_of
 from tester.porcupine.explain import moment
 from tester.timeline.lock_holds import holds_of
@@ -24,6 +25,7 @@ _CALLED = re.compile(r"\bclient (c\d+)(?:/\d+)?'s (?:(?!\bclient c\d).)*?\(calle
 _HELD = re.compile(r"\bclerk (\d+) (?:got the lock|wrote .+) while clerk (\d+) held it")
 _WROTE = re.compile(r"\bclerk (\d+) wrote ('.*?'|\".*?\") into lock (.+?) while clerk (\d+) held it")
 _RETURNED = re.compile(r"^clerk (\d+)'s (\w+)\(")
+_ANSWERED = re.compile(r"^group (\d+) answered clerk (\d+)'s ")
 
 
 @dataclass(frozen=True)
@@ -48,13 +50,22 @@ class NamedEvents:
         if found:
             operations += [call for call in reading.calls if (call.host, call.name) == (f"c{found[1]}", found[2])][-1:]
         orders = {order for call in operations for order in _orders(call)}
-        return cls(frozenset({*orders, *_of_locks(verdict, reading)}), at)
+        return cls(frozenset({*orders, *_of_groups(verdict, reading), *_of_locks(verdict, reading)}), at)
 
 
 def _orders(call: Call) -> Iterator[int]:
     yield call.order
     if call.end is not None:
         yield call.end_order
+
+
+def _of_groups(verdict: str, reading: Reading) -> list[int]:
+    """The answer of a group that the verdict blames. It ended the run, so it is the group's last one to that clerk."""
+    found = _ANSWERED.match(verdict)
+    if not found:
+        return []
+    parties = found[1], f"c{found[2]}"
+    return [each.order for each in reading.messages.values() if (group_of(each.source), each.target) == parties][-1:]
 
 
 def _of_locks(verdict: str, reading: Reading) -> Iterator[int]:

@@ -91,6 +91,29 @@ def test_a_lock_s_holder_and_who_wrote_over_it_are_marked():
     assert any("c1 holds lock 'l' for 0.010 s" in line for line in shown)
 
 
+def test_the_answer_of_a_group_that_a_verdict_blames_is_shown_and_marked():
+    """It never reaches the clerk, so no row of an operation tells it."""
+
+    def get(at_ms, number, clerk, server, err):
+        asked = sent(at_ms, number, clerk, server, "KV.get", key="k")
+        answer = sent(at_ms + 2, number + 1, server, clerk, "KV.get", number, value="", version=0, err=err)
+        return [asked, Delivered((at_ms + 1) * MS, number), answer]
+
+    run = run_of(
+        [Booted(0, server, 1, 0, 0) for server in ("1.0", "2.0")],
+        get(10, 1, "c1", "2.0", "WRONG_GROUP"),
+        get(20, 3, "c1", "2.0", "NO_KEY"),
+        get(21, 5, "c0", "2.0", "OK"),
+        get(22, 7, "c1", "1.0", "OK"),
+    )
+    verdict = "group 2 answered clerk 1's get('k') with NO_KEY, though group 1 had answered with version 1"
+
+    [marked] = [str(line) for line in lines(read(run), width=160, verdict=verdict) if str(line).startswith("*  ")]
+
+    assert "0.0220" in marked
+    assert "2.0 answers c1's get('k')" in marked
+
+
 def test_a_lock_is_held_from_the_return_of_acquire_to_the_call_of_release():
     first, second, third = holds_of(read([*LOCKS, Stopped(120 * MS, "c0", 1, "crash")]))
     assert (first.clerk, first.start, first.end, first.released, first.shared) == ("c1", 20 * MS, 30 * MS, True, None)
@@ -99,6 +122,9 @@ def test_a_lock_is_held_from_the_return_of_acquire_to_the_call_of_release():
     assert second.shared == third.shared == (90 * MS, 120 * MS)
 
 
-@pytest.mark.parametrize("verdict", [STALE, TAKEN, "clerk 7 got the lock while clerk 8 held it", "clerk 9's get("])
+@pytest.mark.parametrize(
+    "verdict",
+    [STALE, TAKEN, "clerk 7 got the lock while clerk 8 held it", "clerk 9's get(", "group 3 answered clerk 9's get("],
+)
 def test_what_is_not_in_the_run_is_not_marked(verdict):
     assert NamedEvents.of(verdict, read(run_of())) == NamedEvents()
