@@ -58,6 +58,17 @@ def test_the_readme_is_short():
     assert "$ pytest -m 2A " in "\n".join(lines[:25])
 
 
+def test_the_headline_figures_are_those_of_their_pages():
+    readme = (ROOT / "README.md").read_text()
+    mutants, alarms = ((ROOT / "docs" / name).read_text() for name in ("mutants.md", "false-alarms.md"))
+    [(count, caught, at_once)] = re.findall(r"^\| all \| (\d+) \| (\d+) .*\| (\d+) \|$", mutants, re.MULTILINE)
+    [runs] = re.findall(r"^None of ([\d,]+) runs failed", alarms, re.MULTILINE)
+    solutions = len(re.findall(r"^\| \[", alarms, re.MULTILINE))
+
+    assert f"{caught} of {count} [planted mistakes](docs/mutants.md), {at_once} of them" in readme
+    assert f"none in {runs} runs on [{solutions} correct solutions]" in readme
+
+
 def test_the_readme_counts_the_graded_tests_of_each_part():
     rows = re.findall(r"^\| ([1-5][A-D]) \|.*\| (\d+) \|$", (ROOT / "README.md").read_text(), re.MULTILINE)
     tests = {}
