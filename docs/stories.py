@@ -279,11 +279,9 @@ def lines_of(part: str, table: Mapping[str, Mapping[str, Sequence[str]]]) -> str
                 raise UsageError(f"stories.toml, lines of {part}: {file} has no {name} any more")
         counts[file] = sum(functions[name] for name in names)
     each = ", ".join(f"{count} in `{file}`" for file, count in counts.items())
-    if len(counts) == 1:
-        each = f"in `{file}`"
-    return (
-        f"The reference takes {sum(counts.values())} lines for it, without comments, docstrings and blanks: {each}.\n"
-    )
+    where = f" in `{file}`" if len(counts) == 1 else f": {each}"
+    total = sum(counts.values())
+    return f"Without comments, docstrings and blank lines, the reference takes {total} lines for this part{where}.\n"
 
 
 @functools.cache

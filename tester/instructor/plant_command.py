@@ -25,13 +25,13 @@ def register(app: typer.Typer) -> None:
 def plant(
     name: Annotated[str, typer.Argument(help="The mutant: a file's name in tests/mutants.", show_default=False)],
     folder: Annotated[
-        Path, typer.Argument(help="The folder in which to write the changed raft/ and kvraft/.", show_default=False)
+        Path, typer.Argument(help="The folder in which to write the changed packages.", show_default=False)
     ],
 ) -> None:
     """Copy the reference into a folder, with one mistake planted in it.
 
     Pass the folder to pytest --solution to see the tests catch the mistake.
-    docs/mutants.md lists all mistakes; docs/gallery shows ten of them at work.
+    docs/mutants.md lists all mistakes; docs/gallery shows common ones at work.
 
     For example: tester plant double-vote .raftlab/planted/double-vote
     """

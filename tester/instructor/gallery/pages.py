@@ -24,7 +24,7 @@ _LEGEND = (
 _INDEX = """\
 # {count} mistakes
 
-Many people have made these mistakes when they wrote a Raft. Each page plants one in the reference and shows a failing
+These mistakes are easy to make in a Raft or in a store on it. Each page plants one in the reference and shows a failing
 run of a graded test, shrunk to the few faults and decisions that the failure needs. First read the verdict and look for
 the cause in the timeline; then read on.
 
@@ -40,7 +40,7 @@ _PAGE = """\
 
 > “{misconception}”
 
-It {title}. Part {part}; see {section}.
+This code {title}. Part {part}; see {section}.
 
 ```diff
 {difference}

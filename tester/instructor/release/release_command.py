@@ -38,9 +38,9 @@ def release_command(
 ) -> None:
     """Make the tree that students are given.
 
-    Students get the lab, the graded tests and their docs, and skeletons of raft/
-    and kvraft/. A skeleton keeps signatures, messages and the code that is given;
-    each method that students write raises NotImplementedError and names its part.
+    Students get the lab, the graded tests and their docs, and skeletons of the
+    packages that they write. A skeleton keeps signatures, messages and the code
+    that is given; each other method raises NotImplementedError and names its part.
     The reference, the planted mistakes and the gallery are left out.
 
     tester/instructor/release/release.toml decides about every file and every
