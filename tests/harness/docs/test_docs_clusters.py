@@ -146,6 +146,18 @@ def test_what_a_page_says_of_a_run_that_failed(block, tmp_path):
     check(tree, block)
 
 
+def test_the_lines_that_the_journal_s_page_shows_are_those_of_its_run(tmp_path):
+    shown = [line for block in of_kind("json") if block.page.name == "journal.md" for line in block.text.splitlines()]
+    tree = checkout(tmp_path / "lab")
+    run(tree, "tester plant double-vote planted")
+    run(tree, "pytest -p no:cacheprovider -k test_many_elections --seed 2 --solution planted")
+
+    head, *events = run(tree, "tester export --out -")[0].splitlines()
+
+    assert head.startswith(shown[0].removesuffix("null}"))
+    assert [event for event in events if event in shown] == shown[1:]
+
+
 @pytest.fixture
 def copy(tmp_path) -> Path:
     """The whole project."""

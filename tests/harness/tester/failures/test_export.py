@@ -175,7 +175,7 @@ def test_the_schema_refuses_other_formats(validator):
 
 def test_the_schema_in_the_docs_is_up_to_date():
     kept = json.loads((DOCS / "journal.schema.json").read_text(encoding="utf-8"))
-    assert kept == schema(), "write it anew: python -m tester.export_jsonl > docs/journal.schema.json"
+    assert kept == schema(), "write it anew: python -m tester.failures.export_jsonl > docs/journal.schema.json"
 
 
 def test_the_docs_list_exactly_the_existing_kinds_and_fields():
