@@ -31,6 +31,8 @@ ROOT = Path(__file__).parent.parent
 SEEDS = {"2A": 20, "2B": 8, "2C": 2, "2D": 4, "3A": 8, "3B": 5, "4A": 1, "4B": 1}
 """How many seeds of each part take some seconds."""
 REPETITIONS = 3
+SHORT_PAIRS = 9
+"""Repetitions of a run that is shorter than the start of pytest."""
 LONGEST = "test_snapshot_unreliable_recover_concurrent_partition_linearizable"
 
 
@@ -67,11 +69,16 @@ def failing_seconds(folder: Path) -> float:
     """Wall seconds of a failing run of part 2A with its report. The start of pytest is not counted."""
     solution = mutants.load(ROOT / "tests" / "mutants" / "double-vote.toml").plant(ROOT, folder / "double-vote")
     command = ("-k", "test_many_elections", "--seed", "2", "--solution", str(solution), "--keep-no-failures")
+    pairs = [(_wall_seconds(*command, code=1), _wall_seconds(*command, "--collect-only")) for _ in range(SHORT_PAIRS)]
+    # The least time of each kind counts. The least difference would be that of the pair with the slowest start.
+    failing, start = (min(times) for times in zip(*pairs, strict=True))
+    return failing - start
+
+
+def _wall_seconds(*options: str, code: int = 0) -> float:
     began = time.perf_counter()
-    _pytest(*command, "--collect-only")
-    collected = time.perf_counter()
-    _pytest(*command, code=1)
-    return (time.perf_counter() - collected) - (collected - began)
+    _pytest(*options, code=code)
+    return time.perf_counter() - began
 
 
 def _pytest(*options: str, code: int = 0) -> None:
@@ -88,7 +95,7 @@ def main() -> None:
         table.add_row(f"the journal, in part {part}", f"{journal_share(part):.0%} of run time", "at most 25 %")
     with TemporaryDirectory() as name:
         folder = Path(name)
-        seconds = min(failing_seconds(folder / str(number)) for number in range(REPETITIONS))
+        seconds = failing_seconds(folder)
         table.add_row("a failing run of 2A and its report", f"{seconds:.2f} s", "at most 1 s")
         _pytest("-k", LONGEST, "--seed", "1", "--journal", name)
         journal = folder / JOURNAL_FILE.format(test=LONGEST, seed=1, number=0)
