@@ -40,8 +40,8 @@ def release_command(
 
     Students get the lab, the graded tests and their docs, and skeletons of the
     packages that they write. A skeleton keeps signatures, messages and the code
-    that is given; each other method raises NotImplementedError and names its part.
-    The reference, the planted mistakes and the gallery are left out.
+    that is given; every other method raises NotImplementedError and names its
+    part. The reference, the planted mistakes and the gallery are left out.
 
     tester/instructor/release/release.toml decides about every file and every
     public name. The release stops at anything that it does not mention, so
