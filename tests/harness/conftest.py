@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import signal
 import textwrap
@@ -37,6 +38,10 @@ Lab = Callable[..., Cluster]
 
 settings.register_profile("any machine", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("any machine")  # on a slow machine, tests must not fail for their time
+
+# A worker that has run the service's tests forks later, for a terminal or to read a submission. By default gRPC starts
+# threads in the child, which abort it when it closes their files. gRPC reads this once, so it is set before any test.
+os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
 
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # a shell ignores it in the background, and tests send it
     signal.signal(signal.SIGINT, signal.default_int_handler)
