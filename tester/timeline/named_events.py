@@ -1,4 +1,4 @@
-"""Finds the events that a verdict's sentence names: operations of clients, answers to them, and who held a lock.
+"""Finds the events that a verdict names: operations of clients, answers to them, and who held or wrote a lock.
 
     "client c0's get('k') -> '0' (called at 2.38, returned at 2.39) needs …" --> its call and its return, and 2.39 s
 
@@ -60,7 +60,7 @@ def _orders(call: Call) -> Iterator[int]:
 
 
 def _of_groups(verdict: str, reading: Reading) -> list[int]:
-    """The answer of a group that the verdict blames. It ended the run, so it is the group's last one to that clerk."""
+    """The answer that the verdict blames. It ended the run, so it is the last message from that group to that clerk."""
     found = _ANSWERED.match(verdict)
     if not found:
         return []
