@@ -1,6 +1,6 @@
 """Chooses the graded files of one submission, whatever it came in.
 
-    Source --files_of--> raft/**/*.py and kvraft/**/*.py, the paths of all other files, notes for the student
+    Source --files_of--> raft/**/*.py, kvraft/**/*.py, …, the paths of all other files, notes for the student
 
 These folders are at its top or one folder down. A submission that is malicious or ambiguous is refused, with a reason.
 """
@@ -13,7 +13,7 @@ import unicodedata
 from collections.abc import Iterable, Iterator, Sequence
 
 from tester.grade.folders_and_archives import ARCHIVES, MOST_FILE, Kind, Member, Refused, Source
-from tester.grade.submission_names import PACKAGES, is_name
+from tester.grade.submission_names import PACKAGES, folder_list, is_name
 from tester.parts import ELECTIVE
 
 __all__ = [
@@ -37,7 +37,7 @@ _UTF_8 = ("utf-8", "utf8", "utf_8", "utf-8-sig")
 
 
 class NothingToGrade(Refused):
-    """There is no raft/ and no kvraft/ with Python files where they are looked for."""
+    """None of the graded packages has Python files where they are looked for."""
 
 
 def one_line(text: str) -> str:
@@ -93,7 +93,7 @@ def _files_among(source: Source, members: Sequence[Member]) -> tuple[dict[str, b
             left_out.append(member.path)
     _check_clashes(wanted)
     if len(wanted) > MOST_FILES:
-        raise Refused(f"it has {len(wanted)} Python files in raft/ and kvraft/; at most {MOST_FILES} are allowed")
+        raise Refused(f"it has {len(wanted)} Python files to grade; at most {MOST_FILES} are allowed")
     contents = source.read(set(wanted.values()))
     files = {path: contents[wanted[path]] for path in sorted(wanted)}
     if sum(map(len, files.values())) > MOST_TOTAL:
@@ -140,7 +140,7 @@ def _alike(text: str) -> str:
 
 
 def _root_of(members: Sequence[Member]) -> str:
-    """The folder that contains raft/ and kvraft/, with a trailing /; "" if they are at the top.
+    """The folder that contains the graded packages, with a trailing /; "" if they are at the top.
 
     Raises:
         Refused: there is no such folder, or there are several.
@@ -172,7 +172,9 @@ def _root_of(members: Sequence[Member]) -> str:
         archives = [member.path for member in members if member.path.lower().endswith((*ARCHIVES, *OTHER_ARCHIVES))]
         if archives:
             hint += f"; archives inside it, such as {archives[0]!a}, are not opened"
-        raise NothingToGrade(f"there are no Python files in raft/ or kvraft/ at its top or one folder down{hint}")
+        raise NothingToGrade(
+            f"there are no Python files in {folder_list(PACKAGES)} at its top or one folder down{hint}"
+        )
     if "" in found:
         elsewhere = [root for root in found if root and found[root] - found[""]]
         if elsewhere:
@@ -183,12 +185,12 @@ def _root_of(members: Sequence[Member]) -> str:
         return ""
     if len(found) > 1:
         where = " and ".join(sorted(found)[:3])
-        raise Refused(f"raft/ or kvraft/ is in several folders, {where}: hand in only one")
+        raise Refused(f"{folder_list(set().union(*found.values()))} is in several folders, {where}: hand in only one")
     return next(iter(found))
 
 
 def _projects(members: Sequence[Member]) -> set[str]:
-    """Folders that contain raft/ or kvraft/. They may be called raft themselves, like a clone of a repository Raft."""
+    """Folders that contain a graded package. They may be called raft themselves, like a clone of a repository Raft."""
     code = {member.path for member in members if member.kind is Kind.FILE and member.path.endswith(".py")}
     inside = re.compile(rf"((?:[^/]+/)?[^/]+)/(?:{'|'.join(PACKAGES)})/")
     found = {match[1] for match in map(inside.match, code) if match}
@@ -203,7 +205,7 @@ def _is_wanted(member: Member) -> bool:
     """Whether a file is graded. Its path begins at the submission's root.
 
     Raises:
-        Refused: it is in raft/ or kvraft/, but is not allowed there.
+        Refused: it is in a graded package, but is not allowed there.
     """
     path, parts = member.path, member.path.split("/")
     if parts[0] not in PACKAGES or is_passed_over(parts):

@@ -35,7 +35,7 @@ from tester.grade.grades_database import FILE as GRADES
 from tester.grade.jobs_and_outcomes import Refusal, Submission
 from tester.grade.limited_process import Overrun, apart
 from tester.grade.one_for_each_student import Taken, one_for_each_student, one_of
-from tester.grade.submission_names import PACKAGES, readable, safe_name
+from tester.grade.submission_names import PACKAGES, folder_list, readable, safe_name
 
 __all__ = ["MOST_FILES", "Taken", "digest_of", "doubtful", "passed_over", "take_all", "take_folder"]
 
@@ -164,7 +164,9 @@ def _take_entries(folder: Path) -> Iterator[Taken]:
     owners = _owners([entry.name for entry in _entries(folder)], folder.resolve().name, lambda: FolderSource(folder))
     entries = [entry for entry in _entries(folder) if _may_be_submitted(entry) or entry.name in owners]
     if not entries:
-        raise UsageError(f"{folder} contains no submission: no raft/ or kvraft/, and no folder, archive or repository")
+        raise UsageError(
+            f"{folder} contains no submission: no {folder_list(PACKAGES)}, and no folder, archive or repository"
+        )
     for entry in entries:
         if entry.is_symlink():
             taken = [_refusal(entry.name, "it is a symbolic link")]
@@ -374,7 +376,7 @@ def _compared(taken: Taken, beside: Submission | Refusal) -> Taken:
 
 
 def _take_student(folder: Path) -> Taken:
-    """Reads a student's folder. If it has no raft/ or kvraft/, the hand-in is an archive in it."""
+    """Reads a student's folder. If it has no graded package, the hand-in is an archive in it."""
     name = folder.resolve().name
 
     def look() -> dict[str, Any]:

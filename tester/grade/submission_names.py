@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 import re
 import unicodedata
+from collections.abc import Collection
 
 from labrpc.code.bundle import SERVER_PACKAGES
 
-__all__ = ["PACKAGES", "alike", "is_name", "readable", "safe_name"]
+__all__ = ["PACKAGES", "alike", "folder_list", "is_name", "readable", "safe_name"]
 
 PACKAGES = SERVER_PACKAGES
 """Only the Python files in these folders of a submission are graded."""
@@ -18,6 +19,12 @@ _MOST_NAME = 100
 _WORD = r"[A-Za-z_][A-Za-z0-9_]{0,99}"
 _NAME = re.compile(rf"(?:{'|'.join(PACKAGES)})(?:/{_WORD}){{0,{_MOST_DEPTH}}}/{_WORD}\.py")
 _UNSAFE = re.compile(r"[^A-Za-z0-9._@+-]")
+
+
+def folder_list(packages: Collection[str]) -> str:
+    """Some of `PACKAGES` as alternatives in a message: "raft/, kvraft/ or shardkv/"."""
+    *others, last = (f"{package}/" for package in PACKAGES if package in packages)
+    return f"{', '.join(others)} or {last}" if others else last
 
 
 def is_name(name: str) -> bool:
