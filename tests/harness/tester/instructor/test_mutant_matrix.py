@@ -69,12 +69,13 @@ def kept() -> list[dict]:
 
 
 @pytest.mark.parametrize("path", MUTANTS, ids=lambda path: path.stem)
-def test_every_mutant_fits_the_reference_and_compiles(path, tmp_path):
+def test_every_mutant_fits_the_reference_and_compiles(path):
     mutant = mutants.load(path)
-    changed = (mutant.plant(ROOT, tmp_path) / mutant.file).read_text()
+    changed = mutant._solution(ROOT).changed_files()
     base = ROOT / CORRECT / mutant.of if mutant.of else ROOT
-    assert changed != (base / mutant.file).read_text()
-    compile(changed, mutant.file, "exec")
+    assert changed[mutant.file] != (base / mutant.file).read_text()
+    for file, text in changed.items():
+        compile(text, file, "exec")
     assert not mutant.title.endswith("."), "a title goes on in a sentence"
     assert mutant.misconception.endswith((".", "?")), "a misconception is a sentence"
 

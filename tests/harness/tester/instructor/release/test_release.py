@@ -114,18 +114,15 @@ def leave(project: Path, *files: str) -> None:
         (project / file).write_text("")
 
 
-@pytest.mark.parametrize(
-    "left",
-    [
+def test_what_editors_systems_and_tools_leave_is_no_part_of_the_project(project, manifest):
+    leave(
+        project,
         ".DS_Store", "labrpc/._codec.py", "docs/Thumbs.db", "docs/desktop.ini", "docs/Icon\r",
         ".vscode/settings.json", "tester/judge/.idea/x.xml", "raftlab.iml", "tester/judge/.answers.py.swp",
         "labrpc/codec.py~", "labrpc/#codec.py#", "labrpc/codec.py.orig", "tests/labs/test_2a_election.py.bak",
         ".coverage", "htmlcov/index.html", ".tox/py312/x", "tests/labs/__pycache__/x.pyc", ".python-version", ".envrc",
         "node_modules/x/index.js", ".venv-3.12/lib/x.py", ".raftlab/x", ".git/config", "raftlab.egg-info/PKG-INFO",
-    ],
-)  # fmt: skip
-def test_what_editors_systems_and_tools_leave_is_no_part_of_the_project(project, manifest, left):
-    leave(project, left)
+    )  # fmt: skip
     assert load_manifest(project).files == manifest.files
 
 
