@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -41,15 +40,16 @@ def planted(tmp_path_factory) -> dict[str, Path]:
     return {name: variant.plant(ROOT, tmp_path_factory.mktemp("variants") / name) for name, variant in VARIANTS.items()}
 
 
-def sampled_runs() -> Iterator[tuple[str, str]]:
-    """(design, test). The many Rafts take turns, so each runs every second test; `make false-alarms` runs all."""
-    for turn, (name, variant) in enumerate(VARIANTS.items()):
-        tests = [test.name for part in variant.parts for test in graded_tests(part) if test.name in SAMPLE]
-        for test in tests[turn % 2 :: 2] if "2A" in variant.parts else tests:
-            yield name, test
-
-
-@pytest.mark.parametrize(("name", "test"), list(sampled_runs()))
+@pytest.mark.parametrize(
+    ("name", "test"),
+    [
+        (name, test.name)
+        for name, variant in VARIANTS.items()
+        for part in variant.parts
+        for test in graded_tests(part)
+        if test.name in SAMPLE
+    ],
+)
 def test_a_correct_solution_of_another_design_passes(planted, name, test):
     assert attempt(test, 1, solution=planted[name]) is None
 
