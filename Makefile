@@ -49,7 +49,7 @@ demo-cluster: $(READY)
 	$(BIN)/kvraft scenario leader-churn --seconds 30 --rate 300
 
 # The limit is for tests that hang. The longest take a minute, and six times that on a busy machine.
-# The tests write gigabytes of small files. Deleting them at once is much faster than in a later run, from the disk.
+# The tests write gigabytes of small files. A test that passes deletes its own: a later run would take minutes.
 test: lint $(READY)
 	$(BIN)/pytest tests -n $(WORKERS) --dist loadgroup -rs --timeout 900 -o tmp_path_retention_policy=failed
 

@@ -185,7 +185,8 @@ def _root_of(members: Sequence[Member]) -> str:
         return ""
     if len(found) > 1:
         where = " and ".join(sorted(found)[:3])
-        raise Refused(f"{folder_list(set().union(*found.values()))} is in several folders, {where}: hand in only one")
+        packages = set().union(*found.values())
+        raise Refused(f"{folder_list(packages)} is in several folders, {where}: hand in only one")
     return next(iter(found))
 
 
