@@ -44,6 +44,8 @@ class AnswerRules:
         self._probe = probe
         self._requests: dict[int, tuple[Record, str]] = {}
         """Message number of a request -> (the request, its target)."""
+        self._leased: set[int] = set()
+        """Those of the requests that have arrived while their target was allowed to ignore candidates."""
         self._replies: dict[int, int] = {}
         """Message number of a reply in flight -> that of its request."""
         self._led: dict[str, int] = {}
@@ -77,16 +79,25 @@ class AnswerRules:
                 return
             self._requests[event.message] = body, event.target
         elif kind is Delivered:
-            self._requests.pop(self._replies.pop(event.message, 0), None)
+            self._forget(self._replies.pop(event.message, 0))
             body, target = self._requests.get(event.message, (None, ""))
             if body is not None and "candidate_id" not in body.fields:
                 self._led[target] = event.at
                 self._leaders_term[target] = max(body.term, self._leaders_term.get(target, 0))
+            elif body is not None and self._has_lease(target, event.at):
+                self._leased.add(event.message)
         elif kind is Faulted and event.kind == "resume":
             self._led[event.detail] = event.at
         elif kind is Dropped:
-            self._requests.pop(event.message, None)
+            self._forget(event.message)
             self._replies.pop(event.message, None)
+
+    def _forget(self, request: int) -> None:
+        self._requests.pop(request, None)
+        self._leased.discard(request)
+
+    def _has_lease(self, server: str, at: int) -> bool:
+        return at - self._led.get(server, -_LEASE_NS) < _LEASE_NS
 
     def _on_reply(self, event: Sent, reply: Record, request: Record) -> None:
         server = event.source
@@ -112,13 +123,14 @@ class AnswerRules:
     def _check_term(self, event: Sent, reply: Record, request: Record) -> None:
         """An answer may say an older term than the server is in, which does no harm. Its disk says what it is in."""
         server = event.source
-        if event.method == _VOTE and event.at - self._led.get(server, -_LEASE_NS) < _LEASE_NS:
+        # It decided at some time between the request's arrival and now: the answer may have waited for the disk.
+        if event.method == _VOTE and (event.reply_to in self._leased or self._has_lease(server, event.at)):
             return
         saved = self._probe.saved_term(int(server), event.method, request)
         if saved is not None and saved < request.term:
             self._violation(
                 f"server {server} answered {_KINDS[event.method]} of term {request.term} with term {reply.term}, and "
-                f"is still in term {saved} (Fig. 2, All Servers: who hears of a newer term enters it)"
+                f"is still in term {saved} (Fig. 2, All Servers: a server must enter a newer term that it hears of)"
             )
 
     def _violation(self, text: str) -> None:

@@ -15,8 +15,9 @@ from msgspec import Struct
 
 from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
-from labrpc.journal import Booted, Delivered, Dropped, Faulted, Sent
+from labrpc.journal import Booted, Delivered, Dropped, Faulted, Saved, Saving, Sent
 from tester.judge.payload_decoding import message_body
+from tester.judge.send_delays import SendDelays
 
 __all__ = ["ElectionTimers"]
 
@@ -24,7 +25,7 @@ _AT_ONCE_NS = 50_000_000
 """No election timeout is that short: heartbeats come more often, and only 30 a second are allowed."""
 
 _TWICE_NS = 20_000_000
-"""Less than an election timeout, even if the first of two candidacies is seen late since its term was being saved."""
+"""Less than an election timeout, even if the first of two candidacies is seen late because a thread was stalled."""
 
 _OVERDUE_NS = 2_500_000_000
 """No election timeout is that long: the tests wait 5 s for a leader, and several elections may be needed."""
@@ -37,6 +38,15 @@ class _Request(Struct, gc=False):
     term: int
     arrived: int
     """In ns; -1 while it is under way."""
+
+
+class _Candidacy(Struct, gc=False):
+    """A server stood in `term` at some time from `earliest` to `seen`, when it sent its first vote request."""
+
+    term: int
+    earliest: int
+    seen: int
+    asked: set[str]
 
 
 class _Restart(Struct, gc=False):
@@ -60,8 +70,9 @@ class ElectionTimers:
         self._requests: dict[int, _Request] = {}
         """Message number of a request without an answer -> what is known of it."""
         self._restarts: dict[str, _Restart] = {}
-        self._stood: dict[str, tuple[int, int]] = {}
-        """server -> (the last term in which it stood, when)."""
+        self._stood: dict[str, _Candidacy] = {}
+        """server -> its latest candidacy."""
+        self._delays = SendDelays(shortest_break_ns=_AT_ONCE_NS)
         self._voted: dict[str, int] = {}
         """server -> the last term in which it gave its vote. To give it again, since the answer may be lost, need not
         begin the timer anew."""
@@ -77,10 +88,11 @@ class ElectionTimers:
         self._paper_only = True
         """False once servers have used messages of their own. One may ask a server to stand at once."""
 
-    observes = Sent, Delivered, Dropped, Booted, Faulted
+    observes = Sent, Delivered, Dropped, Booted, Faulted, Saving, Saved
 
     def observe(self, event: Any) -> None:
         """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
+        self._delays.observe(event)
         kind = type(event)
         if kind is Sent:
             if event.method == _VOTE or event.method in _FROM_LEADERS:
@@ -108,15 +120,23 @@ class ElectionTimers:
             return
         if fields.get("pre_vote"):
             self._paper_only = False
-        stood = self._stood.get(event.source, (0, 0))
-        if not self._paper_only or stood[0] >= term:
+        if not self._paper_only:
             return
-        self._stood[event.source] = term, event.at
+        stood = self._stood.get(event.source) or _Candidacy(0, 0, 0, set())
+        if term > stood.term:
+            self._stood[event.source] = _Candidacy(term, self._delays.waiting_since(event), event.at, {event.target})
+            self._check_candidacy(event, term, stood)
+        elif term == stood.term and event.target not in stood.asked:
+            stood.asked.add(event.target)
+            stood.earliest = min(max(stood.earliest, self._delays.waiting_since(event)), stood.seen)
+
+    def _check_candidacy(self, event: Sent, term: int, before: _Candidacy) -> None:
+        """Checks the first vote request of `term`. That it may be late does no harm: the wait only looks longer."""
         booted = self._booted.get(event.source, 0)
-        if stood[1] > max(booted, self._resumed.get(event.source, 0)):
-            self._check_waited(
-                event, stood[1], _TWICE_NS, f"it stood in term {stood[0]}; a candidate waits for a new, random timeout"
-            )
+        caught_up = self._resumed.get(event.source, 0) + _AT_ONCE_NS
+        if before.seen > booted and before.earliest > caught_up and event.at - before.earliest < _AT_ONCE_NS:
+            why = f"it stood in term {before.term}; a candidate waits for a new, random timeout"
+            self._check_waited(event, before.seen, _TWICE_NS, why)
         if event.incarnation > 1:
             self._check_waited(event, booted, _TWICE_NS, "it restarted; servers start as followers")
         last = self._restarts.get(event.source)
@@ -131,7 +151,7 @@ class ElectionTimers:
     def _check_waited(self, event: Sent, since: int, least: int, why: str) -> None:
         if event.at - since < least:
             self._violation(
-                f"server {event.source} stood for election in term {self._stood[event.source][0]}, "
+                f"server {event.source} stood for election in term {self._stood[event.source].term}, "
                 f"{(event.at - since) / 1e6:.1f} ms after {why} (§5.2)"
             )
 
@@ -183,7 +203,7 @@ class ElectionTimers:
         if old is not None and now - old[1] < _OVERDUE_NS:
             resets = "does it reset its timer" if len(names) == 1 else "do they reset their timers"
             return f"{text}: {resets} for messages of server {old[0]}, the leader of an older term? (§5.2)"
-        return f"{text}; who hears no leader stands (§5.2)"
+        return f"{text}; a server that hears no leader must stand (§5.2)"
 
     def who_is_not_told(self, servers: Iterable[int]) -> str:
         """For an error message: to which of `servers` the newest leader has sent nothing; "" if to all."""
@@ -196,6 +216,7 @@ class ElectionTimers:
     def _idle_since(self, server: str) -> int:
         """When the server last stood or led, or its election timer last began anew."""
         restart = self._restarts.get(server)
-        said = self._led.get(server, (0, 0))[1], self._stood.get(server, (0, 0))[1]
+        stood = self._stood.get(server)
+        said = self._led.get(server, (0, 0))[1], 0 if stood is None else stood.seen
         began = self._booted.get(server, 0), self._resumed.get(server, 0), 0 if restart is None else restart.at
         return max(*said, *began)

@@ -75,6 +75,12 @@ def test_no_test_demands_an_election_that_raft_does_not_promise(planted, name, t
     assert attempt(test, seed, solution=planted[name]) is None
 
 
+@pytest.mark.parametrize(("test", "seed"), [("test_rejoin", 138), ("test_rejoin", 295), ("test_fast_backup", 359)])
+def test_vote_requests_that_waited_for_the_disk_break_no_rule(test, seed):
+    """A server of the reference is hundreds of saves behind. Its requests of two terms leave less than 20 ms apart."""
+    assert attempt(test, seed) is None
+
+
 class Candidacies:
     """A listener: who has stood in which term, and who came back from a crash in an older one."""
 

@@ -52,8 +52,8 @@ def test_who_hears_of_a_newer_term_and_stays_in_its_own_is_named(request_of, kin
     with pytest.raises(InvariantViolation) as caught:
         request_of(Wire())
     assert str(caught.value) == (
-        f"server 1 answered {kind} of term 6 with term 5, and is still in term 5 (Fig. 2, All Servers: who hears of a "
-        "newer term enters it) at 3.214 s"
+        f"server 1 answered {kind} of term 6 with term 5, and is still in term 5 (Fig. 2, All Servers: a server must "
+        "enter a newer term that it hears of) at 3.214 s"
     )
 
 
@@ -98,6 +98,14 @@ def finds_its_leaders_message_after_a_pause(wire: Wire) -> None:
     wire.rules.observe(Faulted(wire.now, "resume", "1"))
     wire.now += 10 * MS
     vote_request(wire)
+
+
+def answers_late_what_it_disregarded(wire: Wire) -> None:
+    """It had a leader when the request came. Its answer has waited for a disk with a long queue."""
+    wire.deliver(wire.heartbeat(2, 1, 5))
+    request = wire.asked(0, 1, 6)
+    wire.now += 2_000 * MS
+    wire.answer_vote(request, 1, 0, 5, granted=False)
 
 
 def refuses_a_pre_vote(wire: Wire) -> None:
@@ -191,6 +199,7 @@ def sends_messages_of_another_shape(wire: Wire) -> None:
         has_a_leader,
         leads_and_disregards_candidates,
         finds_its_leaders_message_after_a_pause,
+        answers_late_what_it_disregarded,
         refuses_a_pre_vote,
         gives_its_vote_again,
         refuses_others,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labrpc.errors import InvariantViolation
-from labrpc.journal import Booted, Dropped, Faulted
+from labrpc.journal import Booted, Dropped, Faulted, Saved, Saving
 from tester.judge.election_timers import ElectionTimers
 from tests.harness.tester.judge.wire import MS, RaftWire
 
@@ -25,6 +25,17 @@ class Wire(RaftWire):
 
     def boot(self, server: int, incarnation: int = 1) -> None:
         self.rules.observe(Booted(self.now, str(server), incarnation, 0, 0))
+
+    def begin_save(self, server: int, number: int) -> None:
+        self.rules.observe(Saving(self.now, str(server), number, 10, -1, 0))
+
+    def end_save(self, server: int, number: int) -> None:
+        self.rules.observe(Saved(self.now, str(server), number))
+
+    def is_refused(self, candidate: int, voter: int, term: int) -> None:
+        """`candidate` asks for a vote, and has the refusal."""
+        request = self.deliver(self.ask_vote(candidate, voter, term))
+        self.deliver(self.answer_vote(request, voter, candidate, term, granted=False))
 
     def vote(self, voter: int, candidate: int, term: int) -> None:
         """`voter` is asked for its vote, and gives it."""
@@ -72,6 +83,44 @@ def test_a_candidate_that_stands_again_at_once_is_named():
         "server 1 stood for election in term 7, 5.0 ms after it stood in term 6; a candidate waits for a new, random "
         "timeout (§5.2) at 1.005 s"
     )
+
+
+def saved_long_ago(wire: Wire) -> None:
+    wire.begin_save(1, 1)
+    wire.end_save(1, 1)
+
+
+def was_answered_long_ago(wire: Wire) -> None:
+    for voter in (0, 2):
+        wire.is_refused(1, voter, 5)
+
+
+def has_lost_a_call_to_one_server_only(wire: Wire) -> None:
+    wire.ask_vote(1, 0, 5)
+
+
+def crashed_while_it_saved(wire: Wire) -> None:
+    wire.begin_save(1, 9)
+    wire.boot(1, incarnation=2)
+
+
+@pytest.mark.parametrize(
+    "before",
+    [saved_long_ago, was_answered_long_ago, has_lost_a_call_to_one_server_only, crashed_while_it_saved],
+    ids=lambda before: before.__name__,
+)
+def test_what_cannot_have_delayed_its_requests_does_not_excuse_a_candidate(before):
+    wire = Wire()
+    before(wire)
+    wire.wait(300)
+    wire.begin_save(1, 2)
+    wire.wait(5)
+    wire.end_save(1, 2)
+    for voter in (0, 2):
+        wire.is_refused(1, voter, 6)
+    wire.wait(5)
+    with pytest.raises(InvariantViolation, match=r"in term 7, 5\.0 ms after it stood in term 6"):
+        wire.ask_vote(1, 2, 7)
 
 
 def test_who_stands_as_soon_as_it_has_restarted_is_named():
@@ -163,7 +212,52 @@ def was_paused_while_it_stood(wire: Wire) -> None:
     wire.rules.observe(Faulted(wire.now, "pause", "1"))
     wire.wait(1_000)
     wire.rules.observe(Faulted(wire.now, "resume", "1"))
+    wire.wait(2)  # its threads need a moment to run again
     wire.ask_vote(1, 2, 6)
+    wire.ask_vote(1, 2, 7)
+
+
+def waits_for_a_disk_with_a_long_queue(wire: Wire) -> None:
+    """It stood twice, a timeout apart. The requests of each term leave when that term is durable."""
+    wire.begin_save(1, 1)
+    wire.begin_save(1, 2)
+    wire.end_save(1, 1)
+    wire.wait(300)
+    wire.begin_save(1, 3)
+    wire.end_save(1, 2)
+    wire.ask_vote(1, 2, 6)
+    wire.wait(5)
+    wire.end_save(1, 3)
+    wire.ask_vote(1, 2, 7)
+
+
+def saves_one_state_after_another(wire: Wire) -> None:
+    """Each save holds the lock, which the thread that asks for votes needs too."""
+    for number in range(1, 60):
+        wire.begin_save(1, number)
+        wire.wait(4)
+        wire.end_save(1, number)
+        wire.wait(1)
+    wire.ask_vote(1, 2, 6)
+    wire.ask_vote(1, 2, 7)
+
+
+def waits_for_a_late_reply(wire: Wire) -> None:
+    """One thread calls each peer. It asks in term 6 only when its call of term 5 returns, just before the timeout."""
+    reply = wire.answer_vote(wire.deliver(wire.ask_vote(1, 2, 5)), 2, 1, 5, granted=False)
+    wire.wait(590)
+    wire.deliver(reply)
+    wire.is_refused(1, 2, 6)
+    wire.wait(10)
+    wire.ask_vote(1, 2, 7)
+
+
+def waits_for_a_lost_call(wire: Wire) -> None:
+    """As above, but the call ends without a reply."""
+    wire.rules.observe(Dropped(wire.now, wire.ask_vote(1, 2, 5), "disconnected"))
+    wire.wait(590)
+    wire.is_refused(1, 2, 6)
+    wire.wait(10)
     wire.ask_vote(1, 2, 7)
 
 
@@ -211,6 +305,10 @@ def sends_messages_of_another_shape(wire: Wire) -> None:
         answers_late,
         sends_the_requests_of_an_old_candidacy_late,
         was_paused_while_it_stood,
+        waits_for_a_disk_with_a_long_queue,
+        saves_one_state_after_another,
+        waits_for_a_late_reply,
+        waits_for_a_lost_call,
         gets_a_request_twice,
         is_asked_to_stand,
         asks_for_pre_votes,
@@ -231,7 +329,7 @@ def test_servers_that_never_stand_are_named():
         wire.boot(server)
     wire.wait(4_000)
     assert wire.rules.who_is_overdue([0, 1, 2]) == (
-        "servers 0, 1 and 2 have not stood for election for 4.0 s; who hears no leader stands (§5.2)"
+        "servers 0, 1 and 2 have not stood for election for 4.0 s; a server that hears no leader must stand (§5.2)"
     )
 
 
@@ -242,7 +340,7 @@ def test_only_servers_that_were_silent_for_long_are_named():
     wire.hear(2, 0, 5)
     wire.wait(1_000)
     assert wire.rules.who_is_overdue([0, 2]) == ""
-    assert wire.rules.who_is_overdue([0, 1, 2]).startswith("server 1 has not stood for election for 6.0 s; who hears")
+    assert wire.rules.who_is_overdue([0, 1, 2]).startswith("server 1 has not stood for election for 6.0 s; a server")
 
 
 def test_a_deposed_leader_without_a_timer_is_named():
@@ -250,7 +348,8 @@ def test_a_deposed_leader_without_a_timer_is_named():
     wire.heartbeat(1, 0, 5)
     wire.wait(3_000)
     assert wire.rules.who_is_overdue([1]) == (
-        "server 1 has not stood for election for 3.0 s, since it led term 5; who hears no leader stands (§5.2)"
+        "server 1 has not stood for election for 3.0 s, since it led term 5; a server that hears no leader must stand "
+        "(§5.2)"
     )
 
 
@@ -258,8 +357,8 @@ def test_of_silent_servers_the_one_with_the_best_log_is_named():
     wire = Wire()
     wire.wait(3_000)
     assert wire.rules.who_is_overdue([0, 1, 2], best=2) == (
-        "server 2 has not stood for election for 4.0 s, though it has the most up-to-date log; who hears no leader "
-        "stands (§5.2)"
+        "server 2 has not stood for election for 4.0 s, though it has the most up-to-date log; a server that hears no "
+        "leader must stand (§5.2)"
     )
 
 
