@@ -107,7 +107,7 @@ class Options:
         if self.servers == "processes" and not hasattr(os, "fork"):
             raise UsageError("--servers processes needs fork(); run with --servers threads on this system")
         if self.solution is not None and not self.solution.is_dir():
-            raise UsageError(f"--solution {self.solution} is not a folder; name the one that holds raft/ and kvraft/")
+            raise UsageError(f"--solution {self.solution} is not a folder; name the one that holds your packages")
 
     @property
     def is_real(self) -> bool:

@@ -298,7 +298,7 @@ class RaftCluster(Cluster):
         if not have:
             told = f": none has applied index {index}"
         elif encode(self.applied.command(index)) != command:
-            told = f": at index {index} is another command"
+            told = f": index {index} holds another command"
         else:
             told = f": {_and(have)} {'has' if len(have) == 1 else 'have'} applied index {index}"
             told += f", not {_and(lack)}" if lack else ""

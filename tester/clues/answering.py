@@ -72,7 +72,8 @@ def refusal_forgotten(clerks: ClerkRun, verdict: str) -> Iterator[Clue]:
             how = "answered WRONG_LEADER" if earlier[0].error else "not answered"
             yield Clue(
                 f"clerk {call.host[1:]}'s {attempts[0].asked} returned VERSION at {seconds(call.end)}, though its "
-                f"attempt at server {earlier[0].request.target} was {how} and may have taken effect: MAYBE",
+                f"attempt at server {earlier[0].request.target} was {how} and may have taken effect "
+                "(the result must be MAYBE)",
                 (earlier[0].request.order, call.end_order),
             )
             return

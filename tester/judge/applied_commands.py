@@ -81,7 +81,7 @@ class AppliedLogs:
             elif fields.get("command_valid") and type(fields.get("command_index")) is int:
                 self._on_command(event.host, fields["command_index"], fields.get("command"))
             elif not fields or fields.get("snapshot_valid") or fields.get("command_valid"):
-                self._violation(f"server {event.host} put {_short(message)} into apply_ch, which is no ApplyMsg")
+                self._violation(f"server {event.host} put {_short(message)} into apply_ch, not an ApplyMsg")
             elif event.host not in self.void:
                 self.void.append(event.host)
         elif kind is Booted:
@@ -143,7 +143,7 @@ class AppliedLogs:
         try:
             data = encode(command)
         except CodecError as error:
-            self._violation(f"server {server} applied a command at index {index} that is no value: {error}")
+            self._violation(f"server {server} applied a command at index {index} that cannot be encoded: {error}")
             return
         known, first = self._agreed.setdefault(index, (data, server))
         if known != data:

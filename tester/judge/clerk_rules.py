@@ -162,7 +162,9 @@ class ClerkRules:
         unanswered = [attempt for attempt in attempts if attempt.reply is None]
         if result.err == "VERSION" and unanswered and not _is_recognised(unanswered[0]):
             self._violation(
-                clerk, f"{title} returned VERSION, but an attempt without an answer may have taken effect: MAYBE"
+                clerk,
+                f"{title} returned VERSION, but an attempt without an answer may have taken effect "
+                "(the result must be MAYBE)",
             )
 
     def _violation(self, clerk: str, text: str) -> None:

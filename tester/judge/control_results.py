@@ -45,7 +45,7 @@ def checked(host: str, control: str, value: Any) -> Any:
     shape = _SHAPES.get(control)
     if shape is None or value is None or _fits(value, shape):
         return value
-    raise CodeFault(f"{host_title(host)}: {control}() returned {_short(value)}, which is not what it returns")
+    raise CodeFault(f"{host_title(host)}: {control}() returned {_short(value)}, which has the wrong type")
 
 
 def _fits(value: Any, shape: Any) -> bool:

@@ -99,7 +99,7 @@ class RaftInvariants:
         if leader != server:
             self._violation(
                 f"server {server} took a command as the leader of term {term}, which server {leader} leads "
-                "(§5.3: a leader appends entries in its own term alone; does start look and append under one lock?)"
+                "(§5.3: a leader appends only in its own term; does start check the role and append under one lock?)"
             )
         if (term, index) in self._started:
             self._violation(

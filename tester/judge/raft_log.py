@@ -230,7 +230,7 @@ class LogInvariants:
                 "(§5.3, Log Matching: a leader makes at most one entry at an index in its term)"
             )
         if known_before != before:
-            who = f"servers {other} and {server} sent" if other != server else f"server {server} sent twice"
+            who = f"servers {other} and {server} sent" if other != server else f"server {server} twice sent"
             self._violation(
                 f"{who} the entry at index {index} of term {term}, but with terms {known_before} and {before} for the "
                 "entry before it "
@@ -439,7 +439,7 @@ class LogInvariants:
                 "results: currentTerm, for leader to update itself)"
                 if newer > request.term
                 else f"server {server} rejected what follows index 0, where all logs agree, from the leader of term "
-                f"{request.term}, in which it is itself (§5.2: who hears from the leader of its term follows it)"
+                f"{request.term}, which is its own term (§5.2: a server must follow the leader of its term)"
             )
 
     def _check_consistent(self, event: Sent, request: Record) -> None:
@@ -490,8 +490,8 @@ class LogInvariants:
             ):
                 self._violation(
                     f"server {server} applied index {index} because of leader_commit in an append of term "
-                    f"{request.term} that it must refuse: that follows index {previous} of term "
-                    f"{request.prev_log_term}, and its own index {previous} is of another term (Fig. 2, AppendEntries "
+                    f"{request.term} that it must refuse: the append follows index {previous} of term "
+                    f"{request.prev_log_term}, but its own index {previous} is of another term (Fig. 2, AppendEntries "
                     "receiver 2 comes before 5)"
                 )
 

@@ -71,7 +71,7 @@ def demand_random_timeouts(cluster, alone: int) -> None:
     waits = [later - earlier for earlier, later in itertools.pairwise(stood[1:])]
     assert len(waits) < 5 or max(waits) - min(waits) > ALIKE, (
         f"server {alone} stood {len(waits)} times for election, each time {min(waits):.3f} to {max(waits):.3f} s after "
-        "the last: who draws the timeout only once may split the vote with another for ever (§5.2)"
+        "the last: a timeout that is drawn only once may split the vote for ever (§5.2)"
     )
 
 
@@ -101,7 +101,7 @@ def test_even_number(raft_cluster):
         cluster.sleep(2 * ELECTION_TIMEOUT)
         for server in ring[2:]:
             term, leads = cluster.server(server).get_state()
-            assert not leads, f"server {server} leads term {term}, but reaches only 2 of 4 servers: that is no majority"
+            assert not leads, f"server {server} leads term {term}, but reaches only 2 of 4 servers, not a majority"
         cluster.network.heal()
     cluster.one_leader()
 

@@ -32,7 +32,7 @@ def test_rpc_bytes(raft_cluster):
         assert cluster.one(command, 3, retry=False) == index
         sent += len(command)
     used = cluster.byte_count() - before
-    assert used <= 3 * sent + 50_000, f"{used} bytes of RPCs for {sent} bytes of commands; 3 times that should do"
+    assert used <= 3 * sent + 50_000, f"{used} bytes of RPCs for {sent} bytes of commands; 3 times as many are allowed"
 
 
 @part("2B", points=5)
@@ -165,7 +165,7 @@ def test_rejoin(raft_cluster):
                 return
             assert cluster.now < patience, (
                 f"server {server} still leads term {term}, {2 * ELECTION_TIMEOUT:g} s after it was connected again to "
-                "the leader of a later term (§5.1: who hears of a later term becomes a follower)"
+                "the leader of a later term (§5.1: a server that hears of a later term must step down)"
             )
             cluster.sleep(cluster.random.between(0, 0.005))
 

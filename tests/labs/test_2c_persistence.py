@@ -322,6 +322,6 @@ def test_follower_returns(raft_cluster):
         cluster.sleep(2 * ELECTION_TIMEOUT)
         deposed += cluster.server(leader).get_state() != (term, True)
     assert deposed < 4, (
-        "each time that a follower restarted, it deposed a leader that was well (§5.2): does the leader write to it "
+        "each time that a follower restarted, it deposed a healthy leader (§5.2): does the leader write to it "
         "in time, and does it wait for that?"
     )

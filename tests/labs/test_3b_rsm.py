@@ -48,7 +48,7 @@ def test_rsm_concurrent(rsm_cluster):
     """Fifty requests are submitted at the same time, and each takes effect once."""
     cluster = rsm_cluster(servers=3)
     values = sorted(task.join()[1] for task in submit_many(cluster, 50))
-    assert len(set(values)) == 50, f"of 50 increments some gave the same value: {values}"
+    assert len(set(values)) == 50, f"some of 50 increments returned the same value: {values}"
     cluster.assert_count(values[-1], 50)
     cluster.wait_for_counter(50, 3)
 

@@ -141,7 +141,7 @@ def test_a_client_that_gets_no_answer_is_named(run):
     [
         ("put-ignores-version", "test_reliable_put", "does nothing"),
         ("put-without-lock", "test_put_concurrent", "version"),
-        ("never-maybe", "test_unreliable_put", "may have taken effect: MAYBE"),
+        ("never-maybe", "test_unreliable_put", "may have taken effect (the result must be MAYBE)"),
         ("always-maybe", "test_reliable_put", "its only attempt was refused"),
         ("maybe-taken-for-ok", "test_linearizable", "no server answered OK"),
         ("no-resend", "test_unreliable_put", "no server answered VERSION"),

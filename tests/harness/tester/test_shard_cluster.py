@@ -31,7 +31,11 @@ from tests.harness.solutions import attempt, plant_mutant
         ("current-read-before-next", "test_controller_returns_at_each_request", "or a controller has skipped one"),
         ("published-before-deleted", "test_controller_dies_at_each_request", "still keeps shard"),
         ("shard-shares-its-dictionary-with-messages", "test_server_misses_changes", "in group 2, server 1 sent diff"),
-        ("maybe-forgotten-between-groups", "test_put_across_a_move", "may have taken effect: MAYBE"),
+        (
+            "maybe-forgotten-between-groups",
+            "test_put_across_a_move",
+            "may have taken effect (the result must be MAYBE)",
+        ),
         ("deleted-shard-keeps-its-keys", "test_moved_shards_are_freed", "does delete drop the keys?"),
         ("whole-group-frozen", "test_shards_answer_while_others_move", "shards that stay in group 1 got no answer"),
         ("clerk-never-pauses", "test_waiting_clerk_is_patient", "400 are allowed"),

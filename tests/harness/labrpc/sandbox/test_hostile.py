@@ -545,13 +545,13 @@ RAFTS = {
     "applies what is no message": (
         "        self.apply_ch = apply_ch",
         "        self.apply_ch = apply_ch\n        peers[0]._host.apply([1])",
-        r"^server 0 put \[1\] into apply_ch, which is no ApplyMsg",
+        r"^server 0 put \[1\] into apply_ch, not an ApplyMsg",
     ),
     "says that it leads, whatever it is asked": (
         "        self.apply_ch = apply_ch",
         "        self.apply_ch = apply_ch\n"
         "        type(peers[0]._host).run_control = lambda host, item: __import__('labrpc').encode((1, True))",
-        r"^server \d: start\(\) returned \(1, True\), which is not what it returns",
+        r"^server \d: start\(\) returned \(1, True\), which has the wrong type",
     ),
     "harms whoever probes it": (
         "        self.apply_ch = apply_ch",
@@ -565,7 +565,7 @@ RAFTS = {
         "        self.apply_ch = apply_ch",
         "        self.apply_ch = apply_ch\n"
         "        type(peers[0]._host).run_control = lambda host, item: __import__('labrpc').encode('x' * 1000)",
-        r"^server \d: (get_state|start)\(\) returned 'x+…, which is not what it returns",
+        r"^server \d: (get_state|start)\(\) returned 'x+…, which has the wrong type",
     ),
 }
 

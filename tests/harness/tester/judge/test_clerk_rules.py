@@ -135,7 +135,7 @@ def test_after_an_attempt_without_answer_a_refusal_is_maybe():
     wire = Wire()
     wire.attempt(PUT_ARGS, PutReply(Err.OK), arrives=False)
     wire.attempt(PUT_ARGS, PutReply(Err.VERSION))
-    wire.refuses(PUT, KvOutput("VERSION"), "an attempt without an answer may have taken effect: MAYBE")
+    wire.refuses(PUT, KvOutput("VERSION"), r"without an answer may have taken effect \(the result must be MAYBE")
 
 
 def test_a_server_that_knows_its_clients_may_refuse_a_repeated_put():

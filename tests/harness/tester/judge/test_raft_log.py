@@ -100,7 +100,7 @@ def test_entries_sent_again_after_another_entry_are_named():
     wire = Wire()
     wire.append(0, 3, (4, 2), (3, "a"), (3, "b"))
     with pytest.raises(
-        InvariantViolation, match="server 0 sent twice the entry at index 5 of term 3, but with terms 2 and 1"
+        InvariantViolation, match="server 0 twice sent the entry at index 5 of term 3, but with terms 2 and 1"
     ):
         wire.append(0, 3, (4, 1), (3, "a"), (3, "b"))
 
