@@ -96,7 +96,7 @@ def false_alarms(
         runs: the number of seeds for each test.
         workers: the number of worker processes.
         fresh: whether to repeat runs whose results are known.
-        record_file: a record of runs that have passed, also on other machines; it is updated.
+        record_file: a record of results, also from other machines; it is updated.
 
     Raises:
         UsageError: a design, part or schedule does not exist, or the record is invalid.

@@ -39,7 +39,7 @@ def false_alarms_command(
     out: Page = None,
     record: Annotated[
         Path | None,
-        typer.Option(help="Skip the runs that this file records as passed, and add the new ones.", show_default=False),
+        typer.Option(help="Skip the runs that this file records, and add the new ones.", show_default=False),
     ] = None,
     schedule: Schedule = Options.schedule,
 ) -> None:
@@ -50,7 +50,7 @@ def false_alarms_command(
 
     Results are kept in .raftlab/false-alarms, and count until the code changes:
     stop with Ctrl-C, and the same command continues from there. The table and the
-    page show all kept results. With --record, passed runs also count on other
+    page show all kept results. With --record, the results also count on other
     machines; the project's own record is tests/correct/passed.json.
 
     For example: tester false-alarms batching --part 2B --runs 100

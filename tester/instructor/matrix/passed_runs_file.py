@@ -3,7 +3,8 @@
     [{"solution": "batching", "schedule": "mix", "key": "…", "tests": ["…"], "passed": {"test_…": 100}}]
 
 The number means that the test has passed under all seeds from 1 to it. An entry counts only if its key is current, and
-a test only if the current key of its file is among "tests". Failures are not recorded, so they are found again.
+a test only if the current key of its file is among "tests". If runs have failed, the entry also has
+"failed": [{"test": …, "seed": …, "verdict": …}]. So a page that is made from the record cannot hide a known failure.
 """
 
 from __future__ import annotations
@@ -28,18 +29,22 @@ def read(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
     """
     for subject, entry in _entries(file).items():
         if entry["key"] == keys.get(subject):
-            for test, seeds in entry["passed"].items():
-                if results.tests.get(test, "") in entry.get("tests", ()):
-                    results.assume(subject, (Trial(test, seed) for seed in range(1, seeds + 1)))
+            passed = (Trial(test, seed) for test, seeds in entry["passed"].items() for seed in range(1, seeds + 1))
+            failed = (Trial(run["test"], run["seed"], run["verdict"]) for run in entry.get("failed", ()))
+            current = entry.get("tests", ())
+            results.assume(subject, (run for run in (*failed, *passed) if results.tests.get(run.test, "") in current))
 
 
 def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
-    """Records in `file` the passed runs of the subjects in `keys`; its entries for other subjects stay."""
+    """Records in `file` the runs of the subjects in `keys`; its entries for other subjects stay."""
     entries = {subject: entry for subject, entry in _entries(file).items() if subject not in keys}
     for subject, key in keys.items():
-        if passed := _passed(results.known(subject)):
+        known = results.known(subject)
+        passed = _passed(known)
+        failed = [trial for _, trial in sorted(known.items()) if trial.verdict]
+        if passed or failed:
             solution, schedule = subject
-            tests = sorted({results.tests.get(test, "") for test in passed})
+            tests = sorted({results.tests.get(test, "") for test in (*passed, *(trial.test for trial in failed))})
             entries[subject] = {
                 "solution": solution,
                 "schedule": schedule,
@@ -47,6 +52,10 @@ def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
                 "tests": tests,
                 "passed": passed,
             }
+            if failed:
+                entries[subject]["failed"] = [
+                    {"test": trial.test, "seed": trial.seed, "verdict": trial.verdict} for trial in failed
+                ]
     written = file.with_suffix(".new")
     written.write_text(json.dumps(list(entries.values()), indent=1) + "\n", encoding="utf-8")
     written.replace(file)
@@ -62,6 +71,9 @@ def _entries(file: Path) -> dict[Subject, dict[str, Any]]:
                 raise TypeError
             if not isinstance(entry.get("tests", []), list):
                 raise TypeError
+            for run in entry.get("failed", ()):
+                if (type(run["test"]), type(run["seed"]), type(run["verdict"])) != (str, int, str):
+                    raise TypeError
         return {(entry["solution"], entry["schedule"]): entry for entry in entries}
     except (ValueError, TypeError, KeyError, AttributeError, OSError):
         raise UsageError(f"{file} is not a record of passed runs; remove it to begin a new one") from None

@@ -95,7 +95,7 @@ def test_a_record_counts_on_other_machines(tmp_path, monkeypatch):
     assert json.loads(record.read_text())[0]["passed"] == {test.name: 3 for test in graded_tests("2A")}
 
 
-def test_a_record_is_of_passes_without_a_gap_on_the_code_as_it_is(tmp_path):
+def test_a_record_is_of_failures_and_of_passes_without_a_gap_on_the_code_as_it_is(tmp_path):
     file, subject, other = tmp_path / "passed.json", ("a", "mix"), ("a", "pct")
     results = Results(tmp_path / "runs.jsonl", {subject: "1", other: "1"})
     for trial in (
@@ -110,7 +110,13 @@ def test_a_record_is_of_passes_without_a_gap_on_the_code_as_it_is(tmp_path):
 
     changed = Results(tmp_path / "elsewhere.jsonl", {subject: "1", other: "2"})
     passed_runs_file.read(file, {subject: "1", other: "2"}, changed)
-    assert sorted(changed.known(subject)) == [("test_fails", 1), ("test_gap", 1), ("test_gap", 2)]
+    assert {run: trial.verdict for run, trial in changed.known(subject).items()} == {
+        ("test_fails", 1): "",
+        ("test_fails", 2): "no",
+        ("test_fails_at_once", 1): "no",
+        ("test_gap", 1): "",
+        ("test_gap", 2): "",
+    }
     assert changed.known(other) == {}, "of older code"
     passed_runs_file.write(file, {subject: "1"}, changed)
     assert [entry["schedule"] for entry in json.loads(file.read_text())] == ["pct", "mix"], "others' entries stay"
