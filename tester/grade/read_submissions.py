@@ -263,12 +263,12 @@ def _take_file(path: Path, *, is_one: bool, is_alone: bool) -> Iterator[Taken]:
 def _why_loose(name: str) -> str:
     """Why the file `name`, which is no archive that can be read, is refused."""
     if name.lower().endswith(".py"):
-        return f"{name} is a single file; hand in an archive or a folder with raft/ in it"
+        return f"{name} is a single file; hand in an archive or a folder with the whole package, such as raft/"
     if name.lower().endswith(_BUNDLE):
         return f"{name} is a git bundle; clone it (git clone {name}), and hand in the clone"
     if name.lower().endswith(OTHER_ARCHIVES):
         return f"{name} is an archive that cannot be read; hand in one of {', '.join(ARCHIVES)}"
-    return f"{name} is no archive; hand in one with raft/ in it"
+    return f"{name} is not an archive; hand in one with the whole package, such as raft/"
 
 
 def _take_archive(path: Path, *, only_downloads: bool) -> Iterator[Taken]:

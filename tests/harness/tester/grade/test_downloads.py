@@ -208,9 +208,9 @@ def test_of_several_archives_the_one_with_the_work_is_graded(tmp_path):
         "cid": "a.zip: there are no Python files in raft/, kvraft/, shardkv/ or mapreduce/ "
         "at its top or one folder down",
         "dan": "one",
-        "eve": "eve_1_2_a.py is a single file; hand in an archive or a folder with raft/ in it",
-        "fay": "fay_2_3_a.pdf is no archive; hand in one with raft/ in it; "
-        "fay_2_text.html is no archive; hand in one with raft/ in it",
+        "eve": "eve_1_2_a.py is a single file; hand in an archive or a folder with the whole package, such as raft/",
+        "fay": "fay_2_3_a.pdf is not an archive; hand in one with the whole package, such as raft/; "
+        "fay_2_text.html is not an archive; hand in one with the whole package, such as raft/",
     }
     [ann, *_] = take_all([str(folder)])
     assert isinstance(ann.result, Submission)

@@ -110,7 +110,9 @@ def test_a_lone_file_is_refused_wherever_it_lies(tmp_path):
     make_folder(tmp_path / "class" / "ann", GOOD)
     alone = make_folder(tmp_path / "class", {"zoe.py": b"class Raft: ..."}) / "zoe.py"
     _, zoe = (taken.result for taken in take_all([str(alone.parent)]))
-    assert zoe == Refusal("zoe", "zoe.py is a single file; hand in an archive or a folder with raft/ in it")
+    assert zoe == Refusal(
+        "zoe", "zoe.py is a single file; hand in an archive or a folder with the whole package, such as raft/"
+    )
     assert zoe == take_all([str(alone)])[0].result
     assert passed_over([str(alone.parent)]) == []
     many = {f"{name}/{path}": content for name in ("ann", "bob") for path, content in GOOD.items()}
