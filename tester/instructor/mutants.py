@@ -74,6 +74,14 @@ class Mutant:
         """
         return self._solution(root).difference()
 
+    def changed_files(self, root: Path) -> dict[str, str]:
+        """The text of each file that the mistake changes, by its path in the solution.
+
+        Raises:
+            UsageError: as for `plant`.
+        """
+        return self._solution(root).changed_files()
+
     def _solution(self, root: Path) -> ChangedSolution:
         changes = Change(self.file, self.before, self.after), *self.also
         return ChangedSolution(f"mutant {self.name}", root, self.of, changes)
