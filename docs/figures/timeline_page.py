@@ -39,7 +39,8 @@ def write_page(folder: Path) -> Path:
 
 def photograph(page: Path) -> None:
     """Takes the screenshots of `page`, one in light colours and one in dark ones."""
-    executable = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
+    names = "chromium", "chromium-browser", "google-chrome", "chromium-headless-shell"
+    executable = next(filter(None, map(shutil.which, names)), None)
     with sync_playwright() as api:
         browser = api.chromium.launch(executable_path=executable, args=["--no-sandbox"])
         for scheme in ("light", "dark"):
