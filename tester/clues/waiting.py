@@ -156,7 +156,7 @@ def start_that_waits(verdict: str) -> Iterator[Clue]:
 
 def equal_results(run: RaftRun, verdict: str) -> Iterator[Clue]:
     """Submits that returned the same value at the same moment."""
-    if "gave the same value" not in verdict:
+    if "returned the same value" not in verdict:
         return
     results: dict[str, list[Call]] = defaultdict(list)
     for call in run.reading.calls:
