@@ -45,7 +45,7 @@ class AnswerRules:
         self._requests: dict[int, tuple[Record, str]] = {}
         """Message number of a request -> (the request, its target)."""
         self._leased: set[int] = set()
-        """Those of the requests that have arrived while their target was allowed to ignore candidates."""
+        """Message numbers of the vote requests that arrived while their target was allowed to ignore candidates."""
         self._replies: dict[int, int] = {}
         """Message number of a reply in flight -> that of its request."""
         self._led: dict[str, int] = {}

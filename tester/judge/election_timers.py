@@ -47,6 +47,7 @@ class _Candidacy(Struct, gc=False):
     earliest: int
     seen: int
     asked: set[str]
+    """The servers that it has asked. Only the first request to each tells when it stood; a retry is sent later."""
 
 
 class _Restart(Struct, gc=False):
@@ -131,7 +132,7 @@ class ElectionTimers:
             stood.earliest = min(max(stood.earliest, self._delays.waiting_since(event)), stood.seen)
 
     def _check_candidacy(self, event: Sent, term: int, before: _Candidacy) -> None:
-        """Checks the first vote request of `term`. That it may be late does no harm: the wait only looks longer."""
+        """Checks the first vote request of `term`. If it was delayed, the server only seems to have waited longer."""
         booted = self._booted.get(event.source, 0)
         caught_up = self._resumed.get(event.source, 0) + _AT_ONCE_NS
         if before.seen > booted and before.earliest > caught_up and event.at - before.earliest < _AT_ONCE_NS:

@@ -28,7 +28,7 @@ class _Stretch(Struct, gc=False):
 
 
 class SendDelays:
-    """Is shown a journal's events.
+    """Tracks when each server's disk and links were busy, from the events that `observe` is given.
 
     Args:
         shortest_break_ns: a server that was idle for less than this may still have been catching up.
@@ -69,7 +69,7 @@ class SendDelays:
             self._disks.pop(event.host, None)
 
     def waiting_since(self, request: Sent) -> int:
-        """The earliest time, in ns, since which `request` may have waited. It is the last event that was observed."""
+        """The earliest time, in ns, since which `request` may have waited. Call it right after `observe(request)`."""
         link = self._links[request.source, request.target]
         return min(link.began, self._busy_since(self._disks.get(request.source), request.at))
 
