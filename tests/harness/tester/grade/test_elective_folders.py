@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tester.grade.read_submissions import take_all
-from tests.harness.tester.grade.test_read_submissions import GOOD, make_tar, make_zip
+from tests.harness.tester.grade.handed_in import GOOD, make_tar, make_zip
 
 
 @pytest.mark.parametrize("other", ["lab1/mapreduce/w.py", "MapReduce/w.py", "mapreduce/w.py"])
