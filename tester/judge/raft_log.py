@@ -48,7 +48,7 @@ class _Leadership:
         self._sent_from = 0
         self.received: dict[str, int] = {}
         """server -> the index up to which the leader's log has reached it, without being rejected. It may have taken
-        less."""
+        less. An append that arrives twice counts, since the answer to its second copy is not always judged."""
         self.last_sent = 0
         """The highest index at which the leader has sent an entry. Later it may have sent older ones to others."""
 
@@ -67,6 +67,10 @@ class _Leadership:
         """The term of the entry that the leader last sent at `index`; 0 if that is not known."""
         position = index - self._sent_from
         return self._sent[position].term if 0 <= position < len(self._sent) else 0
+
+    def reaches(self, server: str, index: int) -> None:
+        """Records that `server` may have taken the leader's log up to `index`."""
+        self.received[server] = max(index, self.received.get(server, 0))
 
     def sends(self, first: int, entries: Sequence[Record]) -> None:
         """Records that the leader has sent `entries` from index `first` on, and that they have been checked."""
@@ -130,6 +134,9 @@ class LogInvariants:
         """Message number -> vote request, until it is answered."""
         self._arrived: dict[int, tuple[str, Record, int]] = {}
         """Message number of a delivered append or snapshot without a reply -> (target, request, its last index)."""
+        self._unaccepted: dict[int, tuple[str, int, int]] = {}
+        """Message number of a delivered append -> (target, term, its last index), until it is accepted. A refused one
+        stays, because a second copy of it may arrive at any time."""
         self._compacted: dict[str, int] = {}
         """server -> the index up to which it may have discarded its log: it has applied it, or was sent a snapshot."""
 
@@ -160,11 +167,17 @@ class LogInvariants:
             if answered:
                 self._requests.pop(answered, None)
                 self._promised.pop(answered, None)
+            if event.message in self._unaccepted:
+                server, leaders_term, last = self._unaccepted.pop(event.message)
+                self._terms[leaders_term].reaches(server, last)
             known_term, index = self._acknowledged.get(target, (0, 0))
             if event.message in self._requests:
                 self._appended[target] = max(term, self._appended.get(target, 0))
                 if target:  # else it is the second copy of a message
-                    self._arrived[event.message] = target, *self._requests[event.message]
+                    request, last = self._requests[event.message]
+                    self._arrived[event.message] = target, request, last
+                    if request.fields.get("entries"):
+                        self._unaccepted[event.message] = target, term, last
                 if known_term == term:
                     self._promised.setdefault(event.message, index)
         elif kind is Applied:
@@ -267,16 +280,15 @@ class LogInvariants:
     def _on_success(self, event: Sent, body: Record, request: Record, index: int) -> None:
         self._check_consistent(event, request)
         self._refused.pop(event.source, None)
-        received = self._terms[request.term].received
+        self._unaccepted.pop(event.reply_to, None)
+        self._terms[request.term].reaches(event.source, index)
         if not _is_plain(body, index):
-            received[event.source] = max(index, received.get(event.source, 0))
             if self._names_an_entry(body, index):
                 self._acknowledges(event.source, request, index)
                 return
             self._has_own_fields = True
             self._log_ends.pop(event.source, None)  # it may have taken less than it was sent
             return
-        received[event.source] = max(index, received.get(event.source, 0))
         last_term, last_index = self._acknowledged.get(event.source, (0, 0))
         if request.term > last_term or (request.term == last_term and index > last_index):
             self._acknowledged[event.source] = (request.term, index)
@@ -518,7 +530,7 @@ class LogInvariants:
         if index <= self._compacted.get(server, 0) or not term:
             return
         count = self._refusals[server] = self._refusals.get(server, 0) + 1
-        if count & (count - 1) == 0 and self._probe.has_saved_any() and not self._holds(server, index, term):
+        if count & (count - 1) == 0 and not self._holds(server, index, term):
             self._violation(
                 f"server {server} refused what follows index {previous}, since it lacks index {index}, which it had "
                 "sent or acknowledged before: does it take all entries of a message, and cut its log only where an "
@@ -554,6 +566,12 @@ class LogInvariants:
         self._compacted[event.host] = max(index, self._compacted.get(event.host, 0))
         if is_committed:
             return
+        if self._has_own_fields and not self._probe.has_saved_any():
+            self._violation(
+                f"server {event.host} applied index {index}, but no leader has brought it to a majority together with "
+                "an entry of its own term (§5.3, §5.4.2: only then is an entry committed)"
+            )
+            return
         holders = self._holders_of(index) if self._has_own_fields else []
         if index <= self._on_majority or len(holders) > self._servers // 2:
             self._violation(
@@ -576,7 +594,8 @@ class LogInvariants:
         """Whether the disks say that `index` is committed, which the acknowledgements have not said.
 
         It is if a majority has an entry at that index or later from the leader that made the entry (§5.4.2). Whether an
-        entry is on a disk is asked of a throwaway server. That it came from that leader is seen on the wire.
+        entry is on a disk is asked of a throwaway server. That it came from that leader is seen on the wire. A Raft
+        that saves nothing yet has no disks to ask, so its servers are believed to have what has reached them.
         """
         for term, leadership in sorted(self._terms.items(), reverse=True):
             first = max(index, leadership.first_own_index)
@@ -588,16 +607,26 @@ class LogInvariants:
                     received[target] = max(last, received.get(target, 0))
             received[leadership.leader] = leadership.last_sent
             ends = sorted(received.values(), reverse=True)
-            if len(ends) <= self._servers // 2 or ends[self._servers // 2] < first:
-                continue
-            for entry in dict.fromkeys((ends[self._servers // 2], int(first))):
-                holders = (
-                    server for server, last in received.items() if last >= entry and self._holds(server, entry, term)
-                )
-                if len(list(islice(holders, self._servers // 2 + 1))) > self._servers // 2:
-                    self._committed = max(self._committed, entry)
-                    return True
+            if len(ends) > self._servers // 2 and ends[self._servers // 2] >= first:
+                for entry in dict.fromkeys((ends[self._servers // 2], int(first))):
+                    if self._commits([server for server, last in received.items() if last >= entry], entry, term):
+                        return True
+            # A server may keep entries that it has refused. If no later leader has reached it, they are from this one.
+            reached = {server for server, last in received.items() if last >= first}
+            following = {server for server, newest in self._appended.items() if newest == term} - reached
+            servers = sorted(reached | following)
+            if following and self._probe.has_saved_any() and self._commits(servers, int(first), term):
+                return True
         return False
+
+    def _commits(self, servers: Sequence[str], index: int, term: int) -> bool:
+        """Whether enough of `servers` have the entry of `term` at `index` to be a majority. If so, it is committed."""
+        majority = self._servers // 2 + 1
+        holders = (server for server in servers if self._holds(server, index, term))
+        if len(list(islice(holders, majority))) < majority:
+            return False
+        self._committed = max(self._committed, index)
+        return True
 
     def _holders_of(self, index: int) -> list[str]:
         """The servers that have an entry at `index` on their disks, whoever has led them."""
@@ -606,7 +635,7 @@ class LogInvariants:
 
     def _holds(self, server: str, index: int, term: int) -> bool:
         """Whether `server` has the entry of `term` at `index`. If it cannot be asked, it is believed to."""
-        if self._compacted.get(server, 0) >= index or self._append is None:
+        if self._compacted.get(server, 0) >= index or self._append is None or not self._probe.has_saved_any():
             return True
         newest = max(self._terms.keys() | self._heard.values())
         return self._probe.has_entry(int(server), index, term, self._append, newest) is not False

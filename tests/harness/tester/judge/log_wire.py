@@ -13,9 +13,12 @@ from tests.harness.tester.judge.wire import RaftWire
 class LogWire(RaftWire):
     """Passes hand-made messages to the rules, and answers for the servers' disks."""
 
-    def __init__(self, servers: int = 5, *, saved: bool = True) -> None:
+    def __init__(self, servers: int = 5, *, saved: bool = True, has_disks: bool = True) -> None:
         super().__init__()
         self.saved = saved
+        """Whether servers have saved the entries that they acknowledge."""
+        self.has_disks = has_disks
+        """False for a Raft that never saves anything."""
         self.probed = self.compacted = 0
         self.holders: set[int] = set()
         """The servers that have every entry on their disks."""
@@ -27,14 +30,14 @@ class LogWire(RaftWire):
     def forgets_entries(self, server: int, args: Record, compacted: int) -> bool:
         self.probed += 1
         self.compacted = compacted
-        return not self.saved
+        return self.has_disks and not self.saved
 
     def has_entry(self, server: int, index: int, term: int, args: Record, newest_term: int) -> bool:
         self.asked_for = index, term
         return server in self.holders
 
     def has_saved_any(self) -> bool:
-        return self.saved
+        return self.has_disks
 
     def append(self, leader: int, term: int, prev: tuple[int, int], *entries: tuple[int, Any], target: int = 9) -> int:
         """An append of (term, command) entries after the (index, term) `prev`."""

@@ -225,6 +225,60 @@ def replies_that_accept_a_part(wire: Wire) -> None:
     wire.accept(wire.append(0, 1, (0, 0), *[(1, n) for n in range(5)], target=3), 3, 1, stored=3)
 
 
+@pytest.mark.parametrize("has_disks", [True, False], ids=["with disks", "nothing saved"])
+@pytest.mark.parametrize("early", [True, False], ids=["before the refusal", "after the refusal"])
+def test_the_second_copy_of_a_refused_append_may_be_taken(has_disks, early):
+    wire = Wire(has_disks=has_disks)
+    wire.replicate(0, 1, (1, 1), (1, "b"), to=[2])
+    request = wire.deliver(wire.append(0, 1, (1, 1), (1, "b"), target=1))
+    if early:
+        wire.deliver(request)
+    wire.deliver(wire.send(1, 0, "append_entries", request, term=1, success=False))
+    if not early:
+        wire.deliver(request)
+    wire.deliver(wire.append(3, 2, (0, 0), target=1))
+    wire.holders = {0, 1, 2} if has_disks else set()
+    wire.apply(0, 2)
+
+
+def refused_by_one_of_a_majority(wire: Wire) -> Wire:
+    wire.replicate(0, 1, (1, 1), (1, "b"), to=[2])
+    wire.refuse(wire.append(0, 1, (1, 1), (1, "b"), target=1), 1, 1)
+    return wire
+
+
+def test_a_server_may_keep_entries_that_it_has_refused():
+    wire = refused_by_one_of_a_majority(Wire())
+    wire.holders = {0, 1, 2}
+    wire.apply(0, 2)
+
+
+@pytest.mark.parametrize("has_disks", [True, False], ids=["with disks", "nothing saved"])
+def test_refused_entries_that_no_disk_shows_do_not_count(has_disks):
+    wire = refused_by_one_of_a_majority(Wire(has_disks=has_disks))
+    wire.holders = {0, 2}
+    with pytest.raises(InvariantViolation, match="applied index 2, but no majority has acknowledged"):
+        wire.apply(0, 2)
+
+
+def test_refused_entries_do_not_count_if_a_later_leader_may_have_brought_them():
+    wire = refused_by_one_of_a_majority(Wire())
+    wire.deliver(wire.append(2, 3, (1, 1), (1, "b"), target=1))
+    wire.holders = {0, 1, 2}
+    with pytest.raises(InvariantViolation, match="applied index 2, but no majority has acknowledged"):
+        wire.apply(2, 2)
+
+
+def test_without_disks_a_raft_with_fields_of_its_own_is_judged_by_what_has_reached_its_servers():
+    wire = Wire(has_disks=False)
+    for follower in (1, 2):
+        wire.accept(wire.append(0, 1, (0, 0), (1, "a"), target=follower), follower, 1, answers=70 + follower)
+    wire.apply(0, 1)
+    wire.accept(wire.append(0, 1, (1, 1), (1, "b"), target=1), 1, 1, answers=73)
+    with pytest.raises(InvariantViolation, match="applied index 2, but no leader has brought it to a majority"):
+        wire.apply(0, 2)
+
+
 def test_a_number_in_a_reply_is_no_acknowledgement():
     """Figure 8 again, in a Raft whose replies say which request they answer."""
     wire = Wire()

@@ -87,7 +87,7 @@ def has_compacted_its_log(wire: Wire) -> None:
 
 
 def has_saved_nothing_yet(wire: Wire) -> None:
-    wire.saved = False
+    wire.has_disks = False
     wire.refuse(wire.append(2, 2, (5, 1), target=1), 1, 2)
 
 
