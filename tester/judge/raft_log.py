@@ -47,8 +47,8 @@ class _Leadership:
         """The leader's entries from index `_sent_from` on, as it last sent them. All of them have been checked."""
         self._sent_from = 0
         self.received: dict[str, int] = {}
-        """server -> the index up to which the leader's log has reached it, without being rejected. It may have taken
-        less. An append that arrives twice counts, since the answer to its second copy is not always judged."""
+        """server -> the highest index that it may have taken from this leader. A refused append counts only if it
+        arrived twice: the server may have taken the second copy."""
         self.last_sent = 0
         """The highest index at which the leader has sent an entry. Later it may have sent older ones to others."""
 
@@ -135,8 +135,8 @@ class LogInvariants:
         self._arrived: dict[int, tuple[str, Record, int]] = {}
         """Message number of a delivered append or snapshot without a reply -> (target, request, its last index)."""
         self._unaccepted: dict[int, tuple[str, int, int]] = {}
-        """Message number of a delivered append -> (target, term, its last index), until it is accepted. A refused one
-        stays, because a second copy of it may arrive at any time."""
+        """Message number of a delivered append -> (target, term, its last index), until it is accepted or arrives
+        again. A refused append stays here, because its second copy may still come."""
         self._compacted: dict[str, int] = {}
         """server -> the index up to which it may have discarded its log: it has applied it, or was sent a snapshot."""
 
@@ -591,7 +591,7 @@ class LogInvariants:
             )
 
     def _is_committed(self, index: int) -> bool:
-        """Whether the disks say that `index` is committed, which the acknowledgements have not said.
+        """Whether the disks show that `index` is committed. Called when the acknowledgements do not show it.
 
         It is if a majority has an entry at that index or later from the leader that made the entry (§5.4.2). Whether an
         entry is on a disk is asked of a throwaway server. That it came from that leader is seen on the wire. A Raft
@@ -611,7 +611,7 @@ class LogInvariants:
                 for entry in dict.fromkeys((ends[self._servers // 2], int(first))):
                     if self._commits([server for server, last in received.items() if last >= entry], entry, term):
                         return True
-            # A server may keep entries that it has refused. If no later leader has reached it, they are from this one.
+            # A server may keep entries that it refused. They came from this leader if no later one has reached it.
             reached = {server for server, last in received.items() if last >= first}
             following = {server for server, newest in self._appended.items() if newest == term} - reached
             servers = sorted(reached | following)
@@ -620,7 +620,10 @@ class LogInvariants:
         return False
 
     def _commits(self, servers: Sequence[str], index: int, term: int) -> bool:
-        """Whether enough of `servers` have the entry of `term` at `index` to be a majority. If so, it is committed."""
+        """Records the entry of `term` at `index` as committed if its holders among `servers` are a majority.
+
+        Returns whether they are.
+        """
         majority = self._servers // 2 + 1
         holders = (server for server in servers if self._holds(server, index, term))
         if len(list(islice(holders, majority))) < majority:
