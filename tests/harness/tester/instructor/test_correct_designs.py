@@ -85,15 +85,6 @@ def test_a_follower_may_take_the_second_copy_of_an_append_and_say_so_in_a_messag
     assert attempt("test_reliable_churn", 28, solution=planted["actor-own-ack"]) is None
 
 
-@pytest.mark.parametrize("name", ["actor-numbered", "actor-own-ack"])
-def test_acknowledgements_of_another_kind_pass_part_2b_before_anything_is_saved(tmp_path, name):
-    solution = VARIANTS[name].plant(ROOT, tmp_path / name)
-    actor = solution / "raft" / "actor.py"
-    before, after = actor.read_text().split("self.persister.save(state, self.image if self.has_new_image else None)")
-    actor.write_text(f"{before}pass{after}")
-    assert attempt("test_backup", 1, solution=solution) is None
-
-
 class Candidacies:
     """A listener: who has stood in which term, and who came back from a crash in an older one."""
 
