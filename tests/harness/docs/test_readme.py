@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from typing import Any
 
@@ -67,6 +68,15 @@ def test_the_headline_figures_are_those_of_their_pages():
 
     assert f"{caught} of {count} [planted mistakes](docs/mutants.md), {at_once} of them" in readme
     assert f"none in {runs} runs on [{solutions} correct solutions]" in readme
+
+
+def test_the_readme_gives_the_fewest_and_the_most_seeds_of_a_test_on_a_correct_solution():
+    record = json.loads((ROOT / "tests" / "correct" / "passed.json").read_text())
+    seeds = [count for solution in record for count in solution["passed"].values()]
+
+    assert f"with {min(seeds)} to {max(seeds)} seeds for each test" in " ".join(
+        (ROOT / "README.md").read_text().split()
+    )
 
 
 def test_the_readme_counts_the_graded_tests_of_each_part():
