@@ -55,6 +55,10 @@ class AnswerRules:
         """server -> the highest term of the leaders' messages that have reached it. They may have changed its log."""
         self._votes: dict[tuple[str, str, int], _Vote] = {}
         """(voter, candidate, term) -> the vote that it gave."""
+        self._in_flight: dict[int, tuple[str, int]] = {}
+        """Message number of a message in flight -> (target, term)."""
+        self._heard: dict[str, int] = {}
+        """server -> the highest term of the messages that it has sent, or that have reached it."""
 
     observes = Sent, Delivered, Faulted, Dropped
 
@@ -62,10 +66,12 @@ class AnswerRules:
         """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
         kind = type(event)
         if kind is Sent:
-            if event.method not in _KINDS:
-                return
-            body = message_body(event.payload)
+            body = message_body(event.payload) if event.method.startswith("Raft.") else None
             if body is None or type(body.fields.get("term")) is not int:
+                return
+            self._in_flight[event.message] = event.target, body.term
+            self._hears(event.source, body.term)
+            if event.method not in _KINDS:
                 return
             if event.reply_to:
                 self._replies[event.message] = event.reply_to
@@ -79,6 +85,8 @@ class AnswerRules:
                 return
             self._requests[event.message] = body, event.target
         elif kind is Delivered:
+            if event.message in self._in_flight:
+                self._hears(*self._in_flight.pop(event.message))
             self._forget(self._replies.pop(event.message, 0))
             body, target = self._requests.get(event.message, (None, ""))
             if body is not None and "candidate_id" not in body.fields:
@@ -91,6 +99,10 @@ class AnswerRules:
         elif kind is Dropped:
             self._forget(event.message)
             self._replies.pop(event.message, None)
+            self._in_flight.pop(event.message, None)
+
+    def _hears(self, server: str, term: int) -> None:
+        self._heard[server] = max(term, self._heard.get(server, 0))
 
     def _forget(self, request: int) -> None:
         self._requests.pop(request, None)
@@ -113,12 +125,21 @@ class AnswerRules:
                 given is not None
                 and given == (event.incarnation, offered)
                 and self._leaders_term.get(server, 0) < request.term
+                and not self._may_have_left_term(server, request)
             ):
                 self._violation(
                     f"server {server} refused server {event.target} the vote that it had given it in term "
                     f"{request.term}; the first answer may be lost (Fig. 2, RequestVote receiver 2: votedFor is null "
                     "or candidateId)"
                 )
+
+    def _may_have_left_term(self, server: str, request: Record) -> bool:
+        """Whether `server` may be in a newer term than `request`, although its answer says the request's term.
+
+        A server with several locks may enter a newer term after it has read its term and before it votes.
+        """
+        term: int = request.term
+        return self._heard.get(server, 0) > term or (self._probe.saved_term(int(server), _VOTE, request) or 0) > term
 
     def _check_term(self, event: Sent, reply: Record, request: Record) -> None:
         """An answer may say an older term than the server is in, which does no harm. Its disk says what it is in."""

@@ -85,6 +85,10 @@ def test_a_follower_may_take_the_second_copy_of_an_append_and_say_so_in_a_messag
     assert attempt("test_reliable_churn", 28, solution=planted["actor-own-ack"]) is None
 
 
+def test_a_voter_may_enter_a_newer_term_while_it_answers_a_repeated_request(planted):
+    assert attempt("test_figure8_unreliable", 68, solution=planted["many-locks"]) is None
+
+
 class Candidacies:
     """A listener: who has stood in which term, and who came back from a crash in an older one."""
 

@@ -136,6 +136,53 @@ def test_a_vote_that_is_taken_back_when_the_request_arrives_twice_is_named():
         wire.answer_vote(request, 1, 0, 6, granted=False)
 
 
+def a_candidate_asks(wire: Wire) -> None:
+    wire.asked(2, 1, 7)
+
+
+def a_reply_arrives(wire: Wire) -> None:
+    wire.deliver(wire.answer_append(wire.heartbeat(1, 2, 5), 2, 1, 7, success=False))
+
+
+def a_message_of_the_students_own_arrives(wire: Wire) -> None:
+    wire.deliver(wire.send(2, 1, "stored", term=7))
+
+
+def it_stands(wire: Wire) -> None:
+    wire.ask_vote(1, 2, 7)
+
+
+def it_stands_and_has_only_saved_that(wire: Wire) -> None:
+    wire.saved = 7
+
+
+@pytest.mark.parametrize(
+    "newer_term",
+    [
+        a_candidate_asks,
+        a_reply_arrives,
+        a_message_of_the_students_own_arrives,
+        it_stands,
+        it_stands_and_has_only_saved_that,
+    ],
+    ids=lambda newer_term: newer_term.__name__,
+)
+def test_a_server_that_enters_a_newer_term_while_it_answers_may_refuse_in_the_old_one(newer_term):
+    wire = Wire()
+    wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6)
+    again = wire.asked(0, 1, 6)
+    newer_term(wire)
+    wire.answer_vote(again, 1, 0, 6, granted=False)
+
+
+def test_a_newer_term_that_has_not_arrived_is_no_reason_to_take_a_vote_back():
+    wire = Wire()
+    wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6)
+    wire.ask_vote(2, 1, 7)
+    with pytest.raises(InvariantViolation, match="server 1 refused server 0 the vote that it had given it in term 6"):
+        wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6, granted=False)
+
+
 def gives_its_vote_again(wire: Wire) -> None:
     for _ in range(2):
         wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6)
