@@ -70,13 +70,11 @@ def test_the_headline_figures_are_those_of_their_pages():
     assert f"none in {runs} runs on [{solutions} correct solutions]" in readme
 
 
-def test_the_readme_gives_the_fewest_and_the_most_seeds_of_a_test_on_a_correct_solution():
+def test_the_readme_gives_the_fewest_seeds_of_a_test_on_a_correct_solution():
     record = json.loads((ROOT / "tests" / "correct" / "passed.json").read_text())
-    seeds = [count for solution in record for count in solution["passed"].values()]
+    fewest = min(seeds for solution in record for seeds in solution["passed"].values())
 
-    assert f"with {min(seeds)} to {max(seeds)} seeds for each test" in " ".join(
-        (ROOT / "README.md").read_text().split()
-    )
+    assert re.search(rf"with at least {fewest} seeds? per test", (ROOT / "README.md").read_text())
 
 
 def test_the_readme_counts_the_graded_tests_of_each_part():
