@@ -11,7 +11,7 @@ from labrpc.errors import InvariantViolation
 from tester.attempts.graded import graded_tests
 from tester.instructor import correct_designs
 from tests.harness.conftest import ROOT
-from tests.harness.solutions import attempt, plant_mutant
+from tests.harness.solutions import attempt, changed_reference, plant_mutant
 
 VARIANTS = {variant.name: variant for variant in correct_designs.load_all(ROOT)}
 
@@ -90,6 +90,16 @@ def test_a_wrong_commit_is_caught_before_anything_is_saved(tmp_path, mistake, te
 
     assert isinstance(error, InvariantViolation)
     assert verdict in str(error)
+
+
+def test_a_leader_that_waits_for_no_reply_is_caught_before_anything_is_saved(tmp_path):
+    raft = changed_reference(tmp_path, "committed_index(self.match_index)", "self.log.last_index") / "raft" / "raft.py"
+    replace(raft, "save_async(encode(state), snapshot)", 'save_async(b"")')
+
+    error = attempt("test_fail_no_agree", 1, solution=tmp_path)
+
+    assert isinstance(error, InvariantViolation)
+    assert "but no majority has acknowledged" in str(error)
 
 
 def test_a_raft_without_snapshots_passes_tests_of_part_2c(tmp_path):
