@@ -121,6 +121,10 @@ class LogInvariants:
         """Message number of a message in flight -> (target, term)."""
         self._heard: dict[str, int] = {}
         """server -> the highest term of the messages that have reached it, and of its own requests."""
+        self._answered: dict[str, int] = {}
+        """server -> the highest term in its answers to leaders."""
+        self._outdated: set[int] = set()
+        """Message numbers of the unanswered appends that arrived after their target had answered in a newer term."""
         self._acknowledged: dict[str, tuple[int, int]] = {}
         """server -> (the last term in which it acknowledged entries, the highest index that it acknowledged then)."""
         self._promised: dict[int, int] = {}
@@ -178,6 +182,8 @@ class LogInvariants:
                     self._arrived[event.message] = target, request, last
                     if request.fields.get("entries"):
                         self._unaccepted[event.message] = target, term, last
+                    if self._answered.get(target, 0) > term:
+                        self._outdated.add(event.message)
                 if known_term == term:
                     self._promised.setdefault(event.message, index)
         elif kind is Applied:
@@ -190,6 +196,7 @@ class LogInvariants:
             self._promised.pop(event.message, None)
             self._in_flight.pop(event.message, None)
             self._arrived.pop(event.message, None)
+            self._outdated.discard(event.message)
 
     # -------------------------------------------------------------- what leaders send
 
@@ -267,15 +274,29 @@ class LogInvariants:
             return
         self._replies[event.message] = event.reply_to
         self._arrived.pop(event.reply_to, None)
+        self._answered[event.source] = max(body.term, self._answered.get(event.source, 0))
         if body.term == request.term:
             if body.fields.get("success", True) is True:
                 self._on_success(event, body, request, index)
             else:
-                self._count_refusal(event, request)
-                self._check_follows(event.source, request)
-                self._check_not_cut(event, request)
-                self._check_kept(event.source, request, self._promised.get(event.reply_to, 0))
+                self._on_refusal(event, request)
+        self._outdated.discard(event.reply_to)
         self._may_have_cut(event.source, request)
+
+    def _on_refusal(self, event: Sent, request: Record) -> None:
+        """Checks a refusal that has the term of its request.
+
+        A server with several locks may enter a newer term after it has read its term and before it looks at its log.
+        Then it rightly refuses any entries, and the old term in its answer does no harm.
+        """
+        server = event.source
+        may_have_left_term = self._heard.get(server, 0) > request.term
+        self._count_refusal(event, request)
+        if not may_have_left_term or event.reply_to in self._outdated:
+            self._check_follows(server, request)
+        self._check_not_cut(event, request)
+        if not may_have_left_term:
+            self._check_kept(server, request, self._promised.get(event.reply_to, 0))
 
     def _on_success(self, event: Sent, body: Record, request: Record, index: int) -> None:
         self._check_consistent(event, request)

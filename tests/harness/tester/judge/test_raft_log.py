@@ -301,9 +301,23 @@ def test_what_a_leader_has_sent_stays_known_while_it_repairs_another_log():
 
 def test_a_server_that_hides_its_newer_term_is_named():
     wire = Wire()
-    wire.send(1, 2, "request_vote", term=2, candidate_id=1, last_log_index=0, last_log_term=0)
+    wire.accept(wire.deliver(wire.append(2, 2, (0, 0), target=1)), 1, 2)
     with pytest.raises(InvariantViolation, match="said that it is in that term, but it is in term 2"):
         wire.refuse(wire.append(0, 1, (0, 0), target=1), 1, 1)
+
+
+@pytest.mark.parametrize("previous", [(0, 0), (1, 1)], ids=["at index 0", "after what it has acknowledged"])
+@pytest.mark.parametrize("first", ["older", "newer"], ids=["the older arrives first", "the newer arrives first"])
+def test_a_server_that_enters_a_newer_term_while_it_answers_may_refuse_in_the_old_one(previous, first):
+    wire = Wire()
+    wire.holders = {1}
+    wire.accept(wire.deliver(wire.append(0, 1, (0, 0), (1, "a"), target=1)), 1, 1)
+    appends = {"older": wire.append(0, 1, previous, target=1), "newer": wire.append(2, 2, (1, 1), target=1)}
+    for name in sorted(appends, key=lambda name: name != first):
+        wire.deliver(appends[name])
+
+    wire.accept(appends["newer"], 1, 2)
+    wire.answer_append(appends["older"], 1, 0, term=1, success=False)
 
 
 def test_who_applies_what_few_disks_have_is_named():
