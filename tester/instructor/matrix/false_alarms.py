@@ -55,6 +55,11 @@ shows under how many seeds the tests of each part have run:
 {lacks}{measured}`make false-alarms SEEDS=100` makes the missing runs of the current code and updates this page.
 [passed.json](../tests/correct/passed.json) lists the runs for each test, from all machines. A change of the simulator
 or the judge voids all of them. A change of a solution, or of one part's tests, voids only their runs.
+
+If a change only makes the judge more lenient, a run that passed would pass again. After such a change,
+`tester false-alarms --record tests/correct/passed.json --carry-over` keeps the passed runs and drops the failed ones.
+The command cannot check that the change is of this kind, so the top of this page counts the kept runs separately.
+`--fresh` repeats them.
 """
 
 
@@ -65,6 +70,8 @@ class _Tally:
     seeds: Sequence[int]
     """For each test, the number of seeds it has run under."""
     failed: Sequence[Trial]
+    carried_over: int
+    """How many of the runs were made under an earlier judge."""
 
     @property
     def cell(self) -> str:
@@ -86,6 +93,7 @@ def false_alarms(
     fresh: bool,
     page_file: Path | None,
     record_file: Path | None,
+    carry_over: bool = False,
     schedule: str,
 ) -> int:
     """Runs the graded tests on correct solutions; returns the exit code: 0 if none has failed, else 1.
@@ -97,12 +105,15 @@ def false_alarms(
         workers: the number of worker processes.
         fresh: whether to repeat runs whose results are known.
         record_file: a record of results, also from other machines; it is updated.
+        carry_over: whether the record's passed runs count although the judge has changed.
 
     Raises:
-        UsageError: a design, part or schedule does not exist, or the record is invalid.
+        UsageError: a design, part or schedule does not exist, or the record is invalid or missing.
         HarnessError: a run ended in an error that is not a verdict.
     """
     check_arguments(parts, schedule, page_file, record_file)
+    if carry_over and (record_file is None or not record_file.exists()):
+        raise UsageError("--carry-over takes its runs from a record; name one that exists with --record")
     root = reference_root()
     designs = {variant.name: variant for variant in correct_designs.load_all(root)}
     for name in names:
@@ -114,7 +125,7 @@ def false_alarms(
     again = {plan.subject for plan in plans} if fresh else ()
     results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, tests=keys_of_tests(), fresh=again)
     if record_file is not None:
-        passed_runs_file.read(record_file, keys, results)
+        passed_runs_file.read(record_file, keys, results, carry_over=carry_over)
     ended = run_missing(err, root, results, plans, workers, describe=_describe)
     if record_file is not None:
         passed_runs_file.write(record_file, keys, results)
@@ -167,7 +178,8 @@ def _tallies(variant: Variant, known: Known) -> dict[str, _Tally]:
         tests = set(_tests(variant, part))
         trials = [trial for trial in known.values() if trial.test in tests and not trial.skipped]
         seeds = Counter(trial.test for trial in trials)
-        tallies[part] = _Tally(list(seeds.values()), [trial for trial in trials if trial.verdict])
+        failed = [trial for trial in trials if trial.verdict]
+        tallies[part] = _Tally(list(seeds.values()), failed, sum(trial.carried_over for trial in trials))
     return tallies
 
 
@@ -185,7 +197,10 @@ def _count(parts: Mapping[str, _Tally]) -> int:
 def _verdict(tallies: Mapping[str, Mapping[str, _Tally]]) -> str:
     runs = sum(map(_count, tallies.values()))
     failed = len(list(_failed(tallies)))
-    return f"{failed or 'None'} of {runs:,} runs failed."
+    verdict = f"{failed or 'None'} of {runs:,} runs failed."
+    if carried_over := sum(tally.carried_over for parts in tallies.values() for tally in parts.values()):
+        verdict += f" {carried_over:,} of the runs were made under an earlier, stricter judge, and not repeated."
+    return verdict
 
 
 def _rows(tallies: Mapping[str, Mapping[str, _Tally]]) -> Iterator[list[str]]:
@@ -236,5 +251,5 @@ def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Ta
             ]
         ),
         lacks=lacks,
-        measured=f"The runs are of the code at commit {commit}.\n" if commit else "",
+        measured=f"The runs count for the code at commit {commit}.\n" if commit else "",
     )

@@ -42,6 +42,14 @@ def false_alarms_command(
         typer.Option(help="Skip the runs that this file records, and add the new ones.", show_default=False),
     ] = None,
     schedule: Schedule = Options.schedule,
+    carry_over: Annotated[
+        bool,
+        typer.Option(
+            "--carry-over",
+            help="Keep the record's passed runs although the judge has changed. Only for a change that makes "
+            "the judge more lenient and does nothing else. The page says how many runs were kept.",
+        ),
+    ] = False,
 ) -> None:
     """Run the graded tests on correct solutions of several designs: none may fail.
 
@@ -67,6 +75,7 @@ def false_alarms_command(
         fresh=fresh,
         page_file=out,
         record_file=record,
+        carry_over=carry_over,
         schedule=schedule,
     )
     raise typer.Exit(code)

@@ -25,6 +25,7 @@ class Trial:
         verdict: why the test failed; "" if it passed.
         skipped: whether the test does not apply to this kind of run.
         cpu_s: the CPU time of the run, in seconds.
+        carried_over: whether it passed under an earlier, stricter judge, and has not been made again.
     """
 
     test: str
@@ -32,6 +33,7 @@ class Trial:
     verdict: str = ""
     skipped: bool = False
     cpu_s: float = 0.0
+    carried_over: bool = False
 
 
 Subject = tuple[str, str]

@@ -5,34 +5,45 @@
 The number means that the test has passed under all seeds from 1 to it. An entry counts only if its key is current, and
 a test only if the current key of its file is among "tests". If runs have failed, the entry also has
 "failed": [{"test": …, "seed": …, "verdict": …}]. So a page that is made from the record cannot hide a known failure.
+
+An entry may also have "carried_over": {"test_…": 60}. Of that test's seeds, those from 1 to 60 passed under an earlier
+judge, and someone has declared that the judge has only become more lenient since.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from itertools import count
 from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
 from tester.instructor.matrix.kept_results import Known, Results, Subject, Trial
+from tester.instructor.matrix.planned_runs import is_same_solution
 
 __all__ = ["read", "write"]
 
 
-def read(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
+def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_over: bool = False) -> None:
     """Adds the runs in `file` that count to `results`. The file need not exist.
+
+    Args:
+        carry_over: whether runs that passed under another judge count too. Runs that failed under it never do.
 
     Raises:
         UsageError: the file is not a record of passed runs.
     """
     for subject, entry in _entries(file).items():
         if entry["key"] == keys.get(subject):
-            passed = (Trial(test, seed) for test, seeds in entry["passed"].items() for seed in range(1, seeds + 1))
-            failed = (Trial(run["test"], run["seed"], run["verdict"]) for run in entry.get("failed", ()))
-            current = entry.get("tests", ())
-            results.assume(subject, (run for run in (*failed, *passed) if results.tests.get(run.test, "") in current))
+            runs = [Trial(run["test"], run["seed"], run["verdict"]) for run in entry.get("failed", ())]
+            runs += _trials(entry["passed"], carried_over=entry.get("carried_over", {}))
+        elif carry_over and subject in keys and is_same_solution(entry["key"], keys[subject]):
+            runs = list(_trials(entry["passed"], carried_over=entry["passed"]))
+        else:
+            continue
+        current = entry.get("tests", ())
+        results.assume(subject, (run for run in runs if results.tests.get(run.test, "") in current))
 
 
 def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
@@ -52,6 +63,8 @@ def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
                 "tests": tests,
                 "passed": passed,
             }
+            if carried_over := {test: seed for (test, seed), trial in sorted(known.items()) if trial.carried_over}:
+                entries[subject]["carried_over"] = carried_over
             if failed:
                 entries[subject]["failed"] = [
                     {"test": trial.test, "seed": trial.seed, "verdict": trial.verdict} for trial in failed
@@ -67,7 +80,8 @@ def _entries(file: Path) -> dict[Subject, dict[str, Any]]:
     try:
         entries = json.loads(file.read_text(encoding="utf-8"))
         for entry in entries:
-            if not isinstance(entry["key"], str) or not all(type(seeds) is int for seeds in entry["passed"].values()):
+            seeds = *entry["passed"].values(), *entry.get("carried_over", {}).values()
+            if not isinstance(entry["key"], str) or not all(type(seed) is int for seed in seeds):
                 raise TypeError
             if not isinstance(entry.get("tests", []), list):
                 raise TypeError
@@ -77,6 +91,12 @@ def _entries(file: Path) -> dict[Subject, dict[str, Any]]:
         return {(entry["solution"], entry["schedule"]): entry for entry in entries}
     except (ValueError, TypeError, KeyError, AttributeError, OSError):
         raise UsageError(f"{file} is not a record of passed runs; remove it to begin a new one") from None
+
+
+def _trials(passed: Mapping[str, int], *, carried_over: Mapping[str, int]) -> Iterator[Trial]:
+    for test, seeds in passed.items():
+        for seed in range(1, seeds + 1):
+            yield Trial(test, seed, carried_over=seed <= carried_over.get(test, 0))
 
 
 def _passed(known: Known) -> dict[str, int]:

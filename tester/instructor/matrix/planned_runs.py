@@ -13,7 +13,7 @@ from tester.instructor.matrix.kept_results import Known, Subject, Trial
 from tester.material import material_root
 from tester.run import Options
 
-__all__ = ["Group", "PlannedRuns", "Planted", "key_of", "keys_of_tests", "order"]
+__all__ = ["Group", "PlannedRuns", "Planted", "is_same_solution", "key_of", "keys_of_tests", "order"]
 
 P = TypeVar("P", bound="Planted")
 
@@ -43,6 +43,11 @@ class Planted(Protocol):
 def key_of(planted: Planted, root: Path) -> str:
     """A hash of all that a run's result depends on beside its test: the solution, the simulator and the judge."""
     return f"{fingerprint.without_tests()[:16]}-{planted.fingerprint(root)[:16]}"
+
+
+def is_same_solution(key: str, other: str) -> bool:
+    """Whether two results of `key_of` are equal except, perhaps, for the simulator and the judge."""
+    return key.rpartition("-")[2] == other.rpartition("-")[2]
 
 
 def keys_of_tests() -> dict[str, str]:

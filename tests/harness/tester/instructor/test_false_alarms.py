@@ -122,6 +122,48 @@ def test_a_record_is_of_failures_and_of_passes_without_a_gap_on_the_code_as_it_i
     assert [entry["schedule"] for entry in json.loads(file.read_text())] == ["pct", "mix"], "others' entries stay"
 
 
+def test_runs_of_an_earlier_judge_count_only_on_request_and_the_page_says_so():
+    tests = len(graded_tests("2A"))
+    arguments = "batching", "--part", "2A", "--record", "passed.json", "--out", "page.md"
+    assert command_line(*arguments, "--runs", "1").exit_code == 0
+    assert "stricter" not in Path("page.md").read_text()
+    earlier = Path("passed.json").read_text().replace(fingerprint.without_tests()[:16], "0" * 16)
+    Path("passed.json").write_text(earlier)
+    RUNS.unlink()
+
+    assert command_line(*arguments, "--runs", "2", "--carry-over").exit_code == 0
+    assert {json.loads(line)["seed"] for line in RUNS.read_text().splitlines()} == {2}
+    told = f"None of {2 * tests} runs failed. {tests} of the runs were made under an earlier, stricter judge"
+    assert told in Path("page.md").read_text()
+    assert told in command_line(*arguments, "--runs", "2").output, "the record remembers it"
+
+    assert command_line(*arguments, "--runs", "1", "--fresh").exit_code == 0
+    assert f"None of {2 * tests} runs failed.\n" in Path("page.md").read_text()
+    assert "carried_over" not in Path("passed.json").read_text()
+
+
+@pytest.mark.parametrize(
+    ("key", "test_key", "carry_over", "kept"),
+    [
+        pytest.param("new-same", "same", True, [Trial("test_a", 1, carried_over=True)], id="another judge"),
+        pytest.param("new-same", "same", False, [], id="not asked for"),
+        pytest.param("new-changed", "same", True, [], id="another solution"),
+        pytest.param("new-same", "changed", True, [], id="another test"),
+    ],
+)
+def test_only_passes_of_the_same_test_and_solution_are_carried_over(tmp_path, key, test_key, carry_over, kept):
+    record, subject = tmp_path / "passed.json", ("a", "mix")
+    before = Results(tmp_path / "before.jsonl", {subject: "old-same"}, tests={"test_a": "same"})
+    before.add(subject, Trial("test_a", 1))
+    before.add(subject, Trial("test_a", 2, verdict="no"))
+    passed_runs_file.write(record, before.keys, before)
+
+    after = Results(tmp_path / "after.jsonl", {subject: key}, tests={"test_a": test_key})
+    passed_runs_file.read(record, after.keys, after, carry_over=carry_over)
+
+    assert list(after.known(subject).values()) == kept
+
+
 def test_a_changed_file_of_tests_voids_only_its_own_runs(tmp_path):
     record, subject = tmp_path / "passed.json", ("a", "mix")
     keys, before = {subject: "1"}, keys_of_tests()
@@ -218,6 +260,8 @@ def test_docstrings_may_be_worded_better(tmp_path, code, does_the_same):
         (["--out", "no/such/page.md"], "no/such is not a folder"),
         (["--record", "no/such/passed.json"], "no/such is not a folder"),
         (["--record", f"{ROOT}/README.md"], "README.md is not a record of passed runs"),
+        (["--carry-over"], "name one that exists with --record"),
+        (["--carry-over", "--record", "missing.json"], "name one that exists with --record"),
     ],
 )
 def test_a_mistake_of_the_user_is_told(arguments, expected):
