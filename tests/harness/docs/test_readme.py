@@ -68,6 +68,8 @@ def test_the_headline_figures_are_those_of_their_pages():
 
     assert f"{caught} of {count} [planted mistakes](docs/mutants.md), {at_once} of them" in readme
     assert f"none in {runs} runs on [{solutions} correct solutions]" in readme
+    carried_over = re.compile(r"[\d,]+ of the runs were made under an earlier, stricter judge")
+    assert carried_over.findall(readme) == carried_over.findall(alarms)
 
 
 def test_the_readme_gives_the_fewest_seeds_of_a_test_on_a_correct_solution():
