@@ -58,8 +58,8 @@ or the judge voids all of them. A change of a solution, or of one part's tests, 
 
 If a change only makes the judge more lenient, a run that passed would pass again. After such a change,
 `tester false-alarms --record tests/correct/passed.json --carry-over` keeps the passed runs and drops the failed ones.
-The command cannot check that the change is of this kind, so the top of this page counts the kept runs separately.
-`--fresh` repeats them.
+The command cannot tell such a change from any other change of the judge or the simulator. So the top of this page
+counts the kept runs separately. With `--fresh`, all seeds up to `--runs` are run again, kept or not.
 """
 
 
@@ -108,7 +108,8 @@ def false_alarms(
         carry_over: whether the record's passed runs count although the judge has changed.
 
     Raises:
-        UsageError: a design, part or schedule does not exist, or the record is invalid or missing.
+        UsageError: a design, part or schedule does not exist, the record is invalid, or `carry_over` is set
+            and there is no record.
         HarnessError: a run ended in an error that is not a verdict.
     """
     check_arguments(parts, schedule, page_file, record_file)
