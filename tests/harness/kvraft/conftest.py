@@ -163,6 +163,15 @@ def patient_clients(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
+def quick_disks(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Makes the nodes of this process skip their fsyncs. For tests that count what a load does in a fixed time.
+
+    On a busy machine a single fsync may take longer than such a load, which then has no answer to count.
+    """
+    monkeypatch.setattr(os, "fsync", lambda handle: None)
+
+
+@pytest.fixture
 def local(tmp_path: Path, patient_clients: None) -> Iterator[Callable[..., LocalCluster]]:
     """A function that makes a `LocalCluster`."""
     clusters = []

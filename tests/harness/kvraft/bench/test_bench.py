@@ -26,7 +26,7 @@ def bench(cluster, *arguments):
     return kvraft("bench", "--nodes-at", ",".join(cluster.peers), *QUICK, *arguments)
 
 
-def test_a_load_on_a_cluster_that_runs_and_its_comparison(local, tmp_path):
+def test_a_load_on_a_cluster_that_runs_and_its_comparison(quick_disks, local, tmp_path):
     cluster = local()
     cluster.leader()
     old, new = tmp_path / "old.json", tmp_path / "new.json"
@@ -53,13 +53,14 @@ def test_a_load_on_a_cluster_that_runs_and_its_comparison(local, tmp_path):
 
 def test_a_cluster_of_its_own(tmp_path):
     file = tmp_path / "result.json"
-    done = kvraft("bench", "--nodes", "3", *QUICK, "--data", str(tmp_path / "data"), "--json", str(file), "--plain")
+    gets = (*QUICK, "--read-share", "1")  # a put may wait for a busy disk longer than this load lasts
+    done = kvraft("bench", "--nodes", "3", *gets, "--data", str(tmp_path / "data"), "--json", str(file), "--plain")
     assert done.returncode == 0, done.stderr
     facts = json.loads(file.read_text())["facts"]
     assert facts["fsync"]["p50"] > 0
     assert facts["cluster"]["nodes"] == 3
     assert facts["cluster"]["cpu_an_operation"] > 0
-    done = kvraft("bench", "--nodes", "1", *QUICK, "--warm-up", "0", "--json", str(file))
+    done = kvraft("bench", "--nodes", "1", *gets, "--warm-up", "0", "--json", str(file))
     assert done.returncode == 0, done.stderr
     facts = json.loads(file.read_text())["facts"]
     assert facts["cluster"]["memory_bytes"] > 0

@@ -154,7 +154,7 @@ def history_of(records: list[Recorded]) -> list[Operation]:
     return history
 
 
-def test_everything_is_counted_and_recorded_once(local):
+def test_everything_is_counted_and_recorded_once(quick_disks, local):
     cluster = local()
     cluster.leader()
     records: list[Recorded] = []
@@ -188,7 +188,7 @@ def setup(records: list[Recorded], load: Load) -> int:
 
 
 @pytest.mark.parametrize("reads", ["index", "lease", "log"])
-def test_reads_are_linearizable_while_leaders_change(local, reads):
+def test_reads_are_linearizable_while_leaders_change(quick_disks, local, reads):
     cluster = local()
     cluster.leader()
     records: list[Recorded] = []
