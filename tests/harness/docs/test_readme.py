@@ -75,8 +75,11 @@ def test_the_headline_figures_are_those_of_their_pages():
 def test_the_readme_gives_the_fewest_seeds_of_a_test_on_a_correct_solution():
     record = json.loads((ROOT / "tests" / "correct" / "passed.json").read_text())
     fewest = min(seeds for solution in record for seeds in solution["passed"].values())
+    [of_reference] = [min(each["passed"].values()) for each in record if each["solution"] == "reference"]
+    readme = (ROOT / "README.md").read_text()
 
-    assert re.search(rf"with at least {fewest} seeds? per test", (ROOT / "README.md").read_text())
+    assert re.search(rf"with at least {fewest} seeds? per test", readme)
+    assert f"The reference has at least {of_reference} seeds." in readme
 
 
 def test_the_readme_counts_the_graded_tests_of_each_part():
