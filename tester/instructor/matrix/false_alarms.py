@@ -10,7 +10,9 @@ machines.
 
 from __future__ import annotations
 
+import hashlib
 import subprocess
+import sys
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -52,9 +54,11 @@ shows under how many seeds the tests of each part have run:
 
 {seeds}
 
-{lacks}{measured}`make false-alarms SEEDS=100` makes the missing runs of the current code and updates this page.
+{lacks}The runs count for {code}, on Python {python}.
+`make false-alarms SEEDS=100` makes the missing runs of the current code and updates this page.
 [passed.json](../tests/correct/passed.json) lists the runs for each test, from all machines. A change of the simulator
 or the judge voids all of them. A change of a solution, or of one part's tests, voids only their runs.
+Another minor version of Python may void all of them too. Before the record drops runs, the command keeps a copy of it.
 
 If a change only makes the judge more lenient, a run that passed would pass again. After such a change,
 `tester false-alarms --record tests/correct/passed.json --carry-over` keeps the passed runs and drops the failed ones.
@@ -125,8 +129,8 @@ def false_alarms(
     plans = list(_plans(chosen, parts or list(PARTS), runs, schedule))
     again = {plan.subject for plan in plans} if fresh else ()
     results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, tests=keys_of_tests(), fresh=again)
-    if record_file is not None:
-        passed_runs_file.read(record_file, keys, results, carry_over=carry_over)
+    if record_file and (outdated := passed_runs_file.read(record_file, keys, results, carry_over=carry_over)):
+        _keep_a_copy(err, record_file, outdated)
     ended = run_missing(err, root, results, plans, workers, describe=_describe)
     if record_file is not None:
         passed_runs_file.write(record_file, keys, results)
@@ -146,6 +150,18 @@ def false_alarms(
         out.print(Text(f"    tester replay {trial.test} --seed {trial.seed}{solution}{how}"), soft_wrap=True)
         failed = True
     return 1 if failed else 0
+
+
+def _keep_a_copy(err: Console, record_file: Path, outdated: int) -> None:
+    """Copies a record that is about to lose runs, and says so: they may have taken hours."""
+    content = record_file.read_bytes()
+    copy = _KEPT / f"record-{hashlib.sha256(content).hexdigest()[:8]}.json"
+    copy.write_bytes(content)
+    told = (
+        f"{outdated:,} runs in {record_file} do not count: they were made on other code, or on another version of "
+        f"Python. The record drops them. To get them back, copy {copy} over it."
+    )
+    err.print(Text(told), soft_wrap=True)
 
 
 def _plans(chosen: Sequence[Variant], parts: Sequence[str], runs: int, schedule: str) -> Iterator[PlannedRuns[Variant]]:
@@ -252,5 +268,6 @@ def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Ta
             ]
         ),
         lacks=lacks,
-        measured=f"The runs count for the code at commit {commit}.\n" if commit else "",
+        code=f"the code at commit {commit}" if commit else "this code",
+        python=f"{sys.version_info.major}.{sys.version_info.minor}",
     )

@@ -25,25 +25,33 @@ from tester.instructor.matrix.planned_runs import is_same_solution
 __all__ = ["read", "write"]
 
 
-def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_over: bool = False) -> None:
+def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_over: bool = False) -> int:
     """Adds the runs in `file` that count to `results`. The file need not exist.
 
     Args:
         carry_over: whether runs that passed under another judge count too. Runs that failed under it never do.
 
+    Returns:
+        How many runs of the subjects in `keys` do not count. `write` drops them.
+
     Raises:
         UsageError: the file is not a record of passed runs.
     """
+    outdated = 0
     for subject, entry in _entries(file).items():
-        if entry["key"] == keys.get(subject):
+        if subject not in keys:
+            continue
+        if entry["key"] == keys[subject]:
             runs = [Trial(run["test"], run["seed"], run["verdict"]) for run in entry.get("failed", ())]
             runs += _trials(entry["passed"], carried_over=entry.get("carried_over", {}))
-        elif carry_over and subject in keys and is_same_solution(entry["key"], keys[subject]):
+        elif carry_over and is_same_solution(entry["key"], keys[subject]):
             runs = list(_trials(entry["passed"], carried_over=entry["passed"]))
         else:
-            continue
-        current = entry.get("tests", ())
-        results.assume(subject, (run for run in runs if results.tests.get(run.test, "") in current))
+            runs = []
+        current = [run for run in runs if results.tests.get(run.test, "") in entry.get("tests", ())]
+        results.assume(subject, current)
+        outdated += sum(entry["passed"].values()) + len(entry.get("failed", ())) - len(current)
+    return outdated
 
 
 def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:

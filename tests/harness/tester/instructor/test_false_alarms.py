@@ -6,6 +6,7 @@ import json
 import re
 import shutil
 import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -54,6 +55,7 @@ def test_correct_designs_pass_and_the_page_tells_of_all_that_is_known():
     assert "`test_fast_backup` is not run on plain-repair" in page
     commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=False).stdout
     assert f"at commit {commit[:7]}" in page or not commit
+    assert f"on Python 3.{sys.version_info.minor}." in page
 
     again = command_line("batching", "--part", "2A", "--runs", "1", "--fresh", "--out", "page.md")
     assert again.exit_code == 0
@@ -140,6 +142,27 @@ def test_runs_of_an_earlier_judge_count_only_on_request_and_the_page_says_so():
     assert command_line(*arguments, "--runs", "1", "--fresh").exit_code == 0
     assert f"None of {2 * tests} runs failed.\n" in Path("page.md").read_text()
     assert "carried_over" not in Path("passed.json").read_text()
+
+
+@pytest.mark.parametrize("changed", ["key", "tests"])
+def test_a_record_is_copied_before_it_loses_runs_and_the_command_says_so(changed):
+    record = Path("passed.json")
+    arguments = "reference", "--part", "1A", "--runs", "1", "--record", str(record)
+    assert "do not count" not in command_line(*arguments).output
+    assert "do not count" not in command_line(*arguments).output, "all of them are current"
+    [entry] = json.loads(record.read_text())
+    entry[changed] = {"key": "other-code", "tests": ["other"]}[changed]
+    entry["passed"] = {"test_one": 1000, "test_two": 500}
+    earlier = json.dumps([entry])
+    record.write_text(earlier)
+
+    result = command_line(*arguments)
+
+    assert result.exit_code == 0, result.output
+    [copy] = RUNS.parent.glob("record-*.json")
+    assert copy.read_text() == earlier
+    assert "1,500 runs in passed.json do not count" in result.stderr
+    assert str(copy) in result.stderr
 
 
 @pytest.mark.parametrize(
