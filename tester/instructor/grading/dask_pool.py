@@ -39,7 +39,10 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
         UsageError: this machine has another version of the judge than the one where the grading began, or no sandbox.
     """
     if grading_options.suite_digest() != suite:
-        raise UsageError(f"{platform.node()} has another version of raftlab than the machine where the grading began")
+        raise UsageError(
+            f"{platform.node()} has another version of raftlab, or of Python ({platform.python_version()}), than the "
+            "machine where the grading began; install the same versions on both"
+        )
     why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
     if why_not:
         raise UsageError(f"submissions would not be sandboxed on {platform.node()} ({why_not})")
