@@ -58,7 +58,7 @@ shows under how many seeds the tests of each part have run:
 `make false-alarms SEEDS=100` makes the missing runs of the current code and updates this page.
 [passed.json](../tests/correct/passed.json) lists the runs for each test, from all machines. A change of the simulator
 or the judge voids all of them. A change of a solution, or of one part's tests, voids only their runs.
-Another minor version of Python may void all of them too. Before the record drops runs, the command keeps a copy of it.
+Another minor version of Python may void all runs. The command copies the file before it removes void runs from it.
 
 If a change only makes the judge more lenient, a run that passed would pass again. After such a change,
 `tester false-alarms --record tests/correct/passed.json --carry-over` keeps the passed runs and drops the failed ones.
@@ -129,8 +129,10 @@ def false_alarms(
     plans = list(_plans(chosen, parts or list(PARTS), runs, schedule))
     again = {plan.subject for plan in plans} if fresh else ()
     results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, tests=keys_of_tests(), fresh=again)
-    if record_file and (outdated := passed_runs_file.read(record_file, keys, results, carry_over=carry_over)):
-        _keep_a_copy(err, record_file, outdated)
+    if record_file is not None:
+        outdated = passed_runs_file.read(record_file, keys, results, carry_over=carry_over)
+        if outdated:
+            _keep_a_copy(err, record_file, outdated)
     ended = run_missing(err, root, results, plans, workers, describe=_describe)
     if record_file is not None:
         passed_runs_file.write(record_file, keys, results)
@@ -159,7 +161,7 @@ def _keep_a_copy(err: Console, record_file: Path, outdated: int) -> None:
     copy.write_bytes(content)
     told = (
         f"{outdated:,} runs in {record_file} do not count: they were made on other code, or on another version of "
-        f"Python. The record drops them. To get them back, copy {copy} over it."
+        f"Python. They will be removed from it. A copy of the file as it is now: {copy}"
     )
     err.print(Text(told), soft_wrap=True)
 
