@@ -43,9 +43,9 @@ from tester.run import Options, Run
 from tester.shrink.delta_debugging import parse_budget
 from tester.shrink.run import shrink_run
 from tester.timeline import terminal
-from tester.timeline.journal_reader import read
-from tester.timeline.run_elements import Reading
 from tester.timeline.terminal_svg import svg
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import Reading
 
 __all__ = ["DOCS", "WIDTH", "Story", "load_stories", "made_files", "plant", "test_of"]
 

@@ -6,15 +6,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
 import sys
+import threading
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Protocol
 
 from labrpc.errors import UsageError
 
-__all__ = ["Files", "OpenFile", "RealFiles", "fsync", "replace_durably"]
+__all__ = ["Files", "OpenFile", "RealFiles", "fsync", "replace_durably", "replacing"]
 
 
 class OpenFile(Protocol):
@@ -172,6 +175,22 @@ def fsync(handle: int) -> None:
             if error.errno not in (errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL, errno.ENOTTY):
                 raise
     os.fsync(handle)
+
+
+@contextlib.contextmanager
+def replacing(path: Path) -> Iterator[Path]:
+    """Yields a path beside `path` to write to, which then replaces `path` in one step. Raises: OSError.
+
+    A reader never sees half a file. After an exception `path` is as it was. It makes nothing durable.
+    """
+    temporary = path.with_name(f".{path.name}.{os.getpid()}-{threading.get_native_id()}.tmp")
+    try:
+        yield temporary
+        os.replace(temporary, path)
+    except BaseException:
+        with contextlib.suppress(OSError):
+            temporary.unlink()
+        raise
 
 
 def replace_durably(path: Path, contents: bytes) -> None:

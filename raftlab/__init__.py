@@ -87,7 +87,7 @@ def lab_above(path: Path) -> Path | None:
 
 
 def _has_lab(folder: Path) -> bool:
-    return (folder / "tester" / "plugin.py").is_file() and (folder / "labrpc" / "__init__.py").is_file()
+    return (folder / "tester" / "run.py").is_file() and (folder / "labrpc" / "__init__.py").is_file()
 
 
 def _tests_named_in(arguments: list[str]) -> list[Path]:

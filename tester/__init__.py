@@ -1,8 +1,15 @@
-"""The tester: clusters to test on, invariants, timelines, and the pytest plugin that ties them to a seed.
+"""The tester: clusters to test on, the judge, timelines, and the pytest plugin that ties them to a seed.
 
-    pytest --seed--> plugin.py --> run.py --> cluster.py --> labrpc (hosts with the code under test)
-                                                 |
-                                   journal --> judge/ --a rule is broken--> failures/, timeline/
+    plugin/, grade/, replay/, shrink/      pytest and the commands
+    failures/, clues/, timeline/           what reports a run
+    attempts/                              one test, one seed, one result
+    cluster.py, *_cluster.py, run.py       what a test controls; the code under test runs on labrpc's hosts
+    judge/                                 the rules
+    trace/                                 the journal, read once
 
-It never imports the code under test: that runs on hosts, and what is said of it is read from the journal.
+A layer imports only those below it. The tester never imports the code under test: it knows only the journal.
 """
+
+from tester.old_paths import install as _install_old_paths
+
+_install_old_paths()

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Any
 
 from labrpc.errors import CodeFault, UsageError
 from labrpc.host_names import host_title
-from tester.clues.operation_story import OperationStory
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import ClerkRules
 from tester.judge.control_results import checked
 from tester.judge.linearizability import NotLinearizable, in_seconds, why_not_linearizable
 from tester.judge.log_place import effect_time, log_place
+from tester.judge.operation_story import OperationStory
 from tester.porcupine import (
     KvInput,
     KvOutput,
@@ -24,7 +24,7 @@ from tester.porcupine import (
     kv_model,
 )
 from tester.porcupine.explain import where
-from tester.timeline.journal_reader import read
+from tester.trace.journal_reader import read
 
 if TYPE_CHECKING:
     from tester.cluster import Cluster

@@ -28,7 +28,7 @@ from tester.run import Run
 if TYPE_CHECKING:
     from tester.clues.clue import Clue
     from tester.porcupine import Model, Operation
-    from tester.timeline.run_elements import Reading
+    from tester.trace.run_elements import Reading
 
 __all__ = ["Cluster", "Server", "Task"]
 
@@ -95,6 +95,8 @@ class Cluster:
     """
 
     server_class: type[Server] = Server
+    protocol = ""
+    """Which of the lab's protocols the servers speak, if any. Reports choose their clues by it."""
 
     def __init__(
         self,
@@ -246,8 +248,10 @@ class Cluster:
         return None
 
     def clues(self, reading: Reading, verdict: str) -> list[Clue]:
-        """What a failed run tells about the cause. Only a cluster that knows its servers' protocol finds any."""
-        return []
+        """What a failed run tells about the cause. A subclass may override it to give clues of its own."""
+        from tester.clues.find_clues import find_clues
+
+        return find_clues(reading, verdict, self.protocol)
 
     def rpc_count(self, index: int | None = None) -> int:
         """Number of requests that servers have sent to server `index`, or to all servers."""

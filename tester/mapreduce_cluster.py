@@ -7,20 +7,16 @@ returning from `run()`.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from itertools import islice
 from typing import Any
 
 from labrpc.errors import CodeFault, InvariantViolation
 from labrpc.host_names import host_title
 from labrpc.journal import Annotated
-from tester.clues.clue import Clue
-from tester.clues.shared_files import misused_files
 from tester.cluster import Task
 from tester.judge.job_output import ExpectedOutput
 from tester.own.find_project import ProjectSettings
 from tester.own_cluster import OwnCluster
 from tester.run import Run
-from tester.timeline.run_elements import Reading
 
 __all__ = ["TASK_TIMEOUT", "MapReduceCluster"]
 
@@ -47,6 +43,8 @@ class MapReduceCluster(OwnCluster):
         job: one of `tester.programs.mapreduce_jobs.JOBS`.
         reduces: the number of reduce tasks.
     """
+
+    protocol = "mapreduce"
 
     clients_letter = "w"
     passes_timeouts = False
@@ -140,9 +138,6 @@ class MapReduceCluster(OwnCluster):
         if not self.is_done():
             raise AssertionError("done() was True, and is False again")
         self.close()
-
-    def clues(self, reading: Reading, verdict: str) -> list[Clue]:
-        return list(islice(misused_files(reading), 1))
 
     def _choose_code(self, run: Run, classes: Sequence[str], settings: ProjectSettings | None) -> None:
         """The code under test stays the run's solution."""

@@ -8,8 +8,6 @@ from typing import Any
 
 from labrpc.codec import encode
 from labrpc.journal import Sent
-from tester.clues.clue import Clue
-from tester.clues.find_clues import find_clues
 from tester.cluster import Cluster, Server
 from tester.judge.answers import AnswerRules
 from tester.judge.applied_commands import AppliedLogs
@@ -18,7 +16,6 @@ from tester.judge.election_timers import ElectionTimers
 from tester.judge.elections import RaftInvariants
 from tester.judge.raft_log import LogInvariants
 from tester.run import Run
-from tester.timeline.run_elements import Reading
 
 __all__ = ["ELECTION_TIMEOUT", "RaftCluster", "RaftServer"]
 
@@ -65,6 +62,7 @@ class RaftCluster(Cluster):
     """
 
     server_class = RaftServer
+    protocol = "raft"
 
     def __init__(
         self,
@@ -89,9 +87,6 @@ class RaftCluster(Cluster):
     def close(self) -> None:
         self._probe.close()
         super().close()
-
-    def clues(self, reading: Reading, verdict: str) -> list[Clue]:
-        return find_clues(reading, verdict)
 
     def one_leader(self) -> int:
         """The current leader. Waits for one in up to 10 rounds of 450–550 ms.

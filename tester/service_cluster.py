@@ -8,14 +8,11 @@ from typing import Any, ClassVar
 from labrpc.errors import UsageError
 from labrpc.journal import Booted, Saving
 from tester.clerks import Clerk, Clerks
-from tester.clues.clue import Clue
-from tester.clues.find_clues import find_clues
 from tester.cluster import Cluster
 from tester.judge.replica_records import ReplicaRecord, difference, unrestored
 from tester.porcupine import Model, Operation, kv_model
 from tester.raft_cluster import RaftCluster, RaftServer
 from tester.run import Run
-from tester.timeline.run_elements import Reading
 
 __all__ = ["KVCluster", "RSMCluster", "RSMServer", "ReplicatedKVCluster", "ReplicatedKVServer", "WithClerks"]
 
@@ -185,15 +182,14 @@ class WithClerks:
 class KVCluster(WithClerks, Cluster):
     """One key/value server that keeps its state in memory, and its clients."""
 
+    protocol = "raft"
+
     def __init__(self, run: Run, servers: int = 1, **options: Any) -> None:
         if servers != 1:
             raise UsageError(f"part 3A has 1 server, not {servers}")
         super().__init__(run, servers, program="tester.programs.kv_server", **options)
         self.clerks = Clerks(self)
         self.start_all()
-
-    def clues(self, reading: Reading, verdict: str) -> list[Clue]:
-        return find_clues(reading, verdict)
 
 
 class ReplicatedKVServer(RaftServer):

@@ -15,17 +15,14 @@ from labrpc.errors import CodeFault, UsageError
 from labrpc.host_names import group_of, host_title
 from labrpc.journal import Sent
 from tester.clerks import Clerk, Clerks
-from tester.clues.clue import Clue
-from tester.clues.sharding import what_it_keeps_asking
 from tester.cluster import Cluster
 from tester.judge.control_results import checked
 from tester.judge.group_rafts import GroupRafts
-from tester.judge.payload_decoding import message_body
-from tester.judge.shard_moves import Move, move_of
 from tester.judge.shard_rules import ShardRules
 from tester.run import Run
 from tester.service_cluster import WithClerks
-from tester.timeline.run_elements import Reading
+from tester.trace.payload_decoding import message_body
+from tester.trace.shard_moves import Move, move_of
 
 __all__ = ["Controller", "ShardCluster", "described"]
 
@@ -115,6 +112,8 @@ class ShardCluster(WithClerks, Cluster):
         max_raft_state: bytes of Raft state after which a server takes a snapshot; -1: never.
     """
 
+    protocol = "shards"
+
     def __init__(self, run: Run, groups: int = 2, *, max_raft_state: int = -1, **options: Any) -> None:
         sizes = {str(group): GROUP_SIZE for group in range(1, groups + 1)}
         names = [STORE, *(f"{group}.{number}" for group in sizes for number in range(GROUP_SIZE))]
@@ -137,9 +136,6 @@ class ShardCluster(WithClerks, Cluster):
     def close(self) -> None:
         self._rafts.close()
         super().close()
-
-    def clues(self, reading: Reading, verdict: str) -> list[Clue]:
-        return list(what_it_keeps_asking(reading, verdict))
 
     # -------------------------------------------------------------- groups
 

@@ -7,10 +7,10 @@ import re
 from collections.abc import Iterator
 from itertools import pairwise
 
-from tester.clues.clerk_run import ClerkRun, Exchange
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import RaftRun
-from tester.judge.payload_decoding import member_name
+from tester.trace.clerk_run import ClerkRun, Exchange
+from tester.trace.payload_decoding import member_name
+from tester.trace.raft_run import RaftRun
 
 __all__ = [
     "answered_from_own_state",

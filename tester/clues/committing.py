@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import RaftRun
+from tester.trace.raft_run import RaftRun
 
 __all__ = [
     "committed_too_early",

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import Append, RaftRun
-from tester.timeline.run_elements import Note
+from tester.trace.raft_run import Append, RaftRun
+from tester.trace.run_elements import Note
 
 __all__ = ["saved_before_the_answer"]
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import RaftRun, term_of
+from tester.trace.raft_run import RaftRun, term_of
 
 __all__ = ["before_the_death"]
 

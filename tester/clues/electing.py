@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import RaftRun, Vote, term_of
+from tester.trace.raft_run import RaftRun, Vote, term_of
 
 __all__ = [
     "gave_up_leading",

@@ -16,21 +16,27 @@ from tester.clues import (
     refusing,
     restarting,
     serving,
+    sharding,
+    shared_files,
     voting,
     waiting,
 )
-from tester.clues.clerk_run import ClerkRun
 from tester.clues.clue import Clue
-from tester.clues.raft_run import RaftRun
-from tester.timeline.run_elements import Reading
+from tester.trace.clerk_run import ClerkRun
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import Reading
 
 __all__ = ["find_clues"]
 
 _MOST = 2
 
 
-def find_clues(reading: Reading, verdict: str) -> list[Clue]:
+def find_clues(reading: Reading, verdict: str, protocol: str = "raft") -> list[Clue]:
     """The clues that tell most, the most telling one first."""
+    if protocol == "shards":
+        return list(sharding.what_it_keeps_asking(reading, verdict))
+    if protocol != "raft":
+        return list(islice(shared_files.misused_files(reading), 1)) if protocol else []
     run, clerks = RaftRun(reading), ClerkRun(reading)
     finders = (
         disk.saved_before_the_answer(run, verdict),

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 from labrpc.codec import Record
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import RaftRun, term_of
-from tester.timeline.run_elements import Message
+from tester.trace.raft_run import RaftRun, term_of
+from tester.trace.run_elements import Message
 
 __all__ = [
     "command_moved",

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import METHODS, Append, RaftRun
+from tester.trace.raft_run import METHODS, Append, RaftRun
 
 __all__ = [
     "acknowledged_sent_again",

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from tester.clues.clerk_run import ClerkRun, Exchange
 from tester.clues.clue import Clue, seconds
-from tester.timeline.run_elements import Call
+from tester.trace.clerk_run import ClerkRun, Exchange
+from tester.trace.run_elements import Call
 
 __all__ = ["freed_at_another_version", "lock_taken_wrongly", "mark_of_the_clerk", "same_name_in_two_clerks"]
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import Append, RaftRun, span
+from tester.trace.raft_run import Append, RaftRun, span
 
 __all__ = ["accepted_and_refused", "conflict_kept", "lost_own_entries", "refused_in_a_row", "skipped_entries"]
 

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import Life, RaftRun
-from tester.timeline.run_elements import Note
+from tester.trace.raft_run import Life, RaftRun
+from tester.trace.run_elements import Note
 
 __all__ = ["applied_too_early", "first_command_after_restart", "forgot_what_it_had_applied", "save_before_the_crash"]
 

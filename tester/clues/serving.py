@@ -9,10 +9,10 @@ from statistics import median
 
 from labrpc.codec import Record
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import RaftRun
-from tester.judge.payload_decoding import err_of
-from tester.timeline.message_text import words
-from tester.timeline.run_elements import Message
+from tester.trace.message_text import words
+from tester.trace.payload_decoding import err_of
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import Message
 
 __all__ = ["mixed_get", "same_command_twice", "time_of_a_put", "version_went_back"]
 

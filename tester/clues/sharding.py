@@ -8,9 +8,9 @@ from collections.abc import Iterator
 
 from labrpc.host_names import group_of, host_named
 from tester.clues.clue import Clue
-from tester.judge.payload_decoding import err_of
-from tester.timeline.message_text import request_text
-from tester.timeline.run_elements import Reading
+from tester.trace.message_text import request_text
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Reading
 
 __all__ = ["what_it_keeps_asking"]
 

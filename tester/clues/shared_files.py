@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from labrpc.host_names import host_title
 from tester.clues.clue import Clue
-from tester.timeline.run_elements import Message, Reading
+from tester.trace.run_elements import Message, Reading
 
 __all__ = ["misused_files"]
 

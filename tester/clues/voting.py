@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import RaftRun, Vote
-from tester.timeline.run_elements import Message
+from tester.trace.raft_run import RaftRun, Vote
+from tester.trace.run_elements import Message
 
 __all__ = ["answers_to_the_candidate", "between_two_votes", "led_without_standing", "stood_after_a_refusal"]
 

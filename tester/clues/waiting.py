@@ -8,11 +8,11 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from labrpc.codec import Record
-from tester.clues.clerk_run import ClerkRun, Exchange
 from tester.clues.clue import Clue, seconds
-from tester.clues.raft_run import RaftRun
-from tester.timeline.message_text import words
-from tester.timeline.run_elements import Call
+from tester.trace.clerk_run import ClerkRun, Exchange
+from tester.trace.message_text import words
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import Call
 
 __all__ = ["equal_results", "start_that_waits", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
 

@@ -34,8 +34,8 @@ from tester.terminal_excerpt import clipped
 from tester.timeline import terminal
 from tester.timeline.decisions_in_words import tell, tell_how_many
 from tester.timeline.html_page import page_html
-from tester.timeline.journal_reader import read
-from tester.timeline.run_elements import Reading
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import Reading
 
 __all__ = ["JOURNAL", "Evidence", "section", "verdict"]
 

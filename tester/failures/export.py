@@ -21,7 +21,7 @@ from labrpc.journal import Journal
 from tester.failures import export_jsonl
 from tester.failures.find_run import KeptRun, find_run, load
 from tester.timeline import perfetto
-from tester.timeline.journal_reader import read
+from tester.trace.journal_reader import read
 
 __all__ = ["FORMATS", "export"]
 

@@ -11,6 +11,7 @@ docs/journal.schema.json is the JSON Schema of a line, as `schema` makes it.
 from __future__ import annotations
 
 import base64
+import json
 import re
 from collections.abc import Iterator
 from functools import lru_cache
@@ -175,3 +176,7 @@ _VALUE: Final = {
         _object({"type": _STRING, "fields": {"type": "object", "additionalProperties": _REF}}),
     ]
 }  # fmt: skip
+
+
+if __name__ == "__main__":
+    print(json.dumps(schema(), indent=1))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from labrpc.host_names import host_title
-from tester.timeline.run_elements import Reading
+from tester.trace.run_elements import Reading
 
 __all__ = ["last_moments"]
 

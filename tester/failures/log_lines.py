@@ -19,7 +19,7 @@ from rich.cells import cell_len
 from labrpc.errors import UsageError
 from labrpc.host_names import host_order
 from labrpc.journal import Annotated, Booted, Printed, Reported
-from tester.timeline.annotations import End, OpenAnnotations, duration_of
+from tester.trace.annotations import End, OpenAnnotations, duration_of
 
 __all__ = ["ESCAPES", "PRINTED", "LogLine", "Survey", "log_lines"]
 

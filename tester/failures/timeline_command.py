@@ -14,7 +14,7 @@ from tester.failures.find_run import find_run, hosts_named, load
 from tester.terminal_excerpt import Excerpt
 from tester.timeline import terminal
 from tester.timeline.html_page import write_page
-from tester.timeline.journal_reader import read
+from tester.trace.journal_reader import read
 
 __all__ = ["show_timeline"]
 

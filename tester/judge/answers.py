@@ -15,7 +15,7 @@ from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
 from labrpc.journal import Delivered, Dropped, Faulted, Sent
 from tester.judge.durability import DurabilityProbe
-from tester.judge.payload_decoding import message_body
+from tester.trace.payload_decoding import message_body
 
 __all__ = ["AnswerRules"]
 

@@ -14,7 +14,7 @@ from labrpc.codec import CodecError, Record, decode_record, encode
 from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
 from labrpc.journal import Applied, Booted, Stopped
-from tester.judge.payload_decoding import message_body, value_of
+from tester.trace.payload_decoding import message_body, value_of
 
 __all__ = ["AppliedLogs"]
 

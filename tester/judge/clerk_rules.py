@@ -20,8 +20,8 @@ from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
 from labrpc.host_names import is_clerk
 from labrpc.journal import Delivered, Dropped, Reported, Sent
-from tester.judge.payload_decoding import err_of, message_body
 from tester.porcupine import KvInput, KvOutput
+from tester.trace.payload_decoding import err_of, message_body
 
 __all__ = ["ClerkRules", "is_about"]
 

@@ -16,8 +16,8 @@ from msgspec import Struct
 from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
 from labrpc.journal import Booted, Delivered, Dropped, Faulted, Saved, Saving, Sent
-from tester.judge.payload_decoding import message_body
 from tester.judge.send_delays import SendDelays
+from tester.trace.payload_decoding import message_body
 
 __all__ = ["ElectionTimers"]
 

@@ -26,7 +26,7 @@ from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
 from labrpc.journal import Applied, Delivered, Dropped, Sent
 from tester.judge.durability import DurabilityProbe
-from tester.judge.payload_decoding import message_body
+from tester.trace.payload_decoding import message_body
 
 __all__ = ["LogInvariants"]
 

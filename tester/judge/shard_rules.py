@@ -16,8 +16,8 @@ from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
 from labrpc.host_names import group_of, host_title, is_clerk
 from labrpc.journal import Controlled, Sent
-from tester.judge.payload_decoding import err_of, message_body, value_of
-from tester.judge.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
+from tester.trace.payload_decoding import err_of, message_body, value_of
+from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
 
 __all__ = ["ShardRules"]
 

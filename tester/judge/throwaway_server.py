@@ -14,7 +14,7 @@ from labrpc import frames
 from labrpc.codec import encode
 from labrpc.coordinator import Coordinator
 from labrpc.virtual.step_machine import QUANTUM_NS, StepMachine, StepMachines
-from tester.judge.payload_decoding import message_body
+from tester.trace.payload_decoding import message_body
 
 __all__ = ["ThrowawayServer"]
 

@@ -183,7 +183,7 @@ class Request:
         command = [
             self.test, "--seed", str(self.seed), "--servers", self._servers,
             "--schedule", self.options.schedule, "--replay-folder", str(self.folder), f"--color={colour}",
-            "-p", "raftlab.plain_imports", "-p", "tester.replay.plugin", "-p", "no:xdist",
+            "-p", "raftlab.plain_imports", "-p", "tester.plugin.replay", "-p", "no:xdist",
             "-qq", "--capture=no", "--no-header", "--no-summary", "-o", "console_output_style=classic",
             *(["--timeout=0"] if self.breaks else []), *arguments,
         ]  # fmt: skip

@@ -17,9 +17,9 @@ from labrpc import frames
 from labrpc.host_names import host_title
 from labrpc.virtual.recorded_inbox import Born, Difference, Ended, Inbox, Lived, Stepped, size_of
 from labrpc.virtual.step_machine import Step
-from tester.judge.payload_decoding import value_of
 from tester.terminal_excerpt import Excerpt, clipped
-from tester.timeline.message_text import words
+from tester.trace.message_text import words
+from tester.trace.payload_decoding import value_of
 
 __all__ = ["Told", "both_in_words", "tell_life"]
 

@@ -12,7 +12,7 @@ from labrpc.host_names import host_title, is_clerk
 from tester.cluster import Cluster
 from tester.failures.evidence import section
 from tester.timeline import terminal
-from tester.timeline.journal_reader import read
+from tester.trace.journal_reader import read
 
 __all__ = ["standstill_text"]
 

@@ -15,7 +15,7 @@ from labrpc.decision_ledger import Decision
 from labrpc.host_names import host_title
 from labrpc.journal import Sent
 from labrpc.virtual.scheduler import GIVE_WAY_NS
-from tester.judge.payload_decoding import message_body
+from tester.trace.payload_decoding import message_body
 
 __all__ = ["COMMANDS", "Origin", "Sentence", "origin_of", "tell", "tell_how_many"]
 

@@ -25,7 +25,7 @@ from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.timeline.named_events import NamedEvents
 from tester.timeline.page_data import data_of
-from tester.timeline.run_elements import Reading
+from tester.trace.run_elements import Reading
 
 __all__ = ["page_html", "write_page"]
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from labrpc.host_names import is_clerk
-from tester.timeline.run_elements import Reading
+from tester.trace.run_elements import Reading
 
 __all__ = ["Hold", "holds_of"]
 

@@ -14,10 +14,10 @@ from dataclasses import dataclass
 
 from labrpc.codec import Record
 from labrpc.host_names import group_of
-from tester.judge.payload_decoding import err_of
 from tester.porcupine.explain import moment
 from tester.timeline.lock_holds import holds_of
-from tester.timeline.run_elements import Call, Reading
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Call, Reading
 
 __all__ = ["NamedEvents"]
 

@@ -18,9 +18,9 @@ from labrpc.host_names import host_order, host_title, is_clerk
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.timeline.lock_holds import holds_of
-from tester.timeline.message_text import KINDS, call_text, fields_of, kind_of, label_of, words
 from tester.timeline.page_linearization import order_of
-from tester.timeline.run_elements import Band, Message, Reading
+from tester.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, words
+from tester.trace.run_elements import Band, Message, Reading
 
 __all__ = ["data_of"]
 

@@ -12,8 +12,8 @@ from typing import Any
 from tester.porcupine.explain import explanation_in_seconds
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel, Operation
-from tester.timeline.message_text import words
-from tester.timeline.run_elements import Call
+from tester.trace.message_text import words
+from tester.trace.run_elements import Call
 
 __all__ = ["order_of"]
 

@@ -36,8 +36,8 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from labrpc.host_names import host_order, host_title, is_clerk
-from tester.timeline.message_text import call_text, fields_of, kind_of, label_of, words
-from tester.timeline.run_elements import Message, Reading
+from tester.trace.message_text import call_text, fields_of, kind_of, label_of, words
+from tester.trace.run_elements import Message, Reading
 
 __all__ = ["trace_events", "trace_lines"]
 

@@ -19,9 +19,9 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from rich.text import Span, Text
 
 from labrpc.host_names import is_clerk
-from tester.timeline.run_elements import RAFT, STORE, Band, Reading, RoleSpan
 from tester.timeline.terminal_row_selection import Cited, Gap, between, near, quieten_groups, single_out
 from tester.timeline.terminal_rows import DETAIL, Row, rows_of
+from tester.trace.run_elements import RAFT, STORE, Band, Reading, RoleSpan
 
 __all__ = ["LEGEND", "legend", "lines"]
 

@@ -14,8 +14,8 @@ from dataclasses import dataclass, field, replace
 
 from labrpc.host_names import group_of
 from tester.timeline.named_events import NamedEvents
-from tester.timeline.run_elements import Reading
 from tester.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row
+from tester.trace.run_elements import Reading
 
 __all__ = ["Cited", "Gap", "between", "near", "quieten_groups", "single_out"]
 

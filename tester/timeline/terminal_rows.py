@@ -17,11 +17,11 @@ from typing import Any
 
 from labrpc.codec import Record
 from labrpc.host_names import group_of, is_clerk
-from tester.judge.payload_decoding import err_of
-from tester.judge.shard_moves import shard_in
 from tester.timeline.lock_holds import Hold, holds_of
-from tester.timeline.message_text import call_text, kind_of, request_text, result_text, words
-from tester.timeline.run_elements import Call, Message, Note, Reading
+from tester.trace.message_text import call_text, kind_of, request_text, result_text, words
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Call, Message, Note, Reading
+from tester.trace.shard_moves import shard_in
 
 __all__ = ["DETAIL", "KEY", "ROUTINE", "Row", "rows_of"]
 

@@ -16,8 +16,8 @@ from hypothesis import HealthCheck, settings
 from labrpc.disturbance import Disturbance
 from labrpc.random_streams import Streams
 from labrpc.virtual.untrusted_child import Bounds
-from tester.attempts.pytest_options import SEED_VARIABLE
 from tester.cluster import Cluster
+from tester.plugin.options import SEED_VARIABLE
 from tester.run import Options, Run
 from tests.harness.own_pytest import TEMPORARY_ROOT, run_in_process
 

@@ -10,8 +10,8 @@ import pytest
 from labrpc import Annotation, annotate
 from labrpc.errors import CodeFault
 from labrpc.journal import Annotated, AnnotationEnded, Booted, Printed, Stopped
-from tester.timeline.journal_reader import read
-from tester.timeline.run_elements import Interval, Reading
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import Interval, Reading
 
 # ------------------------------------------------------------------ outside a host
 

@@ -22,7 +22,7 @@ import sys
 def test_it(lab_run):
     assert "@pytest_ar" in globals()
     # pytest takes this module for a test because of its name, so it would rewrite it however the lab is installed.
-    assert "@pytest_ar" not in vars(sys.modules["tester.attempts.pytest_test"])
+    assert "@pytest_ar" not in vars(sys.modules["tester.plugin.collected_test"])
 """
 
 
@@ -119,7 +119,7 @@ def test_own_runs_are_looked_into_with_the_lab_of_the_tree_and_nobody_is_graded_
     ("command", "is_told"), [("release", True), ("grade", True), ("gradescope", True), ("update", False)]
 )
 def test_a_command_that_ignores_the_clone_one_stands_in_says_so(tmp_path, monkeypatch, capsys, command, is_told):
-    for file in ("tester/plugin.py", "tester/instructor/cli.py", "labrpc/__init__.py"):
+    for file in ("tester/run.py", "tester/instructor/cli.py", "labrpc/__init__.py"):
         (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / file).touch()
     monkeypatch.setattr("tester.cli.main", lambda: None)

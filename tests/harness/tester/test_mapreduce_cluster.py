@@ -12,7 +12,7 @@ from tester.instructor.planted_changes import Change, ChangedSolution
 from tester.judge.job_output import ExpectedOutput
 from tester.mapreduce_cluster import MapReduceCluster
 from tester.run import Options, Run
-from tester.timeline.journal_reader import read
+from tester.trace.journal_reader import read
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 

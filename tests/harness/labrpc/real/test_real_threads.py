@@ -21,7 +21,7 @@ from tester.attempts.slow_machine import fair_verdict
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
 from tester.timeline import terminal
-from tester.timeline.journal_reader import read
+from tester.trace.journal_reader import read
 from tests.harness.conftest import ROOT, FixedDisturbance, header_line
 
 

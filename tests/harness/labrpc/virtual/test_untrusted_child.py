@@ -47,7 +47,7 @@ from tester.attempts.graded import graded_test
 from tester.failures import export_jsonl
 from tester.run import Options, Run
 from tester.timeline.html_page import write_page
-from tester.timeline.journal_reader import read
+from tester.trace.journal_reader import read
 
 SETTINGS = HostSettings("1", 1, b"k" * 16, "host/1/1", [], 0, 0, 0, 1000, False)
 BOOT = Boot("p", ["0", "1", "2"], b"", b"", b"")

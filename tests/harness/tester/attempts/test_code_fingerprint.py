@@ -211,7 +211,7 @@ def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(c
     shown = (
         "labrpc.real", "labrpc.virtual.debugger", "labrpc.virtual.pdb_prompt", "tester.attempts.pytest_", "tester.cli",
         "tester.plugin", "tester.replay", "tester.timeline.html_page", "tester.timeline.terminal",
-        "tester.porcupine.visualize", "tester.clues.find_clues", "tester.failures.pytest_report",
+        "tester.porcupine.visualize", "tester.clues.find_clues", "tester.plugin.report",
     )  # fmt: skip
     sources = own_sources()
     assert [name for name in covered if name.startswith(shown) or b"import typer" in sources[name].code] == []

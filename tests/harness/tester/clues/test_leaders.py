@@ -6,9 +6,9 @@ import pytest
 
 from labrpc.codec import Record, encode
 from labrpc.journal import Booted, Sent, Stopped
-from tester.clues.leaders import who_led_instead
-from tester.clues.raft_run import RaftRun
-from tester.timeline.journal_reader import read
+from tester.trace.journal_reader import read
+from tester.trace.leaders import who_led_instead
+from tester.trace.raft_run import RaftRun
 
 MS = 1_000_000
 

@@ -9,9 +9,9 @@ import pytest
 from kvraft import Err, GetArgs, GetReply, PutArgs, PutReply
 from labrpc.codec import Record, encode
 from labrpc.journal import Applied, Booted, Delivered, Sent
-from tester.clues.operation_story import OperationStory
+from tester.judge.operation_story import OperationStory
 from tester.porcupine import KvInput, KvOutput, Operation
-from tester.timeline.journal_reader import read
+from tester.trace.journal_reader import read
 
 MS = 1_000_000
 GET = Operation("c0", KvInput("get", "k"), 10 * MS, KvOutput("OK", "v", 2), 90 * MS)

@@ -24,8 +24,8 @@ from tester import cli
 from tester.failures.export import export
 from tester.failures.export_jsonl import lines, schema
 from tester.failures.folder import FOLDER, Failure
-from tester.timeline.journal_reader import read
 from tester.timeline.perfetto import trace_lines
+from tester.trace.journal_reader import read
 from tests.harness.journals import journal_of, written
 from tests.harness.tester.failures.exported_runs import RUNS, SMALL
 

@@ -28,8 +28,8 @@ from tester.failures import evidence, folder
 from tester.failures.evidence import Evidence
 from tester.failures.shortened_journal import shortened
 from tester.timeline.html_page import write_page
-from tester.timeline.journal_reader import read
-from tester.timeline.run_elements import LEFT_OUT
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import LEFT_OUT
 from tests.harness.journals import MS, journal_of, sent, written
 
 FLOOD = """

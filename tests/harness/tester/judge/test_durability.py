@@ -11,10 +11,10 @@ from labrpc.codec import Record
 from labrpc.journal import Sent
 from labrpc.persister import Contents
 from tester.judge.durability import DurabilityProbe
-from tester.judge.payload_decoding import message_body
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
 from tester.service_cluster import ReplicatedKVCluster
+from tester.trace.payload_decoding import message_body
 from tests.harness.conftest import FixedDisturbance
 
 

@@ -24,7 +24,7 @@ from labrpc.journal import (
     Stopped,
 )
 from tester.porcupine import KvInput, KvOutput, Operation
-from tester.timeline.run_elements import Message, Note, Progress, Reading, RoleSpan
+from tester.trace.run_elements import Message, Note, Progress, Reading, RoleSpan
 from tests.harness.journals import MS, sent
 
 __all__ = ["OPERATIONS", "journal", "lasting", "synthetic"]

@@ -18,9 +18,9 @@ from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verb
 from tester.run import Run
 from tester.service_cluster import ReplicatedKVCluster
 from tester.timeline.html_page import page_html, write_page
-from tester.timeline.journal_reader import read
-from tester.timeline.message_text import call_text, fields_of, label_of, words
-from tester.timeline.run_elements import Message, Reading
+from tester.trace.journal_reader import read
+from tester.trace.message_text import call_text, fields_of, label_of, words
+from tester.trace.run_elements import Message, Reading
 from tests.harness.journals import MS
 from tests.harness.pages import HOSTILE, Page, assert_loads_nothing
 from tests.harness.tester.timeline.runs_for_pages import OPERATIONS, journal, lasting, synthetic

@@ -20,8 +20,8 @@ from labrpc.journal import (
 )
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
 from tester.timeline.html_page import write_page
-from tester.timeline.journal_reader import read
-from tester.timeline.run_elements import Reading
+from tester.trace.journal_reader import read
+from tester.trace.run_elements import Reading
 from tests.harness.journals import MS, sent
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, settle
 from tests.harness.tester.timeline.runs_for_pages import OPERATIONS, journal, lasting, synthetic

@@ -8,10 +8,10 @@ import pytest
 
 from labrpc.codec import encode
 from labrpc.journal import Booted, Controlled, Delivered, Returned, Stopped
-from tester.timeline.journal_reader import read
 from tester.timeline.lock_holds import holds_of
 from tester.timeline.named_events import NamedEvents
 from tester.timeline.terminal import lines
+from tester.trace.journal_reader import read
 from tests.harness.journals import MS, sent
 
 STALE = (

@@ -17,8 +17,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from labrpc.journal import Annotated, AnnotationEnded, Booted, Journal
-from tester.timeline.journal_reader import read
 from tester.timeline.perfetto import _microseconds, trace_events, trace_lines
+from tester.trace.journal_reader import read
 from tests.harness.journals import journal_of
 from tests.harness.tester.failures.exported_runs import RUNS, SMALL
 

@@ -34,11 +34,11 @@ from tester.kv_traffic import run_traffic
 from tester.raft_cluster import RaftCluster
 from tester.run import Run
 from tester.service_cluster import ReplicatedKVCluster
-from tester.timeline.journal_reader import read
 from tester.timeline.terminal import lines
 from tester.timeline.terminal_row_selection import Cited, Gap, between, near, single_out
 from tester.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row, rows_of
 from tester.timeline.terminal_svg import svg
+from tester.trace.journal_reader import read
 
 
 def booted(*hosts: str) -> list[Any]:

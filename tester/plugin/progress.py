@@ -21,9 +21,9 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress
 from rich.text import Text
 
-from tester.attempts.code_under_test import own_code
-from tester.attempts.pytest_options import Settings
-from tester.attempts.spread_runs import FEWEST_RUNS, may_stop, needs_terminal
+from tester.plugin.code_under_test import own_code
+from tester.plugin.options import Settings
+from tester.plugin.spread_runs import FEWEST_RUNS, may_stop, needs_terminal
 from tester.waiting.changing_text import ChangingText
 from tester.waiting.line_pace import LinePace
 from tester.waiting.long_run import LongRuns

@@ -11,7 +11,7 @@ from typing import Any
 from labrpc.codec import Record
 from labrpc.host_names import group_of
 from labrpc.journal import Applied, Booted, Sent, Stopped
-from tester.timeline.run_elements import Message, Progress, Reading, RoleSpan
+from tester.trace.run_elements import Message, Progress, Reading, RoleSpan
 
 __all__ = ["RaftRoles"]
 

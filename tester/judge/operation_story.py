@@ -11,12 +11,12 @@ from collections import Counter
 from itertools import pairwise
 
 from labrpc.host_names import host_order
-from tester.clues.clerk_run import ClerkRun, Exchange
-from tester.clues.leaders import who_led_instead
-from tester.clues.raft_run import RaftRun
 from tester.judge.clerk_rules import is_about
 from tester.porcupine import KvOutput, Operation
-from tester.timeline.run_elements import Reading
+from tester.trace.clerk_run import ClerkRun, Exchange
+from tester.trace.leaders import who_led_instead
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import Reading
 
 __all__ = ["OperationStory"]
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from tester.attempts.find_test import file_name_of
-from tester.attempts.pytest_prompt import without_prompts
+from tester.plugin.prompt import without_prompts
 from tester.run import Options, Run
 
 __all__ = ["PytestTest"]

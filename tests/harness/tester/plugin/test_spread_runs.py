@@ -7,9 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from tester.attempts import spread_runs
 from tester.attempts.graded import graded_tests
 from tester.attempts.worker_count import worker_count
+from tester.plugin import spread_runs
 
 WANTED = {
     "runs": "100", "clock": "virtual", "numprocesses": None, "tx": [], "collectonly": False, "usepdb": False,

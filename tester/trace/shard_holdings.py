@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from labrpc import SHARDS
 from labrpc.host_names import group_of
-from tester.judge.payload_decoding import err_of
-from tester.judge.shard_moves import DELETE, FREEZE, INSTALL, move_of
-from tester.timeline.run_elements import Holding, Message, Reading
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Holding, Message, Reading
+from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, move_of
 
 __all__ = ["ShardHoldings"]
 

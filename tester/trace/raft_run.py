@@ -15,7 +15,7 @@ from itertools import pairwise
 from typing import Any
 
 from labrpc.codec import Record
-from tester.timeline.run_elements import Call, Message, Note, Reading
+from tester.trace.run_elements import Call, Message, Note, Reading
 
 __all__ = ["METHODS", "Append", "Life", "RaftRun", "Vote", "span", "term_of"]
 

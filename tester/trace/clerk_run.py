@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from itertools import chain
 
 from labrpc.codec import Record
-from tester.judge.payload_decoding import err_of
-from tester.timeline.run_elements import Call, Message, Reading
+from tester.trace.payload_decoding import err_of
+from tester.trace.run_elements import Call, Message, Reading
 
 __all__ = ["ClerkRun", "Exchange"]
 

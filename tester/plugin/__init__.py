@@ -29,20 +29,26 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from labrpc.host_base import HostBase
 from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
-from tester.attempts import determinism, interrupts, points
+from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt
-from tester.attempts.code_under_test import own_code
 from tester.attempts.debugged_run import DebuggedRun, LeftDebugger
-from tester.attempts.path_options import find_settings_again
-from tester.attempts.pytest_options import Settings, add_options, settings_of
-from tester.attempts.pytest_prompt import at_the_tests_line, in_lab_tests, on_terminal
-from tester.attempts.pytest_test import PytestTest
 from tester.attempts.slow_machine import judge_fairly
-from tester.attempts.spread_runs import FEWEST_RUNS, order_in_rounds, spread
 from tester.failures import likeness
 from tester.failures.folder import FOLDER
 from tester.failures.later_symptoms import later_symptoms
-from tester.failures.pytest_report import (
+from tester.histories.history_file import save_history
+from tester.mapreduce_cluster import MapReduceCluster
+from tester.own.find_project import ProjectSettings
+from tester.own_cluster import OwnCluster
+from tester.parts import PARTS
+from tester.plugin import determinism, points
+from tester.plugin.code_under_test import own_code
+from tester.plugin.collected_test import PytestTest
+from tester.plugin.options import Settings, add_options, settings_of
+from tester.plugin.path_options import find_settings_again
+from tester.plugin.progress import follow_runs
+from tester.plugin.prompt import at_the_tests_line, in_lab_tests, on_terminal
+from tester.plugin.report import (
     ATTEMPT,
     EXPLAINED,
     Explained,
@@ -50,11 +56,7 @@ from tester.failures.pytest_report import (
     pytest_runtest_makereport,  # noqa: F401  pytest finds the hook here
     wants_colour,
 )
-from tester.histories.history_file import save_history
-from tester.mapreduce_cluster import MapReduceCluster
-from tester.own.find_project import ProjectSettings
-from tester.own_cluster import OwnCluster
-from tester.parts import PARTS
+from tester.plugin.spread_runs import FEWEST_RUNS, order_in_rounds, spread
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
 from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster, WithClerks
@@ -64,7 +66,6 @@ from tester.shrink.run import CannotShrink, shrink_run
 from tester.shrink.shrunk_run_file import ShrunkRun
 from tester.terminal_encoding import replace_what_cannot_be_shown
 from tester.timeline.decisions_in_words import tell_how_many
-from tester.waiting.runs_under_pytest import follow_runs
 
 __all__ = ["MAKE_RUN", "LabWarning", "run_of"]
 
@@ -125,7 +126,7 @@ def pytest_report_header(config: pytest.Config) -> list[str]:
         return [f"raftlab: --seed {settings.seed}; {times} of each test with a cluster; {mode}"]
     return [
         f"raftlab: --seed {settings.seed}; {times} of each graded test; {mode}",
-        f"code under test: {options.solution or own_code()}; judged by the lab in {Path(__file__).parent.parent}",
+        f"code under test: {options.solution or own_code()}; judged by the lab in {Path(__file__).parents[2]}",
     ]
 
 

@@ -15,9 +15,9 @@ from typing import Any
 import msgspec
 import pytest
 
+from tester.plugin.progress import RunsUnderPytest
 from tester.waiting.line_pace import LinePace
 from tester.waiting.run_times import RUN_TIMES
-from tester.waiting.runs_under_pytest import RunsUnderPytest
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process
 

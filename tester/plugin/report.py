@@ -16,10 +16,10 @@ import pytest
 
 from labrpc.real.mirrored_disk import LostSave
 from tester.attempts.attempt import Attempt
-from tester.attempts.pytest_test import PytestTest
 from tester.failures import folder
 from tester.failures.evidence import Evidence
 from tester.material import is_packed
+from tester.plugin.collected_test import PytestTest
 from tester.shrink.run import Shrunk
 from tester.terminal_excerpt import clipped, excerpt
 

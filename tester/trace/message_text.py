@@ -15,8 +15,8 @@ from typing import Any
 
 from labrpc.codec import Record
 from labrpc.host_names import is_clerk
-from tester.judge.payload_decoding import member_name
-from tester.timeline.run_elements import RAFT, Message
+from tester.trace.payload_decoding import member_name
+from tester.trace.run_elements import RAFT, Message
 
 __all__ = ["KINDS", "call_text", "fields_of", "kind_of", "label_of", "request_text", "result_text", "words"]
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tester.clues.raft_run import METHODS, RaftRun, term_of
-from tester.timeline.run_elements import Message
+from tester.trace.raft_run import METHODS, RaftRun, term_of
+from tester.trace.run_elements import Message
 
 __all__ = ["who_led_instead"]
 

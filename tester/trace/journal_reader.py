@@ -30,11 +30,11 @@ from labrpc.journal import (
     Stopped,
 )
 from labrpc.virtual.untrusted_child import harmless
-from tester.judge.payload_decoding import message_body, value_of
-from tester.timeline.annotations import End, OpenAnnotations
-from tester.timeline.message_text import words
-from tester.timeline.raft_roles import RaftRoles
-from tester.timeline.run_elements import (
+from tester.trace.annotations import End, OpenAnnotations
+from tester.trace.message_text import words
+from tester.trace.payload_decoding import message_body, value_of
+from tester.trace.raft_roles import RaftRoles
+from tester.trace.run_elements import (
     LEFT_OUT,
     RAFT,
     STORE,
@@ -45,7 +45,7 @@ from tester.timeline.run_elements import (
     Note,
     Reading,
 )
-from tester.timeline.shard_holdings import ShardHoldings
+from tester.trace.shard_holdings import ShardHoldings
 
 __all__ = ["read"]
 

@@ -13,9 +13,9 @@ import pytest
 
 from labrpc.disturbance import SCHEDULES
 from labrpc.errors import UsageError
-from tester.attempts.code_under_test import nearest_code, own_code
-from tester.attempts.path_options import expand_home
 from tester.material import is_packed
+from tester.plugin.code_under_test import nearest_code, own_code
+from tester.plugin.path_options import expand_home
 from tester.run import CLOCKS, SERVERS, Options, parse_seed
 from tester.shrink.delta_debugging import Budget, parse_budget
 from tester.shrink.shrunk_run_file import ShrunkRun

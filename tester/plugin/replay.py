@@ -1,4 +1,4 @@
-"""The pytest plugin behind `tester replay`, loaded by `-p tester.replay.plugin` in the process that runs the test.
+"""The pytest plugin behind `tester replay`, loaded by `-p tester.plugin.replay` in the process that runs the test.
 
     a run that passes   --> says so, and keeps its journal and its timeline as well
     --replay-until T    --> ends the run at T, and shows the state of every server
@@ -27,11 +27,11 @@ from labrpc.virtual.debugger import Break
 from labrpc.virtual.recorded_inbox import InboxHead, RecordingMachines, this_python
 from labrpc.virtual.step_machine import StepMachines
 from tester.attempts.debugged_run import DebuggedRun, LeftDebugger
-from tester.attempts.pytest_prompt import without_prompts
 from tester.cluster import Cluster
 from tester.failures.evidence import Evidence
-from tester.failures.pytest_report import wants_colour
 from tester.plugin import MAKE_RUN, run_of
+from tester.plugin.prompt import without_prompts
+from tester.plugin.report import wants_colour
 from tester.replay.breakpoints import parse_break
 from tester.replay.command import HARNESS_FAULT
 from tester.replay.stopped_run import standstill_text

@@ -1,0 +1,123 @@
+"""Why a run failed, as a value: the rule that broke, who broke it and where, and a sentence for people.
+
+    ONE_VOTE = Rule("one-vote", "A server votes for at most one candidate in a term.", "§5.2")
+    raise ONE_VOTE.broken(f"server {server} voted twice in term {term}", server, term=term).error()
+    Verdict.of(error).rule == ONE_VOTE.name
+
+Code reads a verdict's fields, and never its `text`. So any verdict can be reworded.
+"""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from pathlib import PurePath
+from typing import Any, TypeVar, overload
+
+from msgspec import Struct
+
+__all__ = ["ASSERTION", "ERROR", "RULES", "Fact", "Rule", "Verdict"]
+
+E = TypeVar("E", bound=BaseException)
+
+Fact = bool | int | float | str | None
+
+RULES: dict[str, Rule] = {}
+"""Name -> rule, of all rules that have been declared."""
+
+
+class Verdict(Struct, frozen=True, omit_defaults=True):
+    """One failure.
+
+    Attributes:
+        rule: the name of the rule that broke.
+        text: what failed, in one sentence.
+        hosts: the names of the hosts that it is about. The one at fault comes first.
+        term, index: Raft's term, and the index in its log, that it is about.
+        events: the events that show it, by their numbers in the journal, from 1.
+        place: file:line of the code that failed, if the rule does not say where the mistake is.
+        facts: whatever else a reader needs; the rule's declaration lists them.
+    """
+
+    rule: str
+    text: str
+    hosts: tuple[str, ...] = ()
+    term: int | None = None
+    index: int | None = None
+    events: tuple[int, ...] = ()
+    place: str = ""
+    facts: dict[str, Fact] = {}
+
+    def __str__(self) -> str:
+        return self.text
+
+    @property
+    def kind(self) -> tuple[str, str]:
+        """Equal for failures that count as the same: they break one rule, at one place in the code."""
+        return self.rule, self.place
+
+    def breaks(self, *rules: Rule) -> bool:
+        """Whether it is about one of `rules`."""
+        return any(self.rule == rule.name for rule in rules)
+
+    @overload
+    def error(self) -> AssertionError: ...
+    @overload
+    def error(self, kind: Callable[..., E], *args: Any, **options: Any) -> E: ...
+    def error(self, kind: Callable[..., Any] = AssertionError, *args: Any, **options: Any) -> Any:
+        """The exception `kind(text, *args, **options)`, which carries this verdict."""
+        error = kind(self.text, *args, **options)
+        error.verdict = self
+        return error
+
+    @classmethod
+    def of(cls, error: BaseException) -> Verdict:
+        """The verdict that `error` carries. Any other error breaks `ASSERTION` or `ERROR`, where it was raised."""
+        carried = getattr(error, "verdict", None)
+        if isinstance(carried, Verdict):
+            return carried
+        name = type(error).__name__
+        text = (str(error).strip() or name).splitlines()[0]
+        frames = list(traceback.walk_tb(error.__traceback__))
+        place = f"{PurePath(frames[-1][0].f_code.co_filename).name}:{frames[-1][1]}" if frames else ""
+        if isinstance(error, AssertionError):
+            return ASSERTION.broken(text, place=place)
+        return ERROR.broken(f"{name}: {text}", place=place, type=name)
+
+
+@dataclass(frozen=True)
+class Rule:
+    """A property of every correct solution. Declare it once, beside the code that checks it.
+
+    Attributes:
+        name: lower case with hyphens. Stored results refer to it, so it never changes.
+        claim: the property, in one sentence.
+        source: where the extended Raft paper, or a handout, states it.
+    """
+
+    name: str
+    claim: str
+    source: str = ""
+
+    def __post_init__(self) -> None:
+        if RULES.setdefault(self.name, self) != self:
+            raise ValueError(f"there is already another rule {self.name}; choose another name")
+
+    def broken(
+        self,
+        text: str,
+        *hosts: str | int,
+        term: int | None = None,
+        index: int | None = None,
+        events: Iterable[int] = (),
+        place: str = "",
+        **facts: Fact,
+    ) -> Verdict:
+        """A verdict that this rule is broken; the arguments are its attributes."""
+        return Verdict(self.name, text, tuple(map(str, hosts)), term, index, tuple(events), place, facts)
+
+
+ASSERTION = Rule("assertion", "A test's own `assert` holds.")
+ERROR = Rule("error", "A test raises no other exception.")
+"""Facts: `type`, the exception's."""

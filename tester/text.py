@@ -1,0 +1,32 @@
+"""Small pieces of sentences, so that all messages write them alike."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+__all__ = ["listed", "seconds", "short_repr", "shortened"]
+
+
+def listed(items: Iterable[object]) -> str:
+    """The items as a sentence lists them: "a", "a and b", "a, b and c"."""
+    *others, last = [str(item) for item in items] or [""]
+    return f"{', '.join(others)} and {last}" if others else last
+
+
+def seconds(at: int) -> str:
+    """A time in ns as verdicts write it."""
+    return f"{at / 1e9:.3f} s"
+
+
+def shortened(text: str, most: int) -> str:
+    """`text`, cut to at most `most` characters. An ellipsis marks the cut."""
+    return text if len(text) <= most else f"{text[: most - 1]}…"
+
+
+def short_repr(value: object, most: int = 40) -> str:
+    """Any value, also one from the code under test, as at most `most` printable characters."""
+    try:
+        text = repr(value)
+    except (RecursionError, ValueError):  # too deep, or a number that is too long to print
+        text = f"a {type(value).__name__}"
+    return shortened(text if text.isprintable() else text.encode("unicode_escape").decode(), most)
