@@ -23,6 +23,7 @@ MOVED = {
     "tester.clues.raft_run": "tester.trace.raft_run",
     "tester.export_jsonl": "tester.failures.export_jsonl",
     "tester.failures.pytest_report": "tester.plugin.report",
+    "tester.grade.text_files": "tester.stored_files",
     "tester.judge.payload_decoding": "tester.trace.payload_decoding",
     "tester.judge.shard_moves": "tester.trace.shard_moves",
     "tester.replay.plugin": "tester.plugin.replay",

@@ -23,7 +23,9 @@ from pathlib import Path
 
 import msgspec
 
+from labrpc.errors import UsageError
 from tester.failures.evidence import JOURNAL, Evidence
+from tester.stored_files import load
 
 __all__ = ["FOLDER", "JOURNAL", "MOST_KEPT", "Failure", "Kept", "failure_in", "keep", "kept"]
 
@@ -116,8 +118,8 @@ def kept(root: Path) -> list[Kept]:
 def failure_in(folder: Path) -> Failure | None:
     """What failure.json in `folder` says; None if there is none, or it is damaged."""
     try:
-        return msgspec.json.decode((folder / "failure.json").read_bytes(), type=Failure)
-    except (OSError, UnicodeDecodeError, msgspec.MsgspecError):
+        return load(folder / "failure.json", Failure)
+    except UsageError:
         return None
 
 

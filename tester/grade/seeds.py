@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Protocol
 
 from labrpc.errors import UsageError
-from tester.grade.text_files import decoded
+from tester.stored_files import decoded
 
 __all__ = ["HiddenSeeds", "PublicSeeds", "Seeds", "read_secret", "read_seeds"]
 

@@ -9,22 +9,22 @@ Its `raft/messages.py` may be a link to the reference's: planting copies the fil
 
 from __future__ import annotations
 
-import tomllib
-from dataclasses import dataclass
 from pathlib import Path
+
+from msgspec import Struct
 
 from labrpc.errors import UsageError
 from tester.grade.course_rules import packages_of
-from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution, read_changes
+from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution
 from tester.parts import ELECTIVE, PARTS
+from tester.stored_files import load
 
 __all__ = ["REFERENCE", "Variant", "load_all"]
 
 REFERENCE = "reference"
 
 
-@dataclass(frozen=True)
-class Variant:
+class Variant(Struct, frozen=True, forbid_unknown_fields=True):
     """One correct solution.
 
     Attributes:
@@ -73,18 +73,7 @@ def load_all(root: Path) -> list[Variant]:
     """
     variants = [Variant(REFERENCE, root, "the solution that the project is built on", ())]
     for path in sorted((root / CORRECT).glob("*/variant.toml")):
-        try:
-            data = tomllib.loads(path.read_text(encoding="utf-8"))
-            changes = read_changes(data.pop("changes", ()))
-        except (OSError, tomllib.TOMLDecodeError, UsageError) as error:
-            raise UsageError(f"variant {path}: {error}") from None
-        of = data.pop("of", "")
-        if data.keys() != {"title", "lacks"}:
-            raise UsageError(
-                f"variant {path} must have exactly the fields title and lacks, and may have of and changes, "
-                f"not {', '.join(data)}"
-            )
-        variants.append(Variant(path.parent.name, path.parent, data["title"], tuple(data["lacks"]), of, changes))
+        variants.append(load(path, Variant, name=path.parent.name, folder=path.parent))
     if len(variants) == 1:
         raise UsageError(f"there are no variants in {root / CORRECT}; this command needs a checkout of the project")
     return variants

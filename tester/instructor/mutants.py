@@ -9,12 +9,13 @@ catch it. A mutant that no longer fits the reference is an error; it is never sk
 from __future__ import annotations
 
 import difflib
-import tomllib
-from dataclasses import MISSING, dataclass, fields
 from pathlib import Path
 
+from msgspec import Struct
+
 from labrpc.errors import UsageError
-from tester.instructor.planted_changes import Change, ChangedSolution, read_changes
+from tester import stored_files
+from tester.instructor.planted_changes import Change, ChangedSolution
 from tester.parts import PARTS
 from tester.run import reference_root
 
@@ -24,8 +25,7 @@ FOLDER = Path("tests") / "mutants"
 """The folder of the mutants, below `tester.material.material_root`."""
 
 
-@dataclass(frozen=True)
-class Mutant:
+class Mutant(Struct, frozen=True, forbid_unknown_fields=True):
     """One mutant: in `file`, the text `before`, which occurs once, is replaced by `after`.
 
     Attributes:
@@ -106,24 +106,10 @@ def load(path: Path) -> Mutant:
     Raises:
         UsageError: a field is missing, unknown or invalid.
     """
-    try:
-        data = tomllib.loads(path.read_text(encoding="utf-8"))
-    except (OSError, tomllib.TOMLDecodeError) as error:
-        raise UsageError(f"mutant {path}: {error}") from None
-    expected = {field.name for field in fields(Mutant) if field.default is MISSING} - {"name"}
-    known = {field.name for field in fields(Mutant)} - {"name"}
-    if not expected <= data.keys() <= known:
-        wrong = ", ".join(sorted((expected - data.keys()) | (data.keys() - known)))
-        raise UsageError(
-            f"mutant {path} must have exactly the fields {', '.join(sorted(expected))}; missing or unknown: {wrong}"
-        )
-    if data["part"] not in PARTS:
-        raise UsageError(f"mutant {path} names part {data['part']}, which is not one of {', '.join(PARTS)}")
-    try:
-        also = read_changes(data.pop("also", ()))
-    except UsageError as error:
-        raise UsageError(f"mutant {path}: {error}") from None
-    return Mutant(name=path.stem, also=also, **data)
+    mutant = stored_files.load(path, Mutant, name=path.stem)
+    if mutant.part not in PARTS:
+        raise UsageError(f"mutant {path} names part {mutant.part}, which is not one of {', '.join(PARTS)}")
+    return mutant
 
 
 def find(folder: Path, name: str) -> Mutant:

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import difflib
 import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+
+from msgspec import Struct
 
 from labrpc.code.bundle import SERVER_PACKAGES
 from labrpc.errors import UsageError
@@ -18,31 +19,18 @@ from tester.attempts import code_fingerprint
 from tester.material import place_of
 from tester.parts import ELECTIVE
 
-__all__ = ["CORRECT", "Change", "ChangedSolution", "read_changes"]
+__all__ = ["CORRECT", "Change", "ChangedSolution"]
 
 CORRECT = Path("tests") / "correct"
 """The folder of the correct designs. An installed package has those that mutants are made from."""
 
 
-@dataclass(frozen=True)
-class Change:
+class Change(Struct, frozen=True, forbid_unknown_fields=True):
     """In `file`, the text `before`, which occurs once, is replaced by `after`."""
 
     file: str
     before: str
     after: str
-
-
-def read_changes(tables: Sequence[Mapping[str, Any]]) -> tuple[Change, ...]:
-    """The changes that tables of a TOML file describe.
-
-    Raises:
-        UsageError: a table has other fields than file, before and after.
-    """
-    try:
-        return tuple(Change(**table) for table in tables)
-    except TypeError:
-        raise UsageError("each change must have exactly the fields file, before and after") from None
 
 
 @dataclass(frozen=True)

@@ -18,19 +18,42 @@ import json
 import math
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Annotated
+
+from msgspec import Meta, Struct
 
 from labrpc.disturbance import SCHEDULES
 from labrpc.errors import UsageError
 from tester.run import Options, Plan
+from tester.stored_files import load
 
 __all__ = ["FORMAT", "VERSION", "ShrunkRun"]
 
 FORMAT = "raftlab-shrunk"
 VERSION = 1
 
-_FIELDS = {"format", "version", "test", "seed", "decisions"}
-_MAY_BE_MISSING = {"of", "schedule"}
+_Count = Annotated[int, Meta(ge=0)]
+
+
+class _Head(Struct):
+    """What every version of the file has."""
+
+    format: str
+    version: int
+
+    def __post_init__(self) -> None:
+        if self.format != FORMAT:
+            raise ValueError(f'it is no shrunk run: its "format" must be "{FORMAT}"')
+        if self.version != VERSION:
+            raise ValueError(f"its version is {self.version}; this raftlab reads version {VERSION}")
+
+
+class _File(_Head, forbid_unknown_fields=True):
+    test: str
+    seed: _Count
+    decisions: list[tuple[str, _Count, int]]
+    of: _Count | None = None
+    schedule: str = Options.schedule
 
 
 @dataclass(frozen=True)
@@ -67,45 +90,13 @@ class ShrunkRun:
         Raises:
             UsageError: the file cannot be read, or does not contain a shrunk run. The message says what is wrong.
         """
+        remedy = "name a file that tester shrink has written"
         try:
-            data = json.loads(path.read_text(encoding="utf-8"))
-        except OSError as error:
-            raise UsageError(f"--shrunk {path}: {error.strerror or error}") from None
-        except (ValueError, RecursionError) as error:
-            raise UsageError(f"--shrunk {path} is not JSON: {error}") from None
-        try:
-            return cls._read(data)
+            load(path, _Head, remedy=remedy)  # first, since another version may have other fields
+            file = load(path, _File, remedy=remedy)
         except UsageError as error:
-            raise UsageError(f"--shrunk {path}: {error}") from None
-
-    @classmethod
-    def _read(cls, data: Any) -> ShrunkRun:
-        if not isinstance(data, dict) or data.get("format") != FORMAT:
-            raise UsageError(f'it is no shrunk run: its "format" must be "{FORMAT}"')
-        if data.get("version") != VERSION:
-            raise UsageError(f"its version is {data.get('version')!r}; this raftlab reads version {VERSION}")
-        if data.keys() - _MAY_BE_MISSING != _FIELDS:
-            wrong = ", ".join(sorted((data.keys() - _MAY_BE_MISSING) ^ _FIELDS))
-            raise UsageError(
-                f"it must have exactly the fields {', '.join(sorted(_FIELDS))}; missing or unknown: {wrong}"
-            )
-        test, seed, rows, of = data["test"], data["seed"], data["decisions"], data.get("of")
-        schedule = data.get("schedule", Options.schedule)
-        if not isinstance(test, str):
-            raise UsageError(f"test is {test!r}, not a test's name")
-        if type(seed) is not int or seed < 0:
-            raise UsageError(f"seed is {seed!r}, not a number of 0 or more")
-        if of is not None and (type(of) is not int or of < 0):
-            raise UsageError(f"of is {of!r}, not a number of 0 or more")
-        if schedule not in SCHEDULES:
-            raise UsageError(f"schedule is {schedule!r}, not one of {', '.join(SCHEDULES)}")
-        if not isinstance(rows, list):
-            raise UsageError(f"decisions is {rows!r}, not a list")
-        decisions: dict[tuple[str, int], int] = {}
-        for place, row in enumerate(rows):
-            match row:
-                case [str(stream), int(number), int(value)] if type(number) is type(value) is int and number >= 0:
-                    decisions[stream, number] = value
-                case _:
-                    raise UsageError(f"decision {place} is {row!r}, not a stream, a number of 0 or more, and a value")
-        return cls(test, seed, decisions, of, schedule)
+            raise UsageError(f"--shrunk {error}") from None
+        if file.schedule not in SCHEDULES:
+            raise UsageError(f"--shrunk {path}: schedule is {file.schedule!r}, not one of {', '.join(SCHEDULES)}")
+        decisions = {(stream, number): value for stream, number, value in file.decisions}
+        return cls(file.test, file.seed, decisions, file.of, file.schedule)

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
-import os
 import platform
 from collections.abc import Iterable
 from pathlib import Path
@@ -18,6 +17,9 @@ from pathlib import Path
 import msgspec
 
 from labrpc.code.bundle import SERVER_PACKAGES
+from labrpc.errors import UsageError
+from labrpc.files import replacing
+from tester.stored_files import load
 
 __all__ = ["RUN_TIMES", "RunTimes"]
 
@@ -103,9 +105,8 @@ class RunTimes:
         kept.kinds = dict(list(kinds.items())[-_MOST_KINDS:])
         with contextlib.suppress(OSError):
             self._file.parent.mkdir(exist_ok=True)
-            beside = self._file.with_suffix(f".{os.getpid()}")  # another session may read or write at the same time
-            beside.write_bytes(msgspec.json.encode(kept) + b"\n")
-            beside.replace(self._file)
+            with replacing(self._file) as beside:  # another session may read or write at the same time
+                beside.write_bytes(msgspec.json.encode(kept) + b"\n")
 
 
 def _mean(seconds: list[float], before: float | None) -> float | None:
@@ -119,8 +120,8 @@ def _mean(seconds: list[float], before: float | None) -> float | None:
 def _read(file: Path) -> _File:
     """What is kept; nothing if it is another machine's, or damaged."""
     try:
-        kept = msgspec.json.decode(file.read_bytes(), type=_File)
-    except (OSError, UnicodeDecodeError, msgspec.MsgspecError):
+        kept = load(file, _File)
+    except UsageError:
         kept = _File()
     return kept if kept.machine == platform.node() and kept.version == 1 else _File(platform.node())
 

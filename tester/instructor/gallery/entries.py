@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-import tomllib
-from dataclasses import dataclass, fields
 from pathlib import Path
 
+from msgspec import Struct
+
 from labrpc.errors import UsageError
+from tester.stored_files import load
 
 __all__ = ["Entry", "chosen", "load_entries"]
 
 
-@dataclass(frozen=True)
-class Entry:
+class Entry(Struct, frozen=True, forbid_unknown_fields=True):
     """One mistake.
 
     Attributes:
@@ -32,27 +32,17 @@ class Entry:
     seed: int = 1
 
 
+class _File(Struct, forbid_unknown_fields=True):
+    mistake: list[Entry] = []
+
+
 def load_entries(path: Path) -> list[Entry]:
     """The entries in a TOML file, which are [[mistake]] tables, in their order.
 
     Raises:
         UsageError: the file cannot be read, a field is missing or unknown, or two entries have the same mutant.
     """
-    try:
-        tables = tomllib.loads(path.read_text(encoding="utf-8")).get("mistake", [])
-    except (OSError, tomllib.TOMLDecodeError) as error:
-        raise UsageError(f"{path}: {error}") from None
-    types = {field.name: int if field.name == "seed" else str for field in fields(Entry)}
-    entries = []
-    for table in tables:
-        table = {"seed": 1, **table}
-        if table.keys() != types.keys():
-            wrong = ", ".join(sorted(table.keys() ^ types.keys()))
-            raise UsageError(f"{path}: a mistake has the fields {', '.join(types)}; missing or unknown: {wrong}")
-        for key, value in table.items():
-            if type(value) is not types[key]:
-                raise UsageError(f"{path}: {key} is {value!r}, not {'a number' if types[key] is int else 'text'}")
-        entries.append(Entry(**table))
+    entries = load(path, _File).mistake
     twice = sorted({entry.mutant for entry in entries if [each.mutant for each in entries].count(entry.mutant) > 1})
     if twice:
         raise UsageError(f"{path}: there are two mistakes with the mutant {twice[0]}")

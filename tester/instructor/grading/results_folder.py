@@ -155,7 +155,7 @@ def _write(path: Path, content: bytes) -> None:
         if not path.is_symlink() and path.read_bytes() == content:
             return
     path.parent.mkdir(parents=True, exist_ok=True)
-    temporary = path.with_name(f".new-{path.name}")
+    temporary = path.with_name(f".new-{path.name}")  # a fixed name: what a killed writing left is removed next
     temporary.unlink(missing_ok=True)
     try:
         with temporary.open("xb") as file:

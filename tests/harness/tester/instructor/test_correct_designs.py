@@ -154,5 +154,5 @@ def test_a_malformed_variant_is_named(tmp_path):
     odd = tmp_path / CORRECT / "odd"
     odd.mkdir(parents=True)
     (odd / "variant.toml").write_text('title = "odd"\n')
-    with pytest.raises(UsageError, match=r"variant\.toml must have exactly the fields title and lacks, .* not title"):
+    with pytest.raises(UsageError, match=r"variant\.toml: .*`lacks`"):
         correct_designs.load_all(tmp_path)

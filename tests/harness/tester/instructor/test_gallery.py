@@ -117,9 +117,9 @@ def test_a_mutant_that_no_longer_fits_is_an_error(monkeypatch, tmp_path, folder)
 @pytest.mark.parametrize(
     ("entry", "expected"),
     [
-        ('mutant = "m"', "missing or unknown: look, mend, name, test"),
-        ('mutant = "m"\nname = ""\ntest = ""\nlook = ""\nmend = 3', "mend is 3, not text"),
-        ("no toml", "entries.toml: "),
+        ('mutant = "m"', r"missing .*`name`.*mistake\[0\]"),
+        ('mutant = "m"\nname = ""\ntest = ""\nlook = ""\nmend = 3', r"`str`.*mistake\[0\]\.mend"),
+        ("no toml", "entries.toml is not TOML"),
     ],
 )
 def test_a_malformed_entry_is_an_error(tmp_path, entry, expected):

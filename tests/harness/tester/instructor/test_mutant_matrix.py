@@ -13,6 +13,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 from typer.testing import CliRunner, Result
 
 from labrpc.disturbance import SCHEDULES
@@ -29,7 +30,6 @@ from tester.instructor.matrix.mutant_result import Finding
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
 from tester.instructor.matrix.schedule_comparison import compare
 from tester.instructor.matrix.worker import answer_of
-from tester.instructor.mutants import Mutant
 from tester.instructor.planted_changes import CORRECT
 from tester.parts import PARTS
 from tester.run import Options
@@ -362,8 +362,8 @@ def test_results_count_as_long_as_neither_the_mistake_nor_the_code_changes(tmp_p
     mutant = mutants.load(FOLDER / "double-vote.toml")
     key = key_of(mutant, ROOT)
     assert key == key_of(mutant, ROOT)
-    assert key != key_of(Mutant(**{**vars(mutant), "after": "pass"}), ROOT)
-    assert key == key_of(Mutant(**{**vars(mutant), "title": "votes again"}), ROOT), "only the words are new"
+    assert key != key_of(replace(mutant, after="pass"), ROOT)
+    assert key == key_of(replace(mutant, title="votes again"), ROOT), "only the words are new"
     (tmp_path / "raft").mkdir()
     empty = key_of(mutant, tmp_path)
     (tmp_path / "raft" / "raft.py").write_text("")

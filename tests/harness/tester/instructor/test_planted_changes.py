@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution, read_changes
+from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution
 
 FILES = {
     "raft/raft.py": "term = 1\nvote = 2\n",
@@ -84,11 +84,3 @@ def test_the_fingerprint_is_that_of_the_code_and_its_changes(root):
     assert ChangedSolution("another name", root, "", changes).fingerprint() in prints
     (root / "raft/log.py").write_text("first = 0\n")
     assert ChangedSolution("x", root, "", changes).fingerprint() not in prints
-
-
-def test_changes_are_read_from_tables():
-    table = {"file": "raft/raft.py", "before": "a", "after": "b"}
-    assert read_changes([table]) == (Change("raft/raft.py", "a", "b"),)
-    for wrong in ({"file": "raft/raft.py"}, {**table, "why": "c"}):
-        with pytest.raises(UsageError, match="each change must have exactly the fields file, before and after"):
-            read_changes([wrong])

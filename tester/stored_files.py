@@ -1,0 +1,69 @@
+"""Reads files as editors and spreadsheets save them: in UTF-8, or in the encoding that a byte-order mark names.
+
+A `msgspec.Struct` declares the fields of a TOML or JSON file, and `load` checks the file against it. The struct of a
+file that people write has `forbid_unknown_fields=True`, so that a misspelt field is an error.
+"""
+
+from __future__ import annotations
+
+import codecs
+import json
+import tomllib
+from pathlib import Path
+from typing import TypeVar
+
+import msgspec
+
+from labrpc.errors import UsageError
+
+__all__ = ["decoded", "load"]
+
+T = TypeVar("T")
+
+_MARKS = (
+    (codecs.BOM_UTF8, "utf-8-sig"),
+    (codecs.BOM_UTF32_LE, "utf-32"),
+    (codecs.BOM_UTF32_BE, "utf-32"),
+    (codecs.BOM_UTF16_LE, "utf-16"),
+    (codecs.BOM_UTF16_BE, "utf-16"),
+)
+
+
+def decoded(data: bytes) -> str:
+    """The text in `data`, without its byte-order mark.
+
+    Raises:
+        UnicodeDecodeError: it is in another encoding, or no text.
+    """
+    return data.decode(next((encoding for mark, encoding in _MARKS if data.startswith(mark)), "utf-8"))
+
+
+def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given: object) -> T:
+    """The `kind` in a file: TOML if its name ends in .toml, else JSON.
+
+    Args:
+        remedy: what to do if the content is wrong.
+        given: fields that the file must not have, such as a name that is the file's.
+
+    Raises:
+        UsageError: the file cannot be read, or is no `kind`. The message begins with `path`, and names the field.
+    """
+    language = "TOML" if path.suffix == ".toml" else "JSON"
+    try:
+        text = decoded(path.read_bytes())
+        data = tomllib.loads(text) if language == "TOML" else json.loads(text)
+    except OSError as error:
+        raise UsageError(f"{path} cannot be read: {error.strerror or error}") from None
+    except UnicodeDecodeError:
+        raise UsageError(f"{path} is not text in UTF-8; save it in that encoding") from None
+    except (ValueError, RecursionError) as error:
+        raise UsageError(f"{path} is not {language}: {error}; {remedy}") from None
+    if given and isinstance(data, dict):
+        if twice := data.keys() & given.keys():
+            raise UsageError(f"{path}: the field `{min(twice)}` follows from the file's path; remove it")
+        data |= given
+    try:
+        return msgspec.convert(data, kind)
+    except msgspec.ValidationError as error:
+        reason = str(error)
+        raise UsageError(f"{path}: {reason[:1].lower()}{reason[1:]}; {remedy}") from None
