@@ -36,7 +36,8 @@ _REORDER_LEAST_NS = 200 * MS
 _REORDER_MOST_NS = 2_200 * MS
 _DUPLICATE_LATER_NS = 10 * MS
 
-_SETTINGS = ("reliable", "long_reordering", "late_requests", "long_delays")
+_SETTINGS = {"reliable": True, "long_reordering": False, "late_requests": False, "long_delays": False}
+"""The attributes of `Network` that switch a fault on and off, each with its value when the fault is off."""
 
 _LEAST_LATENCY_NS = MS // 5
 _MOST_LATENCY_NS = 2 * MS
@@ -105,6 +106,20 @@ class Network:
         climate: the network profile, which says how slow and lossy the network is.
     """
 
+    reliable: bool
+    """Whether no message is lost or delayed at random.
+
+    On an unreliable network with the default profile each message is delayed by 0–26 ms, and 10 % of requests and
+    10 % of replies are lost.
+    """
+    long_reordering: bool
+    """Whether two replies of three are held back, by 0.2–2.2 s."""
+    late_requests: bool
+    """Whether two requests of three between servers are held back, by 0.2–2.2 s: most arrive long after their
+    caller has given up."""
+    long_delays: bool
+    """Whether a call over a closed link fails after 0–7 s instead of 0–0.1 s."""
+
     def __init__(self, streams: Streams, *, latency_ns: int | None = None, climate: Climate | None = None) -> None:
         self._streams = streams.sub("net")
         self._events = Events(streams)
@@ -118,10 +133,8 @@ class Network:
         self._is_slow = self._draw_slow()
         self._kept_per_thousand = 1000 - self.climate.lost_per_thousand
         self._links: dict[tuple[str, str], _Link] = {}
-        self._reliable = True
-        self._long_reordering = False
-        self._late_requests = False
-        self._long_delays = False
+        for setting, value in _SETTINGS.items():
+            super().__setattr__(setting, value)
         self._duplicates_per_thousand = 0
         self._isolated: set[str] = set()
         self._cut: set[tuple[str, str]] = set()
@@ -141,69 +154,24 @@ class Network:
         self.pause_listeners: list[Callable[[str, bool], None]] = []
 
     def __setattr__(self, name: str, value: object) -> None:
-        # A misspelt setting would make a test pass without its fault.
-        if (
-            not name.startswith("_")
-            and name not in _SETTINGS
-            and (near := difflib.get_close_matches(name, _SETTINGS, cutoff=0.8))
-        ):
+        if name in _SETTINGS:
+            self._switch(name, bool(value))
+        elif not name.startswith("_") and (near := difflib.get_close_matches(name, _SETTINGS, cutoff=0.8)):
+            # A misspelt setting would make a test pass without its fault.
             raise UsageError(f"the network has no setting {name}; is {near[0]} meant?")
-        super().__setattr__(name, value)
+        else:
+            super().__setattr__(name, value)
 
     # -------------------------------------------------------------- random faults
 
-    @property
-    def reliable(self) -> bool:
-        """Whether no message is lost or delayed at random.
-
-        On an unreliable network with the default profile each message is delayed by 0–26 ms, and 10 % of requests and
-        10 % of replies are lost.
-        """
-        return self._reliable
-
-    @reliable.setter
-    def reliable(self, value: bool) -> None:
-        if not value and not self._events.happens("unreliable"):
-            return
-        self._reliable = bool(value)
-        self._tell("reliable" if value else "unreliable", "")
-
-    @property
-    def long_reordering(self) -> bool:
-        """Whether two replies of three are held back, by 0.2–2.2 s."""
-        return self._long_reordering
-
-    @long_reordering.setter
-    def long_reordering(self, value: bool) -> None:
-        if value and not self._events.happens("long reordering"):
-            return
-        self._long_reordering = bool(value)
-        self._tell("long reordering", "on" if value else "off")
-
-    @property
-    def late_requests(self) -> bool:
-        """Whether two requests of three between servers are held back, by 0.2–2.2 s: most arrive long after their
-        caller has given up."""
-        return self._late_requests
-
-    @late_requests.setter
-    def late_requests(self, value: bool) -> None:
-        if value and not self._events.happens("late requests"):
-            return
-        self._late_requests = bool(value)
-        self._tell("late requests", "on" if value else "off")
-
-    @property
-    def long_delays(self) -> bool:
-        """Whether a call over a closed link fails after 0–7 s instead of 0–0.1 s."""
-        return self._long_delays
-
-    @long_delays.setter
-    def long_delays(self, value: bool) -> None:
-        if value and not self._events.happens("long delays"):
-            return
-        self._long_delays = bool(value)
-        self._tell("long delays", "on" if value else "off")
+    def _switch(self, setting: str, value: bool) -> None:
+        """Begins or ends the fault of one of the `_SETTINGS`."""
+        kind, detail = setting.replace("_", " "), "on" if value else "off"
+        if setting == "reliable":
+            kind, detail = "reliable" if value else "unreliable", ""
+        if value == _SETTINGS[setting] or self._events.happens(kind):
+            super().__setattr__(setting, value)
+            self._tell(kind, detail)
 
     def duplicate(self, per_thousand: int) -> None:
         """Delivers `per_thousand` of 1000 messages twice from now on."""
@@ -360,15 +328,15 @@ class Network:
             if reason:
                 return Fate(number, (), reason)
         climate, kept = self.climate, self._kept_per_thousand
-        if not self._reliable and link.drop.at(number, 1000, kept) >= kept:
+        if not self.reliable and link.drop.at(number, 1000, kept) >= kept:
             return Fate(number, (), "lost")  # a drawn 0 must be the benign choice, so high values mean a loss
         jitter_ns = link.jitter_ns
         delay = self.latency_ns - self.latency_ns // 4 + (link.jitter.at(number, jitter_ns + 1) if jitter_ns else 0)
         if climate.late_per_thousand:
             delay += _upper(link.late, number, climate.late_per_thousand, climate.late_ns) or 0
-        if not self._reliable:
+        if not self.reliable:
             delay += link.delay.at(number, climate.delay_ns)
-        held_back = self._long_reordering if is_reply else self._late_requests and link.is_between_servers
+        held_back = self.long_reordering if is_reply else self.late_requests and link.is_between_servers
         if held_back and link.reorder.at(number, 1000, _IN_TURN) >= _IN_TURN:
             delay += _REORDER_LEAST_NS + link.gap.at(number, _REORDER_MOST_NS - _REORDER_LEAST_NS)
         duplicated = self._duplicates_per_thousand
@@ -389,7 +357,7 @@ class Network:
         link = self._links[source, target]
         if not closed:
             return self.latency_ns + link.delay.at(number, self.climate.delay_ns)
-        return self.latency_ns + link.notice.at(number, _LONG_DELAY_NS if self._long_delays else _DEAD_NOTICE_NS)
+        return self.latency_ns + link.notice.at(number, _LONG_DELAY_NS if self.long_delays else _DEAD_NOTICE_NS)
 
     def counts(self, host: int | str) -> Counts:
         """The traffic sent to `host` so far."""

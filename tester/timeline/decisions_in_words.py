@@ -8,13 +8,15 @@ A decision of the network is about the n-th message on a link. The journal tells
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Sequence, Sized
+from collections.abc import Iterable, Sequence, Sized
 from typing import Any, NamedTuple
 
 from labrpc.decision_ledger import Decision
 from labrpc.host_names import host_title
 from labrpc.journal import Sent
 from labrpc.virtual.scheduler import GIVE_WAY_NS
+from tester.text import listed, shortened
+from tester.trace.faults import fault_of
 from tester.trace.payload_decoding import message_body
 
 __all__ = ["COMMANDS", "Origin", "Sentence", "origin_of", "tell", "tell_how_many"]
@@ -71,8 +73,7 @@ def tell_how_many(before: Sized, after: Sequence[Decision]) -> str:
     named = [f"{n} {noun}{'' if n == 1 else 's'}" for noun, n in counts.items() if n]
     if not named:
         return f"nothing of {len(before)} remains: the run fails without any fault, delay or stall"
-    listed = " and ".join([", ".join(named[:-1]), named[-1]] if len(named) > 1 else named)
-    return f"{listed} of {len(before)} {'remains' if len(after) == 1 else 'remain'}"
+    return f"{listed(named)} of {len(before)} {'remains' if len(after) == 1 else 'remain'}"
 
 
 def tell(decisions: Iterable[Decision], journals: Sequence[Iterable[Any]]) -> list[Sentence]:
@@ -141,9 +142,13 @@ def _about_run(origin: Origin, decision: Decision) -> str:
             return f"an asynchronous save of {host} takes {_span(value)}"
         case "survive":
             return f"{host} crashes, and of its saves that were pending {value} survive"
-    tell_event = _EVENTS.get(origin.kind)
-    if origin.family == "event" and tell_event is not None:
-        return tell_event(detail)
+        case "crash":
+            return _crash(detail)
+        case kind if kind in COMMANDS:
+            server, _, command = detail.partition(" ")
+            return f"the test gives {host_title(server)} command {shortened(command, _MOST_SHOWN)}"
+        case kind if origin.family == "event":
+            return fault_of(kind).tell(detail)
     return f"decision {decision.number} of {decision.stream} is {value}"
 
 
@@ -151,34 +156,6 @@ def _crash(detail: str) -> str:
     server, _, when = detail.partition(" ")
     crashes = f"{host_title(server)} crashes"
     return f"{crashes} in place of the effect that is number {when.rpartition(' ')[2]} from now" if when else crashes
-
-
-def _cut(detail: str) -> str:
-    source, _, target = detail.partition("->")
-    return f"the test cuts the way from {host_title(source)} to {host_title(target)}"
-
-
-def _give(detail: str) -> str:
-    server, _, command = detail.partition(" ")
-    shown = command if len(command) <= _MOST_SHOWN else f"{command[: _MOST_SHOWN - 1]}…"
-    return f"the test gives {host_title(server)} command {shown}"
-
-
-_EVENTS: dict[str, Callable[[str], str]] = {
-    "disconnect": lambda detail: f"the test cuts off {host_title(detail)}",
-    "cut": _cut,
-    "partition": lambda detail: f"the test parts the hosts: {detail}",
-    "unreliable": lambda _: "the network becomes unreliable",
-    "long reordering": lambda _: "the network begins to hold replies back",
-    "late requests": lambda _: "the network begins to hold requests back",
-    "long delays": lambda _: "calls over closed links begin to fail late",
-    "duplication": lambda detail: f"the network begins to deliver {detail} of 1000 messages twice",
-    "pause": lambda detail: f"the test pauses {host_title(detail)}",
-    "clock": lambda detail: f"the test sets the clock of {detail}",
-    "crash": _crash,
-    "start": _give,
-    "submit": _give,
-}
 
 
 def _message(message: Sent, request: Sent | None) -> str:

@@ -18,6 +18,7 @@ from typing import Any
 from labrpc.codec import Record
 from labrpc.host_names import group_of, is_clerk
 from tester.timeline.lock_holds import Hold, holds_of
+from tester.trace.faults import fault_drawn_as
 from tester.trace.message_text import call_text, kind_of, request_text, result_text, words
 from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import Call, Message, Note, Reading
@@ -39,9 +40,6 @@ _LONG_NS = 100_000_000
 
 _LOST = {"vote": "its vote", "append": "its append", "snapshot": "its snapshot", "heartbeat": "its heartbeat"}
 """Kind of message -> its name in the row that tells of its loss."""
-
-_ENDS = {"disconnected": "connected", "paused": "resumed"}
-"""Kind of fault -> the word for its end."""
 
 _NOTES = {  # kind of note -> weight, how its text is shown
     "boot": (KEY, "{}"),
@@ -411,9 +409,10 @@ def _faults(reading: Reading) -> Iterator[Row]:
     if reading.gap is not None:
         yield Row(reading.gap.end, reading.gap.order, "", reading.gap.detail, KEY)
     for band in reading.bands:
-        what = f"{band.kind} {'{targets}' if band.hosts else band.detail}".strip()
+        fault = fault_drawn_as(band.kind)
+        what = f"{'{targets} ' if band.hosts else ''}{fault.split(band.detail)[1]}"
         if band.order > reading.left_out:
-            yield Row(band.start, band.order, "", what, KEY, "fault", band.hosts)
+            yield Row(band.start, band.order, "", f"{band.kind} {what}".strip(), KEY, "fault", band.hosts)
         if band.end_order is not None and band.end_order != band.order:
-            what = what.replace(band.kind, _ENDS.get(band.kind, f"end of {band.kind}"))
-            yield Row(band.end, band.end_order, "", what, KEY, "fault", band.hosts)
+            end = fault.end or f"end of {band.kind}"
+            yield Row(band.end, band.end_order, "", f"{end} {what}".strip(), KEY, "fault", band.hosts)

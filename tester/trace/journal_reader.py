@@ -31,6 +31,7 @@ from labrpc.journal import (
 )
 from labrpc.virtual.untrusted_child import harmless
 from tester.trace.annotations import End, OpenAnnotations
+from tester.trace.faults import NOT_DRAWN, Fault, fault_of
 from tester.trace.message_text import words
 from tester.trace.payload_decoding import message_body, value_of
 from tester.trace.raft_roles import RaftRoles
@@ -64,25 +65,7 @@ def read(events: Iterable[Any], *, last: int | None = None) -> Reading:
     return reader.finish()
 
 
-_SWITCHES = {  # kind of event -> (kind of band, whether it begins or ends it)
-    "disconnect": ("disconnected", True),
-    "connect": ("disconnected", False),
-    "cut": ("cut", True),
-    "mend": ("cut", False),
-    "pause": ("paused", True),
-    "resume": ("paused", False),
-    "unreliable": ("unreliable", True),
-    "reliable": ("unreliable", False),
-}
 _LONGEST_TEXT = 10_000
-_HEALED = ("disconnected", "cut", "partition")
-_RANDOM_FAULTS_OFF = {
-    "long reordering": "off",
-    "late requests": "off",
-    "long delays": "off",
-    "duplication": "0 of 1000",
-}
-"""Kind of fault of the whole network -> the detail with which its event says that the fault has ended."""
 
 
 class _Reader:
@@ -90,7 +73,8 @@ class _Reader:
         self._reading = Reading()
         self._roles = RaftRoles(self._reading)
         self._holdings = ShardHoldings(self._reading)
-        self._open_bands: dict[tuple[str, str], Band] = {}
+        self._open_bands: dict[tuple[Fault, tuple[str, ...]], Band] = {}
+        """(fault, its hosts) -> the band that has not ended."""
         self._open_calls: dict[int, Call] = {}
         self._annotations: OpenAnnotations[Note] = OpenAnnotations()
         self._lasted: set[int] = set()
@@ -264,38 +248,20 @@ class _Reader:
     # -------------------------------------------------------------- faults
 
     def _faulted(self, event: Faulted) -> None:
-        kind, detail, at = event.kind, event.detail, event.at
-        if kind in _SWITCHES:
-            band, begins = _SWITCHES[kind]
-            self._switch(at, band, detail, begins)
-        elif kind == "heal":
-            for key in [key for key in self._open_bands if key[0] in _HEALED]:
-                self._end_band(at, key)
-        elif kind == "partition":
-            self._switch(at, kind, "", False)
-            self._switch(at, kind, "", True, text=detail)
-        elif kind in _RANDOM_FAULTS_OFF:
-            self._switch(at, kind, "", False)
-            if detail != _RANDOM_FAULTS_OFF[kind]:
-                self._switch(at, kind, "", True, text=detail)
-        elif kind == "clock":
-            order = self._reading.events
-            self._reading.bands.append(Band(kind, detail, at, at, (detail.split(" ", 1)[0],), order, order))
-
-    def _switch(self, at: int, kind: str, which: str, begins: bool, *, text: str | None = None) -> None:
-        key = kind, which
-        if not begins:
-            self._end_band(at, key)
-        elif key not in self._open_bands:
-            hosts = tuple(which.split("->")) if which else ()
-            detail = which if text is None else text
-            band = self._open_bands[key] = Band(kind, detail, at, at, hosts, self._reading.events)
-            self._reading.bands.append(band)
-
-    def _end_band(self, at: int, key: tuple[str, str]) -> None:
-        band = self._open_bands.pop(key, None)
-        if band is not None:
-            band.end, band.end_order = at, self._reading.events
+        kind, detail, order = event.kind, event.detail, self._reading.events
+        for (fault, hosts), band in list(self._open_bands.items()):
+            is_ended = kind in fault.ended_by or (kind == fault.kind and detail != band.detail)
+            if is_ended and fault.split(detail)[0] in (hosts, ()):
+                band.end, band.end_order = event.at, order
+                del self._open_bands[fault, hosts]
+        fault = fault_of(kind)
+        hosts, _ = fault.split(detail)
+        if kind in NOT_DRAWN or detail == fault.off or (fault, hosts) in self._open_bands:
+            return
+        band = Band(fault.name, detail, event.at, event.at, hosts, order, None if fault.lasts else order)
+        self._reading.bands.append(band)
+        if fault.lasts:
+            self._open_bands[fault, hosts] = band
 
 
 def _shown(value: Any) -> str:

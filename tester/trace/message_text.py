@@ -15,6 +15,7 @@ from typing import Any
 
 from labrpc.codec import Record
 from labrpc.host_names import is_clerk
+from tester.text import shortened
 from tester.trace.payload_decoding import member_name
 from tester.trace.run_elements import RAFT, Message
 
@@ -69,7 +70,7 @@ def label_of(message: Message, kind: str) -> str:
     fields = message.body.fields if isinstance(message.body, Record) else {}
     name = message.method.rpartition(".")[2]
     said = _replied(fields, name, kind) if message.reply_to else _asked(fields, name, kind)
-    return _clipped(said, _MOST_OF_A_LABEL)
+    return shortened(said, _MOST_OF_A_LABEL)
 
 
 def _asked(fields: dict[str, Any], name: str, kind: str) -> str:
@@ -122,7 +123,7 @@ def _plain(request: Message, most: int) -> str:
 
 def _request(name: str, fields: dict[str, Any], most: int) -> str:
     if fields.keys() >= {"shard", "number"} and "key" not in fields:
-        return _clipped(f"{name}(shard {words(fields['shard'])}, number {words(fields['number'])})", most)
+        return shortened(f"{name}(shard {words(fields['shard'])}, number {words(fields['number'])})", most)
     stored = [fields[field] for field in _STORED if field in fields]
     return call_text(name, stored or list(fields.values())[:1], most) if fields else name
 
@@ -186,7 +187,7 @@ def _fitted(write: Callable[[int], str], most: int) -> str:
         text = write(longest)
         if len(text) <= most:
             break
-    return _clipped(text, most)
+    return shortened(text, most)
 
 
 def _outer(value: Any, longest: int) -> str:
@@ -239,7 +240,3 @@ def _few(items: Any) -> list[Any]:
 def _joined(texts: Any, count: int = 0) -> str:
     more = f", … {count - _MOST_ITEMS} more" if count > _MOST_ITEMS else ""
     return ", ".join(texts) + more
-
-
-def _clipped(text: str, most: int) -> str:
-    return text if len(text) <= most else f"{text[: most - 1]}…"

@@ -1,0 +1,97 @@
+"""The kinds of faults of the simulated network, each declared once: what ends it, its hosts, and its words.
+
+    Network --Faulted(kind, detail)--> journal_reader --Band--> terminal timeline, page, Perfetto trace
+            --decision of event/kind--> decisions_in_words --> the story of a shrunk run
+
+A kind that is not declared here is still shown: at its instant, with its kind and detail as they are.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from labrpc.host_names import host_title
+
+__all__ = ["FAULTS", "NOT_DRAWN", "Fault", "fault_drawn_as", "fault_of"]
+
+
+@dataclass(frozen=True)
+class Fault:
+    """A kind of fault. One that nothing ends is an instant. Another detail for the same hosts replaces the earlier one.
+
+    Attributes:
+        kind: the kind of the event that begins it.
+        sentence: tells its beginning. {0} and {1} are its hosts, {detail} is the detail, {rest} what follows the hosts.
+        has_hosts: whether the detail begins with a host, or with a link such as `0->1`. If not, the fault is about the
+            whole network.
+        ended_by: the kinds of the events that end it: for the hosts that they name, or for all if they name none.
+        off: the detail with which an event of its own kind ends it.
+        band: its name on timelines, if that is not `kind`.
+        end: the word for its end on the terminal's timeline, if that is not "end of …".
+    """
+
+    kind: str
+    sentence: str
+    has_hosts: bool = False
+    ended_by: tuple[str, ...] = ()
+    off: str | None = None
+    band: str = ""
+    end: str = ""
+
+    @property
+    def name(self) -> str:
+        """The `kind` of its bands."""
+        return self.band or self.kind
+
+    @property
+    def lasts(self) -> bool:
+        return bool(self.ended_by) or self.off is not None
+
+    def split(self, detail: str) -> tuple[tuple[str, ...], str]:
+        """The hosts that `detail` names, and the rest of it."""
+        if not (self.has_hosts and detail):
+            return (), detail
+        hosts, _, rest = detail.partition(" ")
+        return tuple(hosts.split("->")), rest
+
+    def tell(self, detail: str) -> str:
+        """The sentence for its beginning."""
+        hosts, rest = self.split(detail)
+        return self.sentence.format(*map(host_title, hosts), kind=self.kind, detail=detail, rest=rest).rstrip()
+
+
+FAULTS = (
+    Fault(
+        "disconnect",
+        "the test cuts off {0}",
+        has_hosts=True,
+        ended_by=("connect", "heal"),
+        band="disconnected",
+        end="connected",
+    ),
+    Fault("cut", "the test cuts the way from {0} to {1}", has_hosts=True, ended_by=("mend", "heal")),
+    Fault("partition", "the test parts the hosts: {detail}", ended_by=("heal",)),
+    Fault("unreliable", "the network becomes unreliable", ended_by=("reliable",)),
+    Fault("long reordering", "the network begins to hold replies back", off="off"),
+    Fault("late requests", "the network begins to hold requests back", off="off"),
+    Fault("long delays", "calls over closed links begin to fail late", off="off"),
+    Fault("duplication", "the network begins to deliver {detail} of 1000 messages twice", off="0 of 1000"),
+    Fault("pause", "the test pauses {0}", has_hosts=True, ended_by=("resume",), band="paused", end="resumed"),
+    Fault("clock", "the test sets the clock of {detail}", has_hosts=True),
+)
+
+NOT_DRAWN = frozenset({"delete", "add", *(kind for fault in FAULTS for kind in fault.ended_by)})
+"""Kinds of events that begin no band: the ends of faults, and what comes with a crash or a restart."""
+
+_BY_KIND = {fault.kind: fault for fault in FAULTS}
+_BY_NAME = {fault.name: fault for fault in FAULTS}
+
+
+def fault_of(kind: str) -> Fault:
+    """The fault that an event of `kind` begins. One that is not declared is an instant of the whole network."""
+    return _BY_KIND.get(kind) or Fault(kind, "the test causes a fault: {kind} {detail}")
+
+
+def fault_drawn_as(name: str) -> Fault:
+    """The fault whose bands are of kind `name`."""
+    return _BY_NAME.get(name) or fault_of(name)
