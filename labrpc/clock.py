@@ -68,8 +68,8 @@ class Clock(Protocol):
     def deliver(self, node: Node[Any], item: frames.InboxItem) -> None:
         """Gives `item` to a host as soon as the host can take it: not while it is busy or paused."""
 
-    def dump(self, node: Node[Any]) -> None:
-        """Has a host report its threads now, even if it is busy or paused."""
+    def dump(self, node: Node[Any], call: str = "") -> None:
+        """Has a host report its threads now, even if it is busy or paused. `call` is the overdue one, if any."""
 
     def pause(self, node: Node[Any], paused: bool) -> None:
         """Stops a host, or lets it go on and gives it what has arrived meanwhile."""

@@ -11,10 +11,9 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable
-from itertools import takewhile
 from typing import Any
 
-from labrpc import frames
+from labrpc import code_rules, frames
 from labrpc.clock import Clock
 from labrpc.codec import decode_record, encode
 from labrpc.disturbance import Disturbance
@@ -44,6 +43,7 @@ from labrpc.persister import MemoryPersister
 from labrpc.random_streams import Streams
 from labrpc.run_state import Node, Rpc
 from labrpc.shutdown import SHUTDOWN_NS, Shutdown
+from labrpc.verdict import Fact
 
 __all__ = ["Coordinator"]
 
@@ -54,6 +54,17 @@ WARNINGS = frozenset({"rpc-under-lock", "wait-under-lock", "foreign-release"})
 
 _NOT_ITS_FAULT = frozenset({"disk", "lab"})
 """Kinds of report that accuse the machine or the lab, not the code under test."""
+
+_BROKEN = {
+    "boot": code_rules.STARTS,
+    "missing": code_rules.IS_IMPLEMENTED,
+    "died": code_rules.THREADS_SURVIVE,
+    "deadlock": code_rules.NO_DEADLOCK,
+    "spin": code_rules.NO_SPIN,
+    "misuse": code_rules.NO_MISUSE,
+    "output": code_rules.OUTPUT_LIMIT,
+}
+"""Kind of report -> the rule that it says is broken. Any other kind comes from a process that does not work."""
 
 _NOTES = (frames.Output, frames.Annotation, frames.AnnotationEnd, frames.Report)
 
@@ -230,9 +241,9 @@ class Coordinator(EventLoop):
 
         self._ask_for_threads(node, finish)
 
-    def _ask_for_threads(self, node: Node[Any], then: Callable[[frames.Report], None]) -> None:
+    def _ask_for_threads(self, node: Node[Any], then: Callable[[frames.Report], None], call: str = "") -> None:
         self._dumps[id(node)] = then
-        self.clock.dump(node)
+        self.clock.dump(node, call)
 
     def _crash(self, node: Node[Any]) -> None:
         node.alive = False
@@ -310,17 +321,19 @@ class Coordinator(EventLoop):
         pending = self._controls.get(number)
         if pending is None:
             return
+        host, call = pending.node.name, pending.name
 
         def fail(report: frames.Report) -> None:
-            text = (
-                f"{host_title(pending.node.name)} did not answer {pending.name}() within "
-                f"{pending.limit_ns / 1e9:g} s: {_blocked_line(report.detail, pending.name)}"
+            text = f"{host_title(host)} did not answer {call}() within {pending.limit_ns / 1e9:g} s: {report.text}"
+            verdict = code_rules.CALLS_RETURN.broken(
+                text, host, place=report.site, call=call, in_constructor=report.in_constructor
             )
-            self._fail(CodeFault(text, report.detail, is_overdue=True))
+            self._fail(verdict.error(CodeFault, report.detail, is_overdue=True))
 
         if pending.node.paused:
-            self._fail(CodeFault(f"{host_title(pending.node.name)} is paused and cannot answer {pending.name}()"))
-        self._ask_for_threads(pending.node, fail)
+            text = f"{host_title(host)} is paused and cannot answer {call}()"
+            self._fail(code_rules.NOT_PAUSED.broken(text, host, call=call).error(CodeFault))
+        self._ask_for_threads(pending.node, fail, call)
 
     # -------------------------------------------------------------- effects
 
@@ -469,7 +482,7 @@ class Coordinator(EventLoop):
         place = f" at {effect.site}" if effect.site else ""
         text = f"{host_title(node.name)}: {effect.text}{place}"
         if effect.kind not in WARNINGS:
-            self._fail(_fault(effect, text))
+            self._fail(_fault(effect, node.name, text))
         if (effect.kind, effect.site) not in self._warned:  # the same line of code warns on every server
             self._warned.add((effect.kind, effect.site))
             self.warnings.append(f"{effect.text}{place}")
@@ -501,28 +514,18 @@ class _PendingControl:
         self.task, self.wait, self.node, self.name, self.limit_ns = task, wait, node, name, limit_ns
 
 
-def _fault(report: frames.Report, text: str) -> Exception:
-    """The error that ends the run because of `report`. `text` describes the report."""
-    if report.kind == "missing":  # the same for all servers, whichever came to it first
-        return CodeFault(f"{report.text}{report.site and f' ({report.site})'}")
+def _fault(report: frames.Report, host: str, text: str) -> Exception:
+    """The error that ends the run because of `report` by `host`. `text` describes the report."""
     if report.kind in _NOT_ITS_FAULT:
         return HarnessError(f"{text}\n{report.detail}".rstrip())
-    return CodeFault(text, report.detail)
-
-
-def _blocked_line(detail: str, control: str) -> str:
-    """Finds the line in a list of threads that says where a call from the test is blocked."""
-    state, stack = _thread_in(detail, f"test calls {control}")
-    if state:
-        return f"{state} at {stack[-1]}" if stack else state
-    _, stack = _thread_in(detail, "MainThread")
-    if stack:
-        return f"its constructor has not returned: it is at {stack[0]}; what goes on for ever needs a thread of its own"
-    return "its thread has ended without an answer"
-
-
-def _thread_in(detail: str, name: str) -> tuple[str, list[str]]:
-    """Finds a thread in a list of threads. Returns its state and its stack, outermost first, or ("", [])."""
-    lines = iter(detail.splitlines())
-    state = next((line.strip() for line in lines if line.startswith(f"  {name} ")), "")
-    return state, [line.strip() for line in takewhile(lambda line: line.startswith("    "), lines)]
+    if report.kind == "missing":  # the same for all servers, whichever came to it first
+        text = f"{report.text}{report.site and f' ({report.site})'}"
+    facts: dict[str, Fact] = {
+        "thread": report.thread,
+        "type": report.error_type,
+        "is_import_error": report.is_import_error,
+        "in_constructor": report.in_constructor,
+    }
+    rule = _BROKEN.get(report.kind, code_rules.PROCESS_WORKS)
+    given: dict[str, Any] = {name: fact for name, fact in facts.items() if fact}
+    return rule.broken(text, host, place=report.site, **given).error(CodeFault, report.detail)

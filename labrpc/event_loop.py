@@ -16,6 +16,7 @@ from typing import Any, NoReturn
 from greenlet import GreenletExit, getcurrent, greenlet
 
 from labrpc.clock import Clock
+from labrpc.code_rules import RUN_LIMIT
 from labrpc.errors import InvariantViolation, RunLimitExceeded, UsageError
 
 __all__ = ["EventLoop", "HarnessTask"]
@@ -133,7 +134,7 @@ class EventLoop:
         except GreenletExit:
             return
         except RunLimitExceeded as error:
-            self._fail(RunLimitExceeded(f"{error}; it was still {self._where()}"))
+            self._fail(RUN_LIMIT.broken(f"{error}; it was still {self._where()}").error(RunLimitExceeded))
         except BaseException as error:  # also of a listener of the journal, or of a machine that broke down
             self._fail(error)
 

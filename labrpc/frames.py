@@ -106,8 +106,13 @@ class SetClock(_Frame):
     drift_ppm: int
 
 
-class Dump(_Frame):
-    """Answer with a `Report` of kind `threads`: every thread, its stack, what it waits for and who holds it."""
+class Dump(_Frame, omit_defaults=True):
+    """Answer with a `Report` of kind `threads`: every thread, its stack, what it waits for and who holds it.
+
+    `overdue` is the name of a call from the test that has not returned, if that is why the host is asked.
+    """
+
+    overdue: str = ""
 
 
 InboxItem = Boot | Request | Reply | Control | SetClock | Dump
@@ -190,13 +195,14 @@ class AnnotationEnd(_Frame):
     number: int
 
 
-class Report(_Frame):
+class Report(_Frame, omit_defaults=True):
     """The host's diagnosis of the code it runs.
 
     These kinds fail the test: `boot`, `died`, `deadlock`, `spin`, `misuse`, `output` and `missing`. On real time there
     are also `process` (a child process died or sent garbage), and `disk` and `lab`, which do not blame the code under
     test. These kinds warn: `rpc-under-lock`, `wait-under-lock`, `foreign-release`. `threads` answers a `Dump`; its
-    `text` has one thread name per line. `site` is file:line. `detail` is a traceback or a list of threads.
+    `text` has one thread name per line, or says where the overdue call is blocked. `site` is file:line. `detail` is a
+    traceback or a list of threads. The other fields are facts for the verdict; see `labrpc.code_rules`.
     """
 
     at: int
@@ -204,6 +210,10 @@ class Report(_Frame):
     text: str
     site: str
     detail: str
+    thread: str = ""
+    error_type: str = ""
+    is_import_error: bool = False
+    in_constructor: bool = False
 
 
 Effect = Call | Answer | Save | Saved | Apply | Result | Output | Annotation | AnnotationEnd | Report

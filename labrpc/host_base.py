@@ -8,7 +8,7 @@ The two kinds of host differ in their time and their threads.
 from __future__ import annotations
 
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from types import FrameType
 from typing import Any
 
@@ -18,6 +18,7 @@ from labrpc.errors import HarnessError, UsageError
 from labrpc.random_streams import Streams
 from labrpc.sandbox import audit_hook
 from labrpc.server_api import Handler, handlers_of
+from labrpc.thread_states import ThreadState, described
 
 __all__ = ["HostBase", "HostEnd"]
 
@@ -85,7 +86,7 @@ class HostBase:
         except (Exception, SystemExit) as error:
             if not self._report_missing(error):
                 text = f"{_outgrown(error)}it did not start: {_describe(error)}"
-                self.report("boot", text, self._site_of(error), self._traceback(error))
+                self._report_error("boot", text, error, is_import_error=isinstance(error, SyntaxError | ImportError))
             return False
         self._controls = controls
         return True
@@ -206,8 +207,10 @@ class HostBase:
 
     # -------------------------------------------------------------- reports
 
-    def report(self, kind: str, text: str, site: str = "", detail: str = "") -> None:
-        self.emit(frames.Report(self.instant(), kind, _sendable(text), _sendable(site), _sendable(detail)))
+    def report(self, kind: str, text: str, site: str = "", detail: str = "", *, thread: str = "", **facts: Any) -> None:
+        """Sends a diagnosis; the arguments are the fields of `frames.Report`."""
+        texts = map(_sendable, (text, site, detail, thread))
+        self.emit(frames.Report(self.instant(), kind, *texts, **facts))  # type: ignore[arg-type]
 
     def misuse(self, text: str) -> None:
         """Reports that server code misuses the lab. This fails the test, even if the code catches the exception."""
@@ -216,8 +219,32 @@ class HostBase:
     def report_death(self, thread: str, error: BaseException) -> None:
         """Reports that thread `thread` died of `error`."""
         if not self._report_missing(error):
-            text = f"{_outgrown(error)}thread {thread or 'main'} died: {_describe(error)}"
-            self.report("died", text, self._site_of(error), self._traceback(error))
+            thread = thread or "main"
+            text = f"{_outgrown(error)}thread {thread} died: {_describe(error)}"
+            self._report_error("died", text, error, thread=thread)
+
+    def _report_error(self, kind: str, text: str, error: BaseException, **facts: Any) -> None:
+        self.report(kind, text, self._site_of(error), self._traceback(error), error_type=type(error).__name__, **facts)
+
+    def report_threads(self, item: frames.Dump, threads: Sequence[ThreadState], objects: str = "") -> None:
+        """Answers `item`. Threads named `lab …` belong to the lab. `objects` is shown above the threads."""
+        detail = "\n".join(filter(None, (objects, described(threads))))
+        called = next((each for each in threads if each.name == f"test calls {item.overdue}"), None)
+        main = next((each for each in threads if each.name in ("main", "MainThread") and each.stack), None)
+        site, in_constructor = "", False
+        if not item.overdue:
+            text = "\n".join(each.name for each in threads if not each.name.startswith("lab "))
+        elif called is not None:
+            text = f"{called.name} {called.state}"
+            if called.stack:
+                text, site = f"{text} at {called.stack[-1]}", called.stack[-1].site
+        elif main is not None:
+            line = main.stack[0]
+            text = f"its constructor has not returned: it is at {line}; what goes on for ever needs a thread of its own"
+            site, in_constructor = line.site, True
+        else:
+            text = "its thread has ended without an answer"
+        self.report("threads", text, site, detail, in_constructor=in_constructor)
 
     def _report_missing(self, error: BaseException) -> bool:
         """If `error` says that a function under test is not implemented yet, reports that and returns True."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from labrpc.code_rules import ENDS_AFTER_KILL
 from labrpc.errors import CodeFault
 from labrpc.event_loop import EventLoop
 
@@ -42,4 +43,4 @@ class Shutdown:
             text = (
                 f"server {self.name} still runs {len(threads)} threads {seconds} s after kill(): {', '.join(threads)}"
             )
-            raise CodeFault(text, self._detail, is_overdue=True)
+            raise ENDS_AFTER_KILL.broken(text, self.name).error(CodeFault, self._detail, is_overdue=True)

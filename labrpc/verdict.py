@@ -9,15 +9,16 @@ Code reads a verdict's fields, and never its `text`. So any verdict can be rewor
 
 from __future__ import annotations
 
+import sys
 import traceback
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import PurePath
 from typing import Any, TypeVar, overload
 
-from msgspec import Struct
+from msgspec import Struct, structs
 
-__all__ = ["ASSERTION", "ERROR", "RULES", "Fact", "Rule", "Verdict"]
+__all__ = ["ASSERTION", "ERROR", "RULES", "Fact", "Rule", "Verdict", "callers_place"]
 
 E = TypeVar("E", bound=BaseException)
 
@@ -76,7 +77,7 @@ class Verdict(Struct, frozen=True, omit_defaults=True):
         """The verdict that `error` carries. Any other error breaks `ASSERTION` or `ERROR`, where it was raised."""
         carried = getattr(error, "verdict", None)
         if isinstance(carried, Verdict):
-            return carried
+            return structs.replace(carried, text=carried.text.partition("\n")[0])
         name = type(error).__name__
         text = (str(error).strip() or name).splitlines()[0]
         frames = list(traceback.walk_tb(error.__traceback__))
@@ -116,6 +117,16 @@ class Rule:
     ) -> Verdict:
         """A verdict that this rule is broken; the arguments are its attributes."""
         return Verdict(self.name, text, tuple(map(str, hosts)), term, index, tuple(events), place, facts)
+
+    def failed(self, text: str, *hosts: str | int, **fields: Any) -> AssertionError:
+        """The error for a check that a test makes: as `broken`, with the caller's line as the place."""
+        return self.broken(text, *hosts, place=callers_place(), **fields).error()
+
+
+def callers_place() -> str:
+    """file:line of the statement that has called the running function."""
+    frame = sys._getframe(2)
+    return f"{PurePath(frame.f_code.co_filename).name}:{frame.f_lineno}"
 
 
 ASSERTION = Rule("assertion", "A test's own `assert` holds.")

@@ -9,12 +9,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from labrpc import shard_of
 from labrpc.errors import CodeFault, UsageError
 from labrpc.host_names import host_title
+from labrpc.verdict import Rule, Verdict, callers_place
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import ClerkRules
-from tester.judge.control_results import checked
-from tester.judge.linearizability import NotLinearizable, in_seconds, why_not_linearizable
+from tester.judge.control_results import RESULT_TYPES, checked
+from tester.judge.linearizability import NotLinearizable, events_of, host_of, refutation_of
 from tester.judge.log_place import effect_time, log_place
 from tester.judge.operation_story import OperationStory
 from tester.porcupine import (
@@ -23,19 +25,24 @@ from tester.porcupine import (
     Operation,
     kv_model,
 )
-from tester.porcupine.explain import where
+from tester.text import short_repr
 from tester.trace.journal_reader import read
 
 if TYPE_CHECKING:
     from tester.cluster import Cluster
 
-__all__ = ["Clerk", "Clerks", "Lock", "NotLinearizable"]
+__all__ = ["RIGHT_RESULT", "Clerk", "Clerks", "Lock", "NotLinearizable"]
+
+RIGHT_RESULT = Rule("right-result", "A get or put ends as the operations before it require, and only when it can.")
+"""The host is the clerk, and the events are the operation's call and return.
+
+Facts: `call`, "get" or "put"; `is_refused`, whether a put that is named ended in VERSION; `shard`, the key's;
+`sent_again_after`, the answer after which a put that ended in MAYBE was sent again; `nothing_failed`, if the run has no
+faults.
+"""
 
 PATIENCE = 30.0
 """Seconds of the run's clock that an operation may take: longer than any fault in the graded tests lasts."""
-
-_LONGEST = 40
-"""Characters of a value that an error message shows."""
 
 
 class Clerk:
@@ -66,8 +73,18 @@ class Clerk:
 
     # -------------------------------------------------------------- for error messages
 
+    def demand(self, holds: object, why: str, **facts: Any) -> None:
+        """Checks a claim about its latest operation: `clerk.demand(clerk.put("k", "x", 0) == "OK", "but k is new")`.
+
+        Raises:
+            AssertionError: the claim does not hold. The text says how the operation ended, and `why` that is wrong.
+        """
+        __tracebackhide__ = True
+        if not holds:
+            raise self._clerks.blame(self.latest, why, place=callers_place(), **facts).error()
+
     def told(self, why: str) -> str:
-        """How its latest operation ended, and `why` that is wrong; see `Clerks.told`."""
+        """How its latest operation ended, and `why` that is wrong; see `Clerks.blame`."""
         return self._clerks.told(self.latest, why)
 
     def source(self) -> str:
@@ -127,7 +144,8 @@ class Clerk:
         clerks.rules.begin(self.name)
         result = self.call(control, *args)
         if result is None and clerks.coordinator.is_up(self.name):
-            raise CodeFault(f"{host_title(self.name)}: {control}() returned nothing")
+            text = f"{host_title(self.name)}: {control}() returned nothing"
+            raise RESULT_TYPES.broken(text, self.name, call=control).error(CodeFault)
         if result is None:
             raise UsageError(f"clerk {self.name} is not running")
         err, value, version = (result, "", 0) if control == "put" else (result[2], result[0], result[1])
@@ -201,7 +219,7 @@ class Clerks:
         """What the run's journal tells so far. Reads all of it: for error messages alone."""
         return OperationStory(read(self.coordinator.journal))
 
-    def who_answered(self, operation: Operation) -> str:
+    def who_answered(self, operation: Operation, story: OperationStory | None = None) -> str:
         """The server whose answer `operation` rests on, and why it may be wrong; "" if there is but one server."""
         if self._applied is None:
             return ""
@@ -210,22 +228,31 @@ class Clerks:
             is_put = each.input.op == "put" and each.input.key == asked.key and each.output == KvOutput("OK")
             if is_put and each.return_time is not None and each.return_time <= operation.call_time:
                 since = max(since, effect_time(each, self._applied))
-        return self.story().who_answered(operation, since=since)
+        return (story or self.story()).who_answered(operation, since=since)
 
     def told(self, operation: Operation, why: str) -> str:
-        """For an error message: how `operation` ended, `why` that is wrong, and what led to it.
+        """For an error message: the text of `blame`."""
+        return self.blame(operation, why).text
+
+    def blame(self, operation: Operation, why: str, **fields: Any) -> Verdict:
+        """A verdict that says how `operation` ended, `why` that is wrong, and what led to it.
 
         clerk 3's put('k', 'a', version 0) ended in OK, though the key had version 1; it was answered by server 0
         """
-        text = f"{host_title(str(operation.client_id))}'s {_ending(operation)}, {why}"
-        if operation.output is not None and operation.output.err == "MAYBE":
-            cause = self.story().why_sent_again(operation)
-            return f"{text}; {cause}" if cause else text
-        who = self.who_answered(operation)
-        text += f"; it was answered by {who}" if who else ""
-        read = self._read_before(operation)
-        who = "" if read is None else self.who_answered(read)
-        return f"{text}; its version is from a get that was answered by {who}" if who else text
+        story, clerk, asked = self.story(), host_of(operation), operation.input
+        clauses = [f"{host_title(clerk)}'s {_ending(operation)}, {why}"]
+        if _ended_in(operation, "MAYBE"):
+            cause, fields["sent_again_after"] = story.why_sent_again(operation)
+            clauses.append(cause)
+        else:
+            read = self._read_before(operation)
+            if who := self.who_answered(operation, story):
+                clauses.append(f"it was answered by {who}")
+            if read is not None and (who := self.who_answered(read, story)):
+                clauses.append(f"its version is from a get that was answered by {who}")
+        fields.update(call=asked.op, is_refused=_ended_in(operation, "VERSION"), shard=shard_of(asked.key))
+        text = "; ".join(filter(None, clauses))
+        return RIGHT_RESULT.broken(text, clerk, events=events_of([operation], story.reading), **fields)
 
     def _read_before(self, put: Operation) -> Operation | None:
         """The get from which a client has the version of a refused `put`, if it read the key right before."""
@@ -238,7 +265,7 @@ class Clerks:
 
     def first_in_doubt(self) -> Operation | None:
         """The first put that ended in MAYBE."""
-        return next((each for each in self.history if each.output is not None and each.output.err == "MAYBE"), None)
+        return next((each for each in self.history if _ended_in(each, "MAYBE")), None)
 
     def assert_linearizable(self) -> None:
         """Checks that the history so far is linearizable.
@@ -246,16 +273,17 @@ class Clerks:
         Raises:
             NotLinearizable: it is not. The text names the operation that has no place in any order, and says why.
         """
-        model = kv_model()
-        why = why_not_linearizable(model, self.history)
-        if why is not None:
-            named = [each for each in self.history if where(in_seconds(each), model.describe_operation) in why]
-            accounts = "" if self._applied is None else self._accounts(named, self._applied)
-            raise NotLinearizable(f"the history is not linearizable: {why}{accounts}")
+        found = refutation_of(kv_model(), self.history)
+        if found is not None:
+            story = self.story()
+            accounts = "" if self._applied is None else self._accounts(found.named, self._applied, story)
+            is_refused = any(_ended_in(each, "VERSION") for each in found.named)
+            call = None if found.culprit is None else found.culprit.input.op
+            raise found.verdict(story.reading, accounts, call=call, is_refused=is_refused).error(NotLinearizable)
 
-    def _accounts(self, named: list[Operation], applied: AppliedLogs) -> str:
+    def _accounts(self, named: list[Operation], applied: AppliedLogs, story: OperationStory) -> str:
         """For the error message: where in the log each of the operations took effect, and who answered it."""
-        story, text = self.story(), ""
+        text = ""
         titles = [f"client {each.client_id}'s {each.input.op}" for each in named]
         for number, (operation, title) in enumerate(zip(named, titles, strict=True)):
             if titles.count(title) > 1:
@@ -272,16 +300,15 @@ def _ending(operation: Operation) -> str:
     """An operation and its result, as the subject and verb of a sentence."""
     asked, result = operation.input, operation.output
     if asked.op == "put":
-        title = f"put({asked.key!r}, {_short(asked.value)}, version {asked.version})"
+        title = f"put({asked.key!r}, {short_repr(asked.value)}, version {asked.version})"
     else:
         title = f"get({asked.key!r})"
     if result is None:
         return f"{title} has not ended"
     if asked.op == "get" and result.err == "OK":
-        return f"{title} returned {_short(result.value)} (version {result.version})"
+        return f"{title} returned {short_repr(result.value)} (version {result.version})"
     return f"{title} ended in {result.err}"
 
 
-def _short(value: str) -> str:
-    text = repr(value)
-    return text if len(text) <= _LONGEST else f"{text[: _LONGEST - 1]}…"
+def _ended_in(operation: Operation, err: str) -> bool:
+    return operation.output is not None and operation.output.err == err

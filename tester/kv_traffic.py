@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 from tester.clerks import Clerk
 from tester.cluster import Cluster
+from tester.judge.graded_rules import FAST_PUTS
 from tester.service_cluster import ReplicatedKVCluster
 
 __all__ = ["MOST_RAFT_STATES", "TrafficClient", "demand_short_logs", "demand_speed", "put_alone", "run_traffic"]
@@ -173,9 +174,7 @@ def put_alone(clerk: Clerk, key: str, value: str, version: int) -> None:
     Raises:
         AssertionError: the put was refused.
     """
-    assert clerk.put(key, value, version) in ("OK", "MAYBE"), clerk.told(
-        "though no other client can have changed the key"
-    )
+    clerk.demand(clerk.put(key, value, version) in ("OK", "MAYBE"), "though no other client can have changed the key")
 
 
 def demand_short_logs(cluster: ReplicatedKVCluster, most: int) -> None:
@@ -200,15 +199,20 @@ def demand_speed(cluster: ReplicatedKVCluster) -> None:
     clerk = cluster.clerk()
     # On the real clock of a busy machine, an answer may arrive only after the clerk has sent its request again.
     good = ("OK", "MAYBE") if cluster.run.options.is_real else ("OK",)
-    assert clerk.put("x", "0", 0) in good, clerk.told("though nothing failed")  # by now there is a leader
+    clerk.demand(
+        clerk.put("x", "0", 0) in good, "though nothing failed", nothing_failed=True
+    )  # by now there is a leader
     began = cluster.now
     for version in range(1, PUTS):
-        assert clerk.put("x", str(version), version) in good, clerk.told(
-            "though nothing failed and no other client puts"
+        clerk.demand(
+            clerk.put("x", str(version), version) in good,
+            "though nothing failed and no other client puts",
+            nothing_failed=True,
         )
     seconds = (cluster.now - began) / (PUTS - 1)
-    assert seconds <= SLOWEST_PUT, (
-        f"a put took {seconds * 1000:.1f} ms on average, {SLOWEST_PUT * 1000:.1f} ms are allowed"
-    )
-    assert clerk.get("x") == (str(PUTS - 1), PUTS, "OK"), clerk.told(f"but it has put {PUTS} times, {PUTS - 1} last")
+    if seconds > SLOWEST_PUT:
+        raise FAST_PUTS.failed(
+            f"a put took {seconds * 1000:.1f} ms on average, {SLOWEST_PUT * 1000:.1f} ms are allowed"
+        )
+    clerk.demand(clerk.get("x") == (str(PUTS - 1), PUTS, "OK"), f"but it has put {PUTS} times, {PUTS - 1} last")
     cluster.assert_linearizable()

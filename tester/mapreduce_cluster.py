@@ -6,16 +6,20 @@ returning from `run()`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
+
+from msgspec.structs import replace
 
 from labrpc.errors import CodeFault, InvariantViolation
 from labrpc.host_names import host_title
 from labrpc.journal import Annotated
+from labrpc.verdict import Verdict
 from tester.cluster import Task
+from tester.judge.control_results import RESULT_TYPES
+from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON, WORKERS_LEAVE
 from tester.judge.job_output import ExpectedOutput
-from tester.own.find_project import ProjectSettings
-from tester.own_cluster import OwnCluster
+from tester.own_cluster import ClassCluster
 from tester.run import Run
 
 __all__ = ["TASK_TIMEOUT", "MapReduceCluster"]
@@ -35,7 +39,7 @@ _SERVERS = {
 }
 
 
-class MapReduceCluster(OwnCluster):
+class MapReduceCluster(ClassCluster):
     """Starts the coordinator and the storage of one job. Methods know workers by their names.
 
     Args:
@@ -83,7 +87,8 @@ class MapReduceCluster(OwnCluster):
         try:
             return [(str(function), str(subject)) for function, subject in self.control(worker, "calls")]
         except (TypeError, ValueError):
-            raise CodeFault(f"{host_title(worker)} has changed the lab's record of its calls") from None
+            text = f"{host_title(worker)} has changed the lab's record of its calls"
+            raise RESULT_TYPES.broken(text, worker, call="calls").error(CodeFault) from None
 
     def is_done(self) -> bool:
         """Whether the coordinator says that the job is done.
@@ -93,7 +98,8 @@ class MapReduceCluster(OwnCluster):
         """
         done = self.coordinator.control("coordinator", "done")
         if type(done) is not bool:
-            raise CodeFault(f"Coordinator.done returned {done!r:.60}, not True or False")
+            text = f"Coordinator.done returned {done!r:.60}, not True or False"
+            raise RESULT_TYPES.broken(text, "coordinator", call="done").error(CodeFault)
         if done:
             self._demand_output("done() is True")
         return done
@@ -107,9 +113,10 @@ class MapReduceCluster(OwnCluster):
         deadline = self.now + PATIENCE
         while not self.wait_until(lambda: worker in self.began[function], within=1):
             if self.is_done() or self.now >= deadline:
-                raise AssertionError(
+                raise TASKS_GO_ON.failed(
                     f"{host_title(worker)} has not called {function} within {PATIENCE:g} s, though no other worker can"
-                    f"{self._who_is_gone()}"
+                    f"{self._who_is_gone()}",
+                    worker,
                 )
 
     def wait_for_job(self) -> None:
@@ -123,7 +130,7 @@ class MapReduceCluster(OwnCluster):
             or self.wait_until(self.is_done, within=PATIENCE, every=0.5)
         ):
             fault = self._fault() or "the output is complete"
-            raise AssertionError(f"done() is still False after {PATIENCE:g} s; {fault}{self._who_is_gone()}")
+            raise JOB_ENDS.failed(f"done() is still False after {PATIENCE:g} s; {fault}{self._who_is_gone()}")
 
     def finish(self) -> None:
         """Waits until the job is done and all workers have left, and ends the run.
@@ -134,24 +141,23 @@ class MapReduceCluster(OwnCluster):
         self.wait_for_job()
         for worker, task in self._runs.items():
             if not self.wait_until(lambda task=task: task.done, within=PATIENCE):  # type: ignore[misc]
-                raise AssertionError(f"{host_title(worker)} is still in run(), {PATIENCE:g} s after the job was done")
+                raise WORKERS_LEAVE.failed(
+                    f"{host_title(worker)} is still in run(), {PATIENCE:g} s after the job was done", worker
+                )
         if not self.is_done():
-            raise AssertionError("done() was True, and is False again")
+            raise JOB_ENDS.failed("done() was True, and is False again")
         self.close()
-
-    def _choose_code(self, run: Run, classes: Sequence[str], settings: ProjectSettings | None) -> None:
-        """The code under test stays the run's solution."""
 
     def _annotated(self, event: Annotated) -> None:
         if event.tag in ("map()", "reduce()"):
             self.began[event.tag.removesuffix("()")].setdefault(event.host, event.at / 1e9)
 
-    def _fault(self) -> str:
+    def _fault(self) -> Verdict | None:
         return self._expected.fault_in(self.control("storage", "outputs"))
 
     def _demand_output(self, why: str) -> None:
         if fault := self._fault():
-            raise InvariantViolation(f"{why}, but {fault}")
+            raise replace(fault, text=f"{why}, but {fault}").error(InvariantViolation)
 
     def _who_is_gone(self) -> str:
         gone = [host_title(worker) for worker in self._runs if not self.coordinator.is_up(worker)]

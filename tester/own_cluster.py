@@ -21,13 +21,14 @@ from labrpc.codec import CodecError, Record, decode, encode
 from labrpc.errors import UsageError
 from labrpc.host_names import host_title
 from tester.cluster import Cluster, Server
-from tester.judge.linearizability import NotLinearizable, why_not_linearizable
+from tester.judge.linearizability import NotLinearizable, refutation_of
 from tester.own.class_model import Asked, Told, class_model
 from tester.own.find_project import ProjectSettings, find_project, name_of
 from tester.porcupine import Model, Operation
 from tester.run import Run
+from tester.trace.journal_reader import read
 
-__all__ = ["Asked", "OwnClient", "OwnCluster", "OwnServer", "Told"]
+__all__ = ["Asked", "ClassCluster", "OwnClient", "OwnCluster", "OwnServer", "Told"]
 
 __tracebackhide__ = True
 
@@ -57,7 +58,7 @@ class _Methods:
 class OwnServer(_Methods, Server):
     """A handle on one server. It has the public methods of the server's class; they return None while it is down."""
 
-    _cluster: OwnCluster
+    _cluster: ClassCluster
 
     def call(self, control: str, *args: Any) -> Any:
         """Calls the method with the name `control`."""
@@ -71,7 +72,7 @@ class OwnServer(_Methods, Server):
 class OwnClient(_Methods):
     """A handle on one client. It has the public methods of the client's class, and does one of them at a time."""
 
-    def __init__(self, cluster: OwnCluster, name: str) -> None:
+    def __init__(self, cluster: ClassCluster, name: str) -> None:
         self.name = name
         self._cluster = cluster
         self._busy = False
@@ -110,17 +111,15 @@ class OwnClient(_Methods):
         return result
 
 
-class OwnCluster(Cluster):
-    """Starts servers of one's own classes.
+class ClassCluster(Cluster):
+    """Starts servers of classes of the run's code under test.
 
     Args:
         classes: one class for all servers, or a list with a class for each, or a dict from names to classes.
         servers: how many servers of the one class there are, in each group.
         groups: if not 0, there are groups 1 to `groups`, and server 0 of group 2 is called "2.0".
         arguments: values for constructors that have parameters of these names.
-        clients: classes of clients that lie in other packages than the servers' classes.
         patience: seconds that a method may take which the test calls.
-        settings: the project's; the fixture reads them from pytest's configuration.
         options: those of `Cluster`.
 
     Raises:
@@ -141,9 +140,7 @@ class OwnCluster(Cluster):
         *,
         groups: int = 0,
         arguments: Mapping[str, Any] | None = None,
-        clients: Sequence[Class] = (),
         patience: float = 30.0,
-        settings: ProjectSettings | None = None,
         **options: Any,
     ) -> None:
         by_name = _by_name(classes, servers, groups)
@@ -154,7 +151,6 @@ class OwnCluster(Cluster):
         self._checked: tuple[Model, Sequence[Operation]] | None = None
         self.history: list[Operation] = []
         """The clients' operations in the order of their calls. Inputs are `Asked`, outputs `Told`, times in ns."""
-        self._choose_code(run, [*self._classes.values(), *map(name_of, clients)], settings)
         super().__init__(run, list(by_name), program="tester.programs.own_class", **options)
         self.start_all()
 
@@ -165,7 +161,7 @@ class OwnCluster(Cluster):
             UsageError: its module is not under test.
         """
         module, _, title = name_of(cls).partition(":")
-        if module not in self.run.options.bundle().modules:
+        if self.run.options.project is not None and module not in self.run.options.bundle().modules:
             raise UsageError(f"{module} is not among the servers' code; build the cluster with clients=[{title}]")
         number = self._clients
         self._clients += 1
@@ -205,19 +201,13 @@ class OwnCluster(Cluster):
         if not (callable(model) or isinstance(model, Model)):
             raise UsageError(f"pass the class {type(model).__name__} itself as the model, not an object of it")
         chosen = model if isinstance(model, Model) else class_model(model, key)
-        why = why_not_linearizable(chosen, self.history)
+        found = refutation_of(chosen, self.history)
         self._checked = chosen, list(self.history)
-        if why is not None:
-            raise NotLinearizable(f"the history is not linearizable: {why}")
+        if found is not None:
+            raise found.verdict(read(self.journal)).error(NotLinearizable)
 
     def operations(self) -> tuple[Model, Sequence[Operation]] | None:
         return self._checked
-
-    def _choose_code(self, run: Run, classes: Sequence[str], settings: ProjectSettings | None) -> None:
-        """Puts the project of these classes under test, in place of a solution of the lab."""
-        modules = tuple(sorted({each.partition(":")[0] for each in classes}))
-        project = find_project(modules, settings or ProjectSettings(Path.cwd()))
-        run.options = dataclasses.replace(run.options, project=project, solution=None)
 
     def _boot(self, name: str) -> None:
         peers = self.peers_of(name)
@@ -226,6 +216,35 @@ class OwnCluster(Cluster):
     def _boot_object(self, host: str, cls: str, **more: Any) -> None:
         config = {"class": cls, "names": self.names, "passes_timeouts": self.passes_timeouts, **more}
         self.coordinator.boot(host, self.program, self.names, config)
+
+
+class OwnCluster(ClassCluster):
+    """Starts servers of one's own classes. It puts their project under test, in place of a solution of the lab.
+
+    Args:
+        clients: classes of clients that lie in other packages than the servers' classes.
+        settings: the project's; the fixture reads them from pytest's configuration.
+        classes, servers, groups, arguments, patience, options: see `ClassCluster`.
+    """
+
+    def __init__(
+        self,
+        run: Run,
+        classes: Class | Sequence[Class] | Mapping[str, Class],
+        servers: int | None = None,
+        *,
+        groups: int = 0,
+        arguments: Mapping[str, Any] | None = None,
+        clients: Sequence[Class] = (),
+        patience: float = 30.0,
+        settings: ProjectSettings | None = None,
+        **options: Any,
+    ) -> None:
+        names = map(name_of, (*_by_name(classes, servers, groups).values(), *clients))
+        modules = tuple(sorted({name.partition(":")[0] for name in names}))
+        project = find_project(modules, settings or ProjectSettings(Path.cwd()))
+        run.options = dataclasses.replace(run.options, project=project, solution=None)
+        super().__init__(run, classes, servers, groups=groups, arguments=arguments, patience=patience, **options)
 
 
 def _by_name(

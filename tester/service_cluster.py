@@ -9,6 +9,7 @@ from labrpc.errors import UsageError
 from labrpc.journal import Booted, Saving
 from tester.clerks import Clerk, Clerks
 from tester.cluster import Cluster
+from tester.judge.graded_rules import RIGHT_COUNT, SUBMIT_SUCCEEDS
 from tester.judge.replica_records import ReplicaRecord, difference, unrestored
 from tester.porcupine import Model, Operation, kv_model
 from tester.raft_cluster import RaftCluster, RaftServer
@@ -115,7 +116,7 @@ class RSMCluster(_ServiceCluster):
                         return index, result[1]
                     self.unsure += request == "inc"
             self.sleep(0.05)
-        raise AssertionError(f"no server did a submitted {request} within 10 s")
+        raise SUBMIT_SUCCEEDS.failed(f"no server did a submitted {request} within 10 s")
 
     def assert_count(self, value: Any, done: int) -> None:
         """Checks that the counter can have `value` after `done` increments, given those in `unsure`.
@@ -126,7 +127,7 @@ class RSMCluster(_ServiceCluster):
         if not done <= value <= done + self.unsure:
             unsure = f" and {self.unsure} whose leader lost its place" if self.unsure else ""
             cause = unrestored(self.records())
-            raise AssertionError(f"the counter is {value} after {done} increments{unsure}{cause and f': {cause}'}")
+            raise RIGHT_COUNT.failed(f"the counter is {value} after {done} increments{unsure}{cause and f': {cause}'}")
 
     def wait_for_counter(self, done: int, servers: int) -> None:
         """Waits until `servers` replicas have the same counter, with a value that `done` increments can have made.
@@ -146,7 +147,7 @@ class RSMCluster(_ServiceCluster):
             if self.now >= deadline:
                 records = self.records()
                 cause = unrestored(records) or difference(records)
-                raise AssertionError(
+                raise RIGHT_COUNT.failed(
                     f"{servers} counters should show {done} increments; they show {values}{cause and f': {cause}'}"
                 )
             if nudge <= self.now < deadline - 0.5:  # `difference` needs replicas that have done all there is

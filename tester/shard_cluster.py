@@ -16,7 +16,8 @@ from labrpc.host_names import group_of, host_title
 from labrpc.journal import Sent
 from tester.clerks import Clerk, Clerks
 from tester.cluster import Cluster
-from tester.judge.control_results import checked
+from tester.judge.control_results import RESULT_TYPES, checked
+from tester.judge.graded_rules import CHANGE_SUCCEEDS, NOT_LEFT_FROZEN, RIGHT_CONFIGURATION
 from tester.judge.group_rafts import GroupRafts
 from tester.judge.shard_rules import ShardRules
 from tester.run import Run
@@ -52,7 +53,8 @@ class Controller:
         try:
             return Configuration.parse(self.call("current"))
         except UsageError as error:
-            raise CodeFault(f"{host_title(self.name)}: {error}") from None
+            verdict = RESULT_TYPES.broken(f"{host_title(self.name)}: {error}", self.name, call="current")
+            raise verdict.error(CodeFault) from None
 
     def change_to(self, new: Configuration) -> bool:
         """Whether it says that `new` was published; False if it dies first."""
@@ -191,9 +193,10 @@ class ShardCluster(WithClerks, Cluster):
             AssertionError: it says that it has not, or `new` is not published.
         """
         if not self.controller.change_to(new):
-            raise AssertionError(
+            raise CHANGE_SUCCEEDS.failed(
                 f"{host_title(self.controller.name)}'s change_to returned False for configuration {new.number}, which "
-                "follows the current one, though no other controller is at work (did a put end in MAYBE?)"
+                "follows the current one, though no other controller is at work (did a put end in MAYBE?)",
+                self.controller.name,
             )
         self.demand_current([new], "after change_to has returned True")
 
@@ -205,13 +208,14 @@ class ShardCluster(WithClerks, Cluster):
         """
         found, expected = self.controller.current(), list(allowed)
         if found not in expected:
-            raise AssertionError(
+            raise RIGHT_CONFIGURATION.failed(
                 f"{when}, current is {described(found)}; it must be {' or '.join(map(described, expected))}"
             )
         for move in self.rules.left_frozen():
-            raise AssertionError(
+            raise NOT_LEFT_FROZEN.failed(
                 f"{when}, group {move.group} still keeps shard {move.shard}, which it froze under number {move.number} "
-                "(a shard is deleted at its old group before the configuration is published)"
+                "(a shard is deleted at its old group before the configuration is published)",
+                shard=move.shard,
             )
         self.configuration = found
 

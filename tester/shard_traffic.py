@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from labrpc import SHARDS, Configuration, shard_of
 from tester.clerks import Clerk
 from tester.cluster import Task
+from tester.judge.graded_rules import TAKES_SNAPSHOTS
 from tester.kv_traffic import TrafficClient, put_alone
 from tester.shard_cluster import PATIENCE, Controller, ShardCluster
 
@@ -53,8 +54,9 @@ class Keys:
         reader = clerk or self.clerk
         for shard in self._among(shards):
             value, version = self._entries[shard]
-            assert reader.get(key_in(shard)) == (value, version, "OK"), reader.told(
-                f"but {value!r} (version {version}) was put last into this key of shard {shard}"
+            reader.demand(
+                reader.get(key_in(shard)) == (value, version, "OK"),
+                f"but {value!r} (version {version}) was put last into this key of shard {shard}",
             )
 
     def check_aside(self, shard: int, clerk: Clerk | None = None) -> Task:
@@ -118,4 +120,6 @@ def force_snapshots(cluster: ShardCluster, clerk: Clerk, shard: int) -> None:
         if not lacking:
             return
         cluster.sleep(0.002 * (version - first))
-    raise AssertionError(f"server {lacking[0]} took fewer than 2 snapshots in {_MOST_PUTS} puts of 600 bytes each")
+    raise TAKES_SNAPSHOTS.failed(
+        f"server {lacking[0]} took fewer than 2 snapshots in {_MOST_PUTS} puts of 600 bytes each", lacking[0]
+    )

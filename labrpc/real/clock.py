@@ -116,8 +116,8 @@ class RealClock:
             else:
                 node.machine.post(item)
 
-    def dump(self, node: Node[RealMachine]) -> None:
-        node.machine.post(frames.Dump())
+    def dump(self, node: Node[RealMachine], call: str = "") -> None:
+        node.machine.post(frames.Dump(call))
 
     def pause(self, node: Node[RealMachine], paused: bool) -> None:
         if not paused:

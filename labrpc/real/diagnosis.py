@@ -1,35 +1,27 @@
 """What the threads of a host do at this moment. This explains deadlocks, blocked calls and threads that do not end.
 
-It reads the threads' frames and takes no lock of the code under test. The text has the form of
-`labrpc.virtual.diagnosis`.
+It reads the threads' frames and takes no lock of the code under test.
 """
 
 from __future__ import annotations
 
-import linecache
 import os
 from types import FrameType
 
 from labrpc.real.threads import ThreadedHost
+from labrpc.thread_states import Line, ThreadState
 
-__all__ = ["describe_threads", "innermost_site"]
+__all__ = ["innermost_site", "thread_states"]
 
 
-def describe_threads(host: ThreadedHost) -> str:
-    """Describes every busy thread of the host: what it waits for, and the part of its stack in the code under test."""
-    blocks: dict[str, int] = {}
+def thread_states(host: ThreadedHost) -> list[ThreadState]:
+    """The busy threads of the host."""
+    states = []
     for name, innermost in host.roster.frames():
         stack = _stack(innermost)
-        lines = [
-            f"    {_site(host, frame)} in {frame.f_code.co_name}: "
-            f"{linecache.getline(frame.f_code.co_filename, frame.f_lineno).strip()}"
-            for frame in stack
-            if host.is_server_file(frame.f_code.co_filename)
-        ]
-        block = "\n".join([f"  {name} {_state(host, stack)}", *lines])
-        blocks[block] = blocks.get(block, 0) + 1
-    shown = [block if times == 1 else f"{block}\n    … and {times - 1} more like it" for block, times in blocks.items()]
-    return "\n".join(shown) or "  no threads"
+        lines = [Line.of(frame, _site(host, frame)) for frame in stack if host.is_server_file(frame.f_code.co_filename)]
+        states.append(ThreadState(name, _state(host, stack), lines))
+    return states
 
 
 def innermost_site(host: ThreadedHost, frame: FrameType | None) -> str:

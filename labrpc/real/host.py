@@ -184,8 +184,7 @@ class RealHost(HostBase):
         raise UsageError("the clock of a real server cannot be set; run with --clock virtual")
 
     def _dump(self, item: frames.Dump) -> None:
-        names = [name for name, _ in self.roster.frames() if not name.startswith("lab ")]
-        self.report("threads", "\n".join(names), detail=diagnosis.describe_threads(self))
+        self.report_threads(item, diagnosis.thread_states(self))
 
     # -------------------------------------------------------------- effects
 

@@ -15,6 +15,7 @@ from labrpc.real import diagnosis
 from labrpc.real.host import RealHost
 from labrpc.real.memory_disk import MemoryDisk
 from labrpc.real.thread_reaper import Reaper
+from labrpc.thread_states import described
 
 __all__ = ["Arrival", "Mailbox", "RealMachine", "RealMachines", "ThreadMachine", "ThreadMachines"]
 
@@ -90,7 +91,7 @@ class ThreadMachines:
 
     def close(self) -> None:
         for host in self._reaper.survivors(_PATIENCE_S):
-            threads = diagnosis.describe_threads(host)
+            threads = described(diagnosis.thread_states(host))
             self.warnings.append(
                 f"{host_title(host.name)}: threads go on after its end, and nothing can stop them:\n{threads}"
             )

@@ -151,8 +151,8 @@ class VirtualClock:
         else:
             self._due.append(node)
 
-    def dump(self, node: Node[StepMachine]) -> None:
-        node.inbox.append(frames.Dump())
+    def dump(self, node: Node[StepMachine], call: str = "") -> None:
+        node.inbox.append(frames.Dump(call))
         self._due.append(node)
 
     def pause(self, node: Node[StepMachine], paused: bool) -> None:

@@ -386,9 +386,9 @@ class _DebuggedHost(Host):
             self._debugger.stop(self, frame)
         return self.has_terminal or super().stop_for_debugger(frame)
 
-    def report(self, kind: str, text: str, site: str = "", detail: str = "") -> None:
+    def report(self, kind: str, text: str, site: str = "", detail: str = "", **facts: Any) -> None:
         if not self.stopped:
-            super().report(kind, text, site, detail)
+            super().report(kind, text, site, detail, **facts)
 
     def output(self, text: str) -> None:
         if self.stopped:

@@ -6,8 +6,6 @@ Nothing here changes a thread. Reports go out through `Kernel.report`.
 from __future__ import annotations
 
 import enum
-import linecache
-import re
 import sys
 from collections.abc import Iterator
 from types import FrameType
@@ -16,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from greenlet import getcurrent
 
 from labrpc.code.deterministic_builtins import OrderedFrozenSet, OrderedSet
+from labrpc.thread_states import Line, ThreadState, described
 from labrpc.virtual.kernel import Kernel
 
 if TYPE_CHECKING:
@@ -30,6 +29,7 @@ __all__ = [
     "lock_name",
     "overdue_acquire",
     "thread_name",
+    "thread_states",
     "warn_of_foreign_release",
     "warn_of_put_under_lock",
     "where",
@@ -40,9 +40,6 @@ LOCK_WAIT_LIMIT_NS = 2_000_000_000
 
 _MOST_SHOWN = 60
 """The longest value to show, in characters. Of a longer one only the size is shown."""
-
-_NUMBERED = re.compile(r"\bThread-\d+")
-"""Python's own name for a thread that was given none."""
 
 _PLAIN = {int, float, bool, str, bytes, type(None)}
 _CONTAINERS = {list, tuple, dict, set, frozenset, OrderedSet, OrderedFrozenSet}
@@ -123,22 +120,17 @@ def warn_of_put_under_lock(host: Kernel) -> None:
 
 def describe_threads(host: Kernel) -> str:
     """Describes every thread: what it waits for, who holds that, and the part of its stack in the code under test."""
-    alike: dict[str, list[str]] = {}
+    return described(thread_states(host))
+
+
+def thread_states(host: Kernel) -> list[ThreadState]:
+    """The threads that are alive, in the order of their start."""
+    states = []
     for thread in host.threads.values():
-        stack = [
-            f"    {_site(host, frame)} in {frame.f_code.co_name}: "
-            f"{linecache.getline(frame.f_code.co_filename, frame.f_lineno).strip()}"
-            for frame in _server_frames(host, thread)
-        ]
+        stack = [Line.of(frame, _site(host, frame)) for frame in _server_frames(host, thread)]
         held = held_locks(host, thread)
-        holding = f"; it holds {held}" if held else ""
-        block = "\n".join([f"  {thread_name(thread)} {_state(host, thread)}{holding}", *stack])
-        alike.setdefault(_NUMBERED.sub("Thread", block), []).append(block)
-    shown = (
-        blocks[0] if len(blocks) == 1 else f"{blocks[0]}\n    … and {len(blocks) - 1} more like it"
-        for blocks in alike.values()
-    )
-    return "\n".join(shown) or "  no threads"
+        states.append(ThreadState(thread_name(thread), _state(host, thread) + (held and f"; it holds {held}"), stack))
+    return states
 
 
 def describe_objects(host: Kernel) -> str:

@@ -200,13 +200,7 @@ class Host(HostBase, Scheduler):
         self._drift_since, self._drift_ppm = self.now, item.drift_ppm
 
     def _dump(self, item: frames.Dump) -> None:
-        told = filter(None, (diagnosis.describe_objects(self), diagnosis.describe_threads(self)))
-        self.report("threads", "\n".join(self.thread_names()), detail="\n".join(told))
-
-    def thread_names(self) -> list[str]:
-        """The names of the live threads of the code under test. Threads named `lab …` belong to the lab."""
-        names = [diagnosis.thread_name(thread) for thread in self.threads.values()]
-        return [name for name in names if not name.startswith("lab ")]
+        self.report_threads(item, diagnosis.thread_states(self), diagnosis.describe_objects(self))
 
     # -------------------------------------------------------------- what server code reaches through `labrpc`
 
@@ -319,7 +313,8 @@ class Host(HostBase, Scheduler):
         seconds = thread.cpu_steps * STEP_NS / 1e9
         name = diagnosis.thread_name(thread)
         text = f"thread {name} used {seconds:.1f} s of CPU without blocking once; wait or sleep in the loop"
-        self.report("spin", text, diagnosis.where(self, thread), diagnosis.describe_threads(self))
+        site, detail = diagnosis.where(self, thread), diagnosis.describe_threads(self)
+        self.report("spin", text, site, detail, thread=name, in_constructor=self._starting and thread.name == "main")
 
 
 class _PendingCall:

@@ -21,6 +21,7 @@ import msgspec
 
 from labrpc import frames
 from labrpc.code.bundle import CodeBundle
+from labrpc.code_rules import PROCESS_WORKS
 from labrpc.errors import CodeFault, HarnessError
 from labrpc.fork_server import READY, ForkServer, describe_status, innermost_site
 from labrpc.host_names import host_title
@@ -90,7 +91,7 @@ class ProcessMachine:
     """One host in a child process."""
 
     def __init__(self, machines: ProcessMachines, settings: frames.HostSettings) -> None:
-        self._title = host_title(settings.name)
+        self._name, self._title = settings.name, host_title(settings.name)
         self._fork_server = fork_server = machines.fork_server
         self._files = machines.files
         self._bounds = bounds = machines.bounds
@@ -165,7 +166,7 @@ class ProcessMachine:
             data = None
         if data is None:
             self._fail_dead()
-        excess = self._budget.spend(self._title, len(data), time.monotonic() - began)
+        excess = self._budget.spend(self._name, len(data), time.monotonic() - began)
         if excess is not None:
             raise excess
         return data
@@ -222,7 +223,8 @@ class ProcessMachine:
         self._errors.close()
         site = innermost_site(written, self._files)
         text = f"{self._title}: {text}{f' at {site}' if site else ''}"
-        raise CodeFault(text, written, is_of_the_machine=is_of_the_machine)
+        verdict = PROCESS_WORKS.broken(text, self._name, place=site)
+        raise verdict.error(CodeFault, written, is_of_the_machine=is_of_the_machine)
 
     def _written(self) -> str:
         """The last part of what the child wrote to its standard error."""

@@ -15,8 +15,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from labrpc import frames
+from labrpc.code_rules import RUN_BUDGET
 from labrpc.codec import CodecError, decode_record
 from labrpc.errors import CodeFault
+from labrpc.host_names import host_title
 
 __all__ = ["Bounds", "BrokenClaim", "Budget", "Claims", "harmless"]
 
@@ -90,29 +92,28 @@ class Budget:
         self._bytes_left = bounds.run_bytes
         self._seconds_left = bounds.run_wall_s
 
-    def spend(self, title: str, size: int, seconds: float) -> CodeFault | None:
-        """Counts a step in which host `title` sent `size` bytes and took `seconds` of wall time.
+    def spend(self, host: str, size: int, seconds: float) -> CodeFault | None:
+        """Counts a step in which `host` sent `size` bytes and took `seconds` of wall time.
 
         Returns None if the run may go on, else an error that names the host that used most.
         """
-        self._bytes[title] = self._bytes.get(title, 0) + size
-        self._seconds[title] = self._seconds.get(title, 0.0) + seconds
+        self._bytes[host] = self._bytes.get(host, 0) + size
+        self._seconds[host] = self._seconds.get(host, 0.0) + seconds
         self._bytes_left -= size
         self._seconds_left -= seconds
         if self._bytes_left < 0:
             worst = max(self._bytes, key=lambda name: self._bytes[name])
-            return CodeFault(
-                f"{worst}: the run's servers and clerks sent more than {_size(self._bounds.run_bytes)}, and this one "
-                "sent most"
-            )
-        if self._seconds_left < 0:
+            of, excess = "bytes", f"sent more than {_size(self._bounds.run_bytes)}, and this one sent most"
+        elif self._seconds_left < 0:
             worst = max(self._seconds, key=lambda name: self._seconds[name])
-            return CodeFault(
-                f"{worst}: the run's servers and clerks took more than {self._bounds.run_wall_s:g} s of wall time, and "
-                "this one took most",
-                is_of_the_machine=True,
+            of, excess = (
+                "wall time",
+                f"took more than {self._bounds.run_wall_s:g} s of wall time, and this one took most",
             )
-        return None
+        else:
+            return None
+        verdict = RUN_BUDGET.broken(f"{host_title(worst)}: the run's servers and clerks {excess}", worst, of=of)
+        return verdict.error(CodeFault, is_of_the_machine=of == "wall time")
 
 
 class Claims:
@@ -249,6 +250,7 @@ class Claims:
             raise BrokenClaim(f"sent an unknown diagnosis, or more than {self._bounds.reports}")
         effect.text = harmless(effect.text, _MOST_TEXT, keeps="\n")
         effect.site = harmless(effect.site, _MOST_NAME)
+        effect.thread, effect.error_type = harmless(effect.thread, _MOST_NAME), harmless(effect.error_type, _MOST_NAME)
         effect.detail = harmless(effect.detail, _MOST_DETAIL, keeps="\t\n")
 
     def _print(self, size: int) -> None:

@@ -16,10 +16,12 @@ from collections.abc import Callable, Iterator
 from types import FrameType
 
 from labrpc import context
+from labrpc.verdict import Rule
 from tester.run import Run
 
 __all__ = [
     "STOPPED",
+    "TIME_LIMIT",
     "TookTooLong",
     "deferred",
     "ended_after",
@@ -32,6 +34,9 @@ __all__ = [
 
 STOPPED = 130
 """The exit code of our commands after Ctrl-C, as shells have it."""
+
+TIME_LIMIT = Rule("time-limit", "A test ends within its limits of wall time and CPU time.")
+"""Facts: `of`, "wall time" or "CPU time"."""
 
 
 class TookTooLong(AssertionError):
@@ -111,7 +116,7 @@ def _limit(seconds: float, kind: str, timer: int, alarm: signal.Signals) -> Call
     def on_alarm(number: int, frame: FrameType | None) -> None:
         site = _site(frame)
         where = f"; a server was at {site}" if site else ""
-        error = TookTooLong(f"the test took more than {seconds:g} s of {kind}{where}")
+        error = TIME_LIMIT.broken(f"the test took more than {seconds:g} s of {kind}{where}", of=kind).error(TookTooLong)
         if any(run.options.is_real for run in _active):
             _print_threads()
         if not interrupt(error):

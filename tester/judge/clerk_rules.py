@@ -13,17 +13,34 @@ linearizable.
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Iterator
+from itertools import takewhile
 from typing import Any
 
 from labrpc.codec import Record
 from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
 from labrpc.host_names import is_clerk
-from labrpc.journal import Delivered, Dropped, Reported, Sent
+from labrpc.journal import Delivered, Dropped, Reported, Returned, Sent
+from labrpc.verdict import Rule, Verdict
 from tester.porcupine import KvInput, KvOutput
+from tester.text import seconds
+from tester.trace.journal_reader import read
 from tester.trace.payload_decoding import err_of, message_body
 
-__all__ = ["ClerkRules", "is_about"]
+__all__ = ["CERTAIN_VERSION", "JUSTIFIED_MAYBE", "KNOWN_RESULT", "ONE_HOLDER", "TOLD_RESULT", "ClerkRules", "is_about"]
+
+# The host is the clerk, and the event is the operation's return. Facts: `call`, "get" or "put"; `is_refused`, whether
+# it ended in VERSION.
+KNOWN_RESULT = Rule("known-result", "A get ends in OK or NO_KEY; a put in OK, NO_KEY, VERSION or MAYBE.", "handout 3A")
+TOLD_RESULT = Rule("told-result", "A clerk returns only what a server has answered during the operation.", "handout 3A")
+JUSTIFIED_MAYBE = Rule("justified-maybe", "A put ends in MAYBE only after more than one attempt.", "handout 3A")
+CERTAIN_VERSION = Rule(
+    "certain-version", "A put ends in VERSION only if no attempt can have taken effect.", "handout 3A"
+)
+
+ONE_HOLDER = Rule("one-holder", "A lock has one holder at a time, and nobody else writes to its key.", "handout 3A")
+"""Hosts: who took the lock or wrote to it, then its holder. Events: when they got it, and the answer to that write."""
 
 _GET, _PUT = "KV.get", "KV.put"
 _LONGEST_VALUE = 200
@@ -73,8 +90,10 @@ class ClerkRules:
         """clerk -> the lock that it is releasing."""
         self._puts: dict[int, tuple[str, Record]] = {}
         """Message number of a put without an answer -> (the clerk, the request)."""
-        self._done: deque[tuple[str, Any, Any]] = deque(maxlen=1000)
-        """The latest puts that took effect: (the clerk, the key, the value or its beginning)."""
+        self._done: deque[tuple[str, Any, Any, int]] = deque(maxlen=1000)
+        """The latest puts that took effect: (the clerk, the key, the value or its beginning, the answer's event)."""
+        self._returns: dict[str, int] = {}
+        """host -> the number of the event with which its latest call returned."""
 
     def observe(self, event: Any) -> None:
         """Records the clerks' requests and their replies from one event of the journal."""
@@ -82,7 +101,8 @@ class ClerkRules:
         if kind is Reported:
             lock = self.releasing.get(event.host)
             if event.kind == "died" and lock is not None and (told := self.who_wrote_over(event.host, lock)):
-                self._coordinator.fail(InvariantViolation(f"{told}, so its release failed: {event.text}"))
+                verdict = self.lock_taken(f"{told}, so its release failed: {event.text}", event.host, lock)
+                self._coordinator.fail(verdict.error(InvariantViolation))
             return
         if kind is Sent:
             if event.reply_to == 0 and is_clerk(event.source):
@@ -101,23 +121,36 @@ class ClerkRules:
                 if put is not None and (reply := message_body(event.payload)) is not None and err_of(reply) == "OK":
                     key, value = put[1].fields.get("key"), put[1].fields.get("value")
                     is_long = isinstance(value, str) and len(value) > _LONGEST_VALUE
-                    self._done.append((put[0], key, f"{str(value)[:_LONGEST_VALUE]}…" if is_long else value))
+                    shown = f"{str(value)[:_LONGEST_VALUE]}…" if is_long else value
+                    self._done.append((put[0], key, shown, len(self._coordinator.journal)))
                 if event.reply_to in self._requests:
                     self._replies[event.message] = self._requests[event.reply_to], event.payload
         elif kind in (Delivered, Dropped) and event.message in self._replies:
             attempt, payload = self._replies.pop(event.message)
             if kind is Delivered:
                 attempt.reply = message_body(payload)
+        elif kind is Returned:
+            self._returns[event.host] = len(self._coordinator.journal)
 
     def who_wrote_over(self, clerk: str, key: str) -> str:
         """For an error message: who has written to `key` since `clerk` did, as far as the servers' answers say it."""
-        told = ""
-        for writer, written_key, value in reversed(self._done):
-            if written_key == key:
-                if writer == clerk:
-                    break
-                told = f"clerk {writer[1:]} wrote {value!r} into lock {key!r} while clerk {clerk[1:]} held it"
-        return told
+        for writer, value, _ in self._writes_after(clerk, key)[:1]:
+            return f"clerk {writer[1:]} wrote {value!r} into lock {key!r} while clerk {clerk[1:]} held it"
+        return ""
+
+    def _writes_after(self, clerk: str, key: str) -> list[tuple[str, Any, int]]:
+        """(writer, value, the answer's event) of each put to `key` since the latest one of `clerk`, in order."""
+        writes = ((writer, value, order) for writer, written, value, order in reversed(self._done) if written == key)
+        return list(takewhile(lambda write: write[0] != clerk, writes))[::-1]
+
+    def lock_taken(self, text: str, holder: str, key: str, taker: str = "") -> Verdict:
+        """The verdict that `taker` got the lock `key` while `holder` held it; by default, whoever wrote to it."""
+        writes = self._writes_after(holder, key)[:1]
+        clerks = taker or writes[0][0], holder
+        calls = read(self._coordinator.journal).calls
+        got = {call.host: call.end_order for call in calls if call.name == "acquire" and call.end is not None}
+        events = [*(got[clerk] for clerk in clerks if clerk in got), *(order for *_, order in writes)]
+        return ONE_HOLDER.broken(text, *clerks, events=events)
 
     def begin(self, clerk: str) -> None:
         """`clerk` begins an operation. Requests that it sent earlier no longer count."""
@@ -134,46 +167,41 @@ class ClerkRules:
         attempts = self._attempts[clerk]
         self.begin(clerk)
         mine = [attempt for attempt in attempts if is_about(attempt.method, attempt.args, asked)]
-        if asked.op == "get":
-            self._judge_get(clerk, asked, result, mine)
-        else:
-            self._judge_put(clerk, asked, result, mine)
-
-    def _judge_get(self, clerk: str, asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> None:
-        if result.err not in ("OK", "NO_KEY"):
-            self._violation(clerk, f"get({asked.key!r}) returned {result.err}; a get ends in OK or NO_KEY")
-        told = [
-            (err_of(a.reply), a.reply.fields.get("value"), a.reply.fields.get("version")) for a in _answered(attempts)
-        ]
-        if (result.err, result.value, result.version) not in told:
-            self._violation(
+        for rule, text in (_faults_of_get if asked.op == "get" else _faults_of_put)(asked, result, mine):
+            verdict = rule.broken(
+                f"clerk {clerk[1:]}'s {text} at {seconds(self._coordinator.now)}",
                 clerk,
-                f"get({asked.key!r}) returned {result.err}, value {result.value!r}, version {result.version}, "
-                "but no server told it so",
+                events=[self._returns[clerk]] if clerk in self._returns else [],
+                call=asked.op,
+                is_refused=result.err == "VERSION",
             )
+            self._coordinator.fail(verdict.error(InvariantViolation))
 
-    def _judge_put(self, clerk: str, asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> None:
-        title = f"put({asked.key!r}, version {asked.version})"
-        if result.err not in ("OK", "NO_KEY", "VERSION", "MAYBE"):
-            self._violation(clerk, f"{title} returned {result.err}; a put ends in OK, NO_KEY, VERSION or MAYBE")
-        told = [err_of(attempt.reply) for attempt in _answered(attempts)]
-        basis = "VERSION" if result.err == "MAYBE" else result.err
-        if basis not in told:
-            self._violation(clerk, f"{title} returned {result.err}, but no server answered {basis}")
-        # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
-        if result.err == "MAYBE" and len(attempts) == 1:
-            self._violation(clerk, f"{title} returned MAYBE after its only attempt was refused: it did not take effect")
-        unanswered = [attempt for attempt in attempts if attempt.reply is None]
-        if result.err == "VERSION" and unanswered and not _is_recognised(unanswered[0]):
-            self._violation(
-                clerk,
-                f"{title} returned VERSION, but an attempt without an answer may have taken effect "
-                "(the result must be MAYBE)",
-            )
 
-    def _violation(self, clerk: str, text: str) -> None:
-        at = self._coordinator.now / 1e9
-        self._coordinator.fail(InvariantViolation(f"clerk {clerk[1:]}'s {text} at {at:.3f} s"))
+def _faults_of_get(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> Iterator[tuple[Rule, str]]:
+    returned = f"get({asked.key!r}) returned {result.err}"
+    if result.err not in ("OK", "NO_KEY"):
+        yield KNOWN_RESULT, f"{returned}; a get ends in OK or NO_KEY"
+    told = [(err_of(a.reply), a.reply.fields.get("value"), a.reply.fields.get("version")) for a in _answered(attempts)]
+    if (result.err, result.value, result.version) not in told:
+        yield TOLD_RESULT, f"{returned}, value {result.value!r}, version {result.version}, but no server told it so"
+
+
+def _faults_of_put(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> Iterator[tuple[Rule, str]]:
+    returned = f"put({asked.key!r}, version {asked.version}) returned {result.err}"
+    if result.err not in ("OK", "NO_KEY", "VERSION", "MAYBE"):
+        yield KNOWN_RESULT, f"{returned}; a put ends in OK, NO_KEY, VERSION or MAYBE"
+    told = [err_of(attempt.reply) for attempt in _answered(attempts)]
+    basis = "VERSION" if result.err == "MAYBE" else result.err
+    if basis not in told:
+        yield TOLD_RESULT, f"{returned}, but no server answered {basis}"
+    # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
+    if result.err == "MAYBE" and len(attempts) == 1:
+        yield JUSTIFIED_MAYBE, f"{returned} after its only attempt was refused: it did not take effect"
+    unanswered = [attempt for attempt in attempts if attempt.reply is None]
+    if result.err == "VERSION" and unanswered and not _is_recognised(unanswered[0]):
+        why = "an attempt without an answer may have taken effect (the result must be MAYBE)"
+        yield CERTAIN_VERSION, f"{returned}, but {why}"
 
 
 def _answered(attempts: list[_Attempt]) -> list[_Attempt]:

@@ -9,8 +9,13 @@ from typing import Any
 
 from labrpc.errors import CodeFault
 from labrpc.host_names import host_title
+from labrpc.verdict import Rule
+from tester.text import short_repr
 
-__all__ = ["checked"]
+__all__ = ["RESULT_TYPES", "checked"]
+
+RESULT_TYPES = Rule("result-types", "A method that the test calls returns a value of the documented type.")
+"""Facts: `call`, the method's name."""
 
 _COUNT, _FLAG, _TEXT = (int,), (bool, int), (str,)
 _SHAPES: dict[str, tuple[tuple[type, ...], ...] | tuple[type, ...]] = {
@@ -45,19 +50,11 @@ def checked(host: str, control: str, value: Any) -> Any:
     shape = _SHAPES.get(control)
     if shape is None or value is None or _fits(value, shape):
         return value
-    raise CodeFault(f"{host_title(host)}: {control}() returned {_short(value)}, which has the wrong type")
+    text = f"{host_title(host)}: {control}() returned {short_repr(value, _LONGEST)}, which has the wrong type"
+    raise RESULT_TYPES.broken(text, host, call=control).error(CodeFault)
 
 
 def _fits(value: Any, shape: Any) -> bool:
     if isinstance(shape[0], tuple):
         return isinstance(value, (tuple, list)) and len(value) == len(shape) and all(map(_fits, value, shape))
     return object in shape or (type(value) in shape and (type(value) is not int or -_LARGEST < value < _LARGEST))
-
-
-def _short(value: Any) -> str:
-    try:
-        text = repr(value)
-    except (RecursionError, ValueError):  # too deep, or a number that is too long to print
-        text = f"a {type(value).__name__}"
-    text = text.encode("unicode_escape").decode() if not text.isprintable() else text
-    return text if len(text) <= _LONGEST else f"{text[: _LONGEST - 1]}…"

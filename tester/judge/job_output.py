@@ -5,9 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from labrpc.host_names import host_title
+from labrpc.verdict import Rule, Verdict
 from tester.programs.mapreduce_jobs import JOBS
 
-__all__ = ["ExpectedOutput"]
+__all__ = ["ALL_KEYS", "KEY_ONCE", "OUTPUT_FILES", "RIGHT_LINES", "WHOLE_FILES", "ExpectedOutput"]
+
+WHOLE_FILES = Rule("whole-files", "No output file of a job that is done is half written.", "handout 1A")
+OUTPUT_FILES = Rule("output-files", "A job's output is one file for each reduce task.", "handout 1A")
+KEY_ONCE = Rule("key-once", "A key has one line in a job's output.", "handout 1A")
+RIGHT_LINES = Rule("right-lines", "Each line of the output is one that a run without machines gives.", "handout 1A")
+ALL_KEYS = Rule("all-keys", "A job's output has a line for every key.", "handout 1A")
 
 
 class ExpectedOutput:
@@ -21,28 +28,34 @@ class ExpectedOutput:
         self._lines = {key: f"{key} {reduce_key(key, found)}" for key, found in grouped.items()}
         self._files = [f"out-{number}" for number in range(reduces)]
 
-    def fault_in(self, outputs: Mapping[str, tuple[str, str]]) -> str:
-        """What is wrong with `outputs`, as `Storage.outputs` returns them; "" if nothing is."""
+    def fault_in(self, outputs: Mapping[str, tuple[str, str]]) -> Verdict | None:
+        """What is wrong with `outputs`, as `Storage.outputs` returns them; None if nothing is."""
         for name, (_, writer) in sorted(outputs.items()):
             if writer:
-                return f"{name} is half a file: {host_title(str(writer))} has begun to write it, and has not finished"
+                text = f"{name} is half a file: {host_title(str(writer))} has begun to write it, and has not finished"
+                return WHOLE_FILES.broken(text, str(writer))
             if name not in self._files:
-                return f"there is a file {name}, but the output of this job is {', '.join(self._files)}"
+                text = f"there is a file {name}, but the output of this job is {', '.join(self._files)}"
+                return OUTPUT_FILES.broken(text)
         lines = [(name, line) for name, (text, _) in sorted(outputs.items()) for line in str(text).split("\n") if line]
         absent = " and no ".join(name for name in self._files if name not in outputs)
         if sorted(line for _, line in lines) == sorted(self._lines.values()):
-            return absent and f"there is no {absent} (a reduce task without keys writes an empty file)"
+            text = f"there is no {absent} (a reduce task without keys writes an empty file)"
+            return OUTPUT_FILES.broken(text) if absent else None
         found: dict[str, tuple[str, str]] = {}
         for name, line in lines:
             key = max((key for key in self._lines if line.startswith(f"{key} ")), key=len, default=None)
             if key is None:
-                return f"{name} has the line {line[:80]!r}, which is not a key of the job, a blank and a result"
+                text = f"{name} has the line {line[:80]!r}, which is not a key of the job, a blank and a result"
+                return RIGHT_LINES.broken(text)
             if key in found:
-                return f"key {key!r} is in {found[key][0]} and again in {name} (all its values belong to one reduce)"
+                text = f"key {key!r} is in {found[key][0]} and again in {name} (all its values belong to one reduce)"
+                return KEY_ONCE.broken(text)
             found[key] = name, line
         for key, (name, line) in found.items():
             if line != self._lines[key]:
-                return f"{name} has the line {line[:80]!r}, but a run without machines gives {self._lines[key]!r}"
+                text = f"{name} has the line {line[:80]!r}, but a run without machines gives {self._lines[key]!r}"
+                return RIGHT_LINES.broken(text)
         lacking = sorted(self._lines.keys() - found.keys())
         text = f"the output lacks {len(lacking)} of {len(self._lines)} keys, such as {lacking[0]!r}"
-        return f"{text}; there is no {absent}" if absent else text
+        return ALL_KEYS.broken(f"{text}; there is no {absent}" if absent else text)

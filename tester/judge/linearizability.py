@@ -4,24 +4,74 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import Any, NamedTuple
 
+from labrpc.verdict import Rule, Verdict
 from tester.porcupine import CheckResult, Model, Operation, check_operations, check_operations_verbose
+from tester.porcupine.explain import where
+from tester.trace.run_elements import Reading
 
-__all__ = ["NotLinearizable", "in_seconds", "why_not_linearizable"]
+__all__ = ["LINEARIZABLE", "NotLinearizable", "Refutation", "events_of", "host_of", "refutation_of"]
+
+LINEARIZABLE = Rule("linearizable", "The history of the clients' operations is linearizable.", "§8")
+"""The hosts and events are those of the operations that the checker names; first the one without a place.
+
+Facts about that one: `called_ns` and `returned_ns`. A key/value store adds those of `tester.clerks.RIGHT_RESULT`.
+"""
 
 
 class NotLinearizable(AssertionError):
     """A history is not linearizable. The text names the operation that has no place in any order, if one is known."""
 
 
-def why_not_linearizable(model: Model, history: Sequence[Operation]) -> str | None:
-    """The checker's explanation, with times in seconds; None if `history`, whose times are in ns, is linearizable."""
+class Refutation(NamedTuple):
+    """Why a history is not linearizable.
+
+    Attributes:
+        why: the checker's explanation, with times in seconds.
+        named: the operations in it, in the order of the history and with times in ns.
+        culprit: the one that has no place in any order, if the checker has found one.
+    """
+
+    why: str
+    named: list[Operation]
+    culprit: Operation | None
+
+    def verdict(self, reading: Reading, more: str = "", **facts: Any) -> Verdict:
+        """The verdict on the run that `reading` is of. Its text ends with `more`."""
+        named = sorted(self.named, key=lambda each: each is not self.culprit)
+        if self.culprit is not None:
+            facts.update(called_ns=self.culprit.call_time, returned_ns=self.culprit.return_time)
+        text = f"the history is not linearizable: {self.why}{more}"
+        return LINEARIZABLE.broken(text, *dict.fromkeys(map(host_of, named)), events=events_of(named, reading), **facts)
+
+
+def refutation_of(model: Model, history: Sequence[Operation]) -> Refutation | None:
+    """None if `history`, whose times are in ns, is linearizable."""
     if check_operations(model, history) is CheckResult.OK:
         return None
-    return check_operations_verbose(model, [in_seconds(operation) for operation in history])[1].explanation or ""
+    shown = [_in_seconds(operation) for operation in history]
+    info = check_operations_verbose(model, shown)[1]
+    why = info.explanation or ""
+    stuck = None if info.culprit is None else info.partitions[info.culprit[0]][info.culprit[1]]
+    pairs = list(zip(history, shown, strict=True))
+    named = [each for each, twin in pairs if where(twin, model.describe_operation) in why]
+    return Refutation(why, named, next((each for each, twin in pairs if twin is stuck), None))
 
 
-def in_seconds(operation: Operation) -> Operation:
+def host_of(operation: Operation) -> str:
+    """The client that did `operation`. After one that never returned, c0 is "c0/1" to the checker."""
+    return str(operation.client_id).partition("/")[0]
+
+
+def events_of(operations: Sequence[Operation], reading: Reading) -> list[int]:
+    """The numbers in the journal of the call and the return of each of `operations`, whose times are in ns."""
+    calls = {(call.host, call.start): call for call in reading.calls}
+    found = (calls.get((host_of(each), round(each.call_time))) for each in operations)
+    return [order for call in found if call is not None for order in (call.order, call.end_order) if order]
+
+
+def _in_seconds(operation: Operation) -> Operation:
     """`operation` with its times in seconds, as the rest of the report gives them."""
     end = operation.return_time
     return replace(operation, call_time=operation.call_time / 1e9, return_time=None if end is None else end / 1e9)

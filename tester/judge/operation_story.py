@@ -13,6 +13,7 @@ from itertools import pairwise
 from labrpc.host_names import host_order
 from tester.judge.clerk_rules import is_about
 from tester.porcupine import KvOutput, Operation
+from tester.text import seconds
 from tester.trace.clerk_run import ClerkRun, Exchange
 from tester.trace.leaders import who_led_instead
 from tester.trace.raft_run import RaftRun
@@ -25,6 +26,7 @@ class OperationStory:
     """Tells about the operations of the clerks in a run."""
 
     def __init__(self, reading: Reading) -> None:
+        self.reading = reading
         self._run = RaftRun(reading)
         self._clerks = ClerkRun(reading)
 
@@ -66,10 +68,10 @@ class OperationStory:
             if note.kind == "boot":
                 if note.snapshot_size > 0:
                     went_on = "" if following is None else f" and went on with index {following}"
-                    return f"had restarted from a snapshot at {note.at / 1e9:.3f} s{went_on}"
+                    return f"had restarted from a snapshot at {seconds(note.at)}{went_on}"
                 break
             if note.kind == "snapshot":
-                return f"had been given the snapshot of index {note.value} at {note.at / 1e9:.3f} s"
+                return f"had been given the snapshot of index {note.value} at {seconds(note.at)}"
             following = note.value
         return ""
 
@@ -85,18 +87,19 @@ class OperationStory:
 
     # -------------------------------------------------------------- what the clerk did
 
-    def why_sent_again(self, operation: Operation) -> str:
-        """Why the clerk sent the request of `operation` more than once; "" if it did not."""
+    def why_sent_again(self, operation: Operation) -> tuple[str, str]:
+        """Why the clerk sent the request of `operation` more than once, or ""; and the answer that made it, or ""."""
         sent = self._sent_for(operation)
         pairs = list(pairwise(sent))
         for exchange, following in pairs:
             request, reply = exchange.request, exchange.reply
             if reply is None or reply.arrivals[0] > following.request.sent:
-                waited = (following.request.sent - request.sent) / 1e9
-                return f"its clerk sent it again after {waited:.3f} s without an answer from server {request.target}"
+                waited = seconds(following.request.sent - request.sent)
+                return f"its clerk sent it again after {waited} without an answer from server {request.target}", ""
         if not pairs:
-            return ""
-        return f"its clerk sent it again because server {sent[0].request.target} had answered {sent[0].error}"
+            return "", ""
+        server, answer = sent[0].request.target, sent[0].error
+        return f"its clerk sent it again because server {server} had answered {answer}", answer
 
     def what_it_did(self, clerk: str, since: int, until: int) -> str:
         """What `clerk` sent between two moments, or for how long it sent nothing."""

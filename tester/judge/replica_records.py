@@ -10,6 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from tester.text import listed
+
 __all__ = ["ReplicaRecord", "difference", "unrestored"]
 
 _LARGEST, _LONGEST_RECORD = 1 << 63, 1000
@@ -135,5 +137,4 @@ def _last_change(one: ReplicaRecord, other: ReplicaRecord) -> int:
 
 
 def _servers(servers: list[int]) -> str:
-    *others, last = map(str, servers)
-    return f"servers {', '.join(others)} and {last}" if others else f"server {last}"
+    return f"{'servers' if len(servers) > 1 else 'server'} {listed(servers)}"

@@ -16,10 +16,33 @@ from labrpc.coordinator import Coordinator
 from labrpc.errors import InvariantViolation
 from labrpc.host_names import group_of, host_title, is_clerk
 from labrpc.journal import Controlled, Sent
+from labrpc.verdict import Rule
+from tester.text import seconds
 from tester.trace.payload_decoding import err_of, message_body, value_of
 from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
 
-__all__ = ["ShardRules"]
+__all__ = [
+    "DELETE_AFTER_INSTALL",
+    "FROZEN_REFUSES",
+    "INSTALLS_WHAT_FROZE",
+    "NO_LOST_PUT",
+    "OLD_IS_REFUSED",
+    "ONE_OWNER",
+    "ONLY_OLD_IS_OLD",
+    "ShardRules",
+]
+
+# The hosts are the sender and the receiver of the message that breaks the rule, and the event is its sending.
+# Facts: `shard`.
+ONE_OWNER = Rule("one-owner", "Under one number, a shard is frozen at one group and installed at one.", "handout 5A")
+INSTALLS_WHAT_FROZE = Rule("installs-what-froze", "An install carries the state that a freeze returned.", "handout 5A")
+DELETE_AFTER_INSTALL = Rule("delete-after-install", "A shard is deleted only after it is installed.", "handout 5A")
+ONLY_OLD_IS_OLD = Rule("only-old-is-old", "A group answers OLD only if it was sent a newer number.", "handout 5A")
+OLD_IS_REFUSED = Rule("old-is-refused", "A group accepts no number below one that it has accepted.", "handout 5A")
+FROZEN_REFUSES = Rule(
+    "frozen-refuses", "From a freeze to the next install, a group serves no get or put.", "handout 5A"
+)
+NO_LOST_PUT = Rule("no-lost-put", "No answer shows an older version of a key than an earlier answer.", "handout 5A")
 
 _GIVEN_FIELDS = {"key", "value", "version"}
 
@@ -31,7 +54,7 @@ class _Answer(NamedTuple):
     at: int
 
     def __str__(self) -> str:
-        return f"the {self.move} at {self.at / 1e9:.3f} s"
+        return f"the {self.move} at {seconds(self.at)}"
 
 
 class _Version(NamedTuple):
@@ -128,21 +151,22 @@ class ShardRules:
         sent = f"{host_title(event.source)} sent group {move.group} the {move}"
         first, group = self._first_sent.setdefault((move.kind, *change), (event.source, move.group))
         if move.kind != DELETE and group != move.group:
-            self._violation(
+            text = (
                 f"{sent}, which {host_title(first)} had sent to group {group} "
                 "(two configurations have one number, or a controller has skipped one)"
             )
+            self._violation(ONE_OWNER, event, move.shard, text)
         if move.kind == INSTALL:
             self._installs[place] = max(self._installs.get(place, 0), move.number)
             if body.fields.get("state") not in self._states.get(change, ()):
-                self._violation(
+                text = (
                     f"{sent} with a state that no freeze under that number had returned "
                     "(a controller installs what a freeze has answered with OK, unchanged)"
                 )
+                self._violation(INSTALLS_WHAT_FROZE, event, move.shard, text)
         if move.kind == DELETE and change not in self._installed:
-            self._violation(
-                f"{sent} before any group had answered its install with OK (until then it is the only copy)"
-            )
+            text = f"{sent} before any group had answered its install with OK (until then it is the only copy)"
+            self._violation(DELETE_AFTER_INSTALL, event, move.shard, text)
 
     def _move_answered(self, move: Move, highest: _Answer | None, event: Sent) -> None:
         reply = message_body(event.payload)
@@ -150,17 +174,19 @@ class ShardRules:
         if (move.kind, err_of(reply)) in ((DELETE, "OK"), (FREEZE, "WRONG_GROUP")):
             self._deleted.add(change)
         if err_of(reply) == "OLD" and self._newest[place] == move.number:
-            self._violation(
+            text = (
                 f"group {move.group} answered the {move} with OLD, though it was sent no newer number for that shard "
                 "(the same number again is not old)"
             )
+            self._violation(ONLY_OLD_IS_OLD, event, move.shard, text)
         if reply is None or err_of(reply) != "OK":
             return
         if highest is not None and highest.move.number > move.number:
-            self._violation(
+            text = (
                 f"group {move.group} answered the {move} with OK, though it had answered {highest} "
                 "(an older number gets OLD, also after a delete or a restart)"
             )
+            self._violation(OLD_IS_REFUSED, event, move.shard, text)
         answer = _Answer(move, event.at)
         self._answers.setdefault(move.shard, []).append(answer)
         if self._highest.setdefault(place, answer).move.number < move.number:
@@ -191,10 +217,11 @@ class ShardRules:
         answered = f"group {group} answered {host_title(event.target)}'s {name}({operation.key!r}) with"
         frozen = operation.frozen.get(group)
         if frozen is not None and self._installs.get((group, shard), 0) <= frozen.move.number:
-            self._violation(
+            text = (
                 f"{answered} {err}, though it had answered {frozen} "
                 "(from a freeze to the next install, gets and puts of the shard get WRONG_GROUP)"
             )
+            self._violation(FROZEN_REFUSES, event, shard, text)
         version = 0 if err == "NO_KEY" else (reply if name == "get" else request).fields.get("version")
         if type(version) is not int:
             return
@@ -202,14 +229,16 @@ class ShardRules:
         if (name == "get" or err == "NO_KEY") and known is not None and version < known.version:
             since = [each for each in self._answers.get(shard, ()) if each.at >= known.at and each.move.group == group]
             between = f"; in between, group {group} last answered {since[-1]}" if since else ""
-            self._violation(
+            text = (
                 f"{answered} {f'version {version}' if version else err}, though group {known.group} had answered "
-                f"with version {known.version} at {known.at / 1e9:.3f} s (a put is lost)",
-                between,
+                f"with version {known.version} at {seconds(known.at)} (a put is lost)"
             )
+            self._violation(NO_LOST_PUT, event, shard, text, between)
         shown = _Version(version + (name == "put"), group, event.at)
         if err == "OK" and self._versions.setdefault(operation.key, shown).version < shown.version:
             self._versions[operation.key] = shown
 
-    def _violation(self, text: str, more: str = "") -> None:
-        self._coordinator.fail(InvariantViolation(f"{text} at {self._coordinator.now / 1e9:.3f} s{more}"))
+    def _violation(self, rule: Rule, event: Sent, shard: int, text: str, more: str = "") -> None:
+        text = f"{text} at {seconds(self._coordinator.now)}{more}"
+        verdict = rule.broken(text, event.source, event.target, events=[len(self._coordinator.journal)], shard=shard)
+        self._coordinator.fail(verdict.error(InvariantViolation))

@@ -189,7 +189,8 @@ class _Search:
         """Tells for each decision whether it may be left out, as the module's docstring explains."""
         if isinstance(error, InvariantViolation | CodeFault):
             return lambda key: True
-        innermost = traceback.extract_tb(error.__traceback__)[-1]
+        # `Clerk.demand` only raises what its caller has found.
+        innermost = [each for each in traceback.extract_tb(error.__traceback__) if each.name != "demand"][-1]
         if innermost.filename.startswith(_HARNESS) and innermost.name != "no_leader":
             return lambda key: _kind(key) not in COMMANDS
         solution = self._options.solution

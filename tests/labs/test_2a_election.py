@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import warnings
 
+from tester.judge.graded_rules import STEADY_TERM, STEPS_DOWN
 from tester.parts import part
 from tester.raft_cluster import ELECTION_TIMEOUT
 
@@ -24,10 +25,11 @@ def test_initial_election(raft_cluster):
 
     cluster.sleep(2 * ELECTION_TIMEOUT)
     later = cluster.agreed_term()
-    assert later <= term + 2, (
-        f"the term went from {term} to {later} in {2 * ELECTION_TIMEOUT:g} s though nothing failed: "
-        "does a new leader's heartbeat keep the others from standing?"
-    )
+    if later > term + 2:
+        raise STEADY_TERM.failed(
+            f"the term went from {term} to {later} in {2 * ELECTION_TIMEOUT:g} s though nothing failed: "
+            "does a new leader's heartbeat keep the others from standing?"
+        )
     if later != term:
         warnings.warn(f"the term went from {term} to {later} though nothing failed", stacklevel=1)
     cluster.one_leader()
@@ -101,7 +103,12 @@ def test_even_number(raft_cluster):
         cluster.sleep(2 * ELECTION_TIMEOUT)
         for server in ring[2:]:
             term, leads = cluster.server(server).get_state()
-            assert not leads, f"server {server} leads term {term}, but reaches only 2 of 4 servers, not a majority"
+            if leads:
+                raise STEPS_DOWN.failed(
+                    f"server {server} leads term {term}, but reaches only 2 of 4 servers, not a majority",
+                    server,
+                    term=term,
+                )
         cluster.network.heal()
     cluster.one_leader()
 
@@ -179,7 +186,8 @@ def test_idle(raft_cluster):
     term = cluster.agreed_term()
     cluster.sleep(15 * ELECTION_TIMEOUT)
     later = cluster.agreed_term()
-    assert later <= term + 5, (
-        f"the term went from {term} to {later} in {15 * ELECTION_TIMEOUT:g} s though nothing failed "
-        "(Fig. 2, Leaders: repeat heartbeats during idle periods)"
-    )
+    if later > term + 5:
+        raise STEADY_TERM.failed(
+            f"the term went from {term} to {later} in {15 * ELECTION_TIMEOUT:g} s though nothing failed "
+            "(Fig. 2, Leaders: repeat heartbeats during idle periods)"
+        )

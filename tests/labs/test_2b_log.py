@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from tester.judge.graded_rules import FEW_RPCS, SENDS_AGAIN, STEADY_TERM, STEPS_DOWN
 from tester.parts import part
 from tester.raft_cluster import ELECTION_TIMEOUT
 
@@ -32,7 +33,8 @@ def test_rpc_bytes(raft_cluster):
         assert cluster.one(command, 3, retry=False) == index
         sent += len(command)
     used = cluster.byte_count() - before
-    assert used <= 3 * sent + 50_000, f"{used} bytes of RPCs for {sent} bytes of commands; 3 times as many are allowed"
+    if used > 3 * sent + 50_000:
+        raise FEW_RPCS.failed(f"{used} bytes of RPCs for {sent} bytes of commands; 3 times as many are allowed")
 
 
 @part("2B", points=5)
@@ -134,7 +136,7 @@ def test_concurrent_starts(raft_cluster):
             continue
         assert sorted(applied) == [100, 101, 102, 103, 104], f"started 100 to 104 at once, applied {applied}"
         return
-    raise AssertionError("the term changed in each of 5 tries, though nothing failed")
+    raise STEADY_TERM.failed("the term changed in each of 5 tries, though nothing failed")
 
 
 @part("2B", points=5)
@@ -163,10 +165,13 @@ def test_rejoin(raft_cluster):
         while (started := cluster.server(server).start(cluster.command())) is not None and started[2]:
             if (term := started[1]) >= later_term:
                 return
-            assert cluster.now < patience, (
-                f"server {server} still leads term {term}, {2 * ELECTION_TIMEOUT:g} s after it was connected again to "
-                "the leader of a later term (§5.1: a server that hears of a later term must step down)"
-            )
+            if cluster.now >= patience:
+                raise STEPS_DOWN.failed(
+                    f"server {server} still leads term {term}, {2 * ELECTION_TIMEOUT:g} s after it was connected again "
+                    "to the leader of a later term (§5.1: a server that hears of a later term must step down)",
+                    server,
+                    term=term,
+                )
             cluster.sleep(cluster.random.between(0, 0.005))
 
     for _ in range(5):
@@ -239,10 +244,11 @@ def test_fast_backup(raft_cluster):
     cluster.one(cluster.command(), 4, retry=True)
     used = cluster.rpc_count() - before
     allowed = 100 + round(4 * IDLE_RPCS * (cluster.now - began))
-    assert used <= allowed, (
-        f"a server {BEHIND} entries behind took {used} RPCs to catch up, more than {allowed}: "
-        "does next_index go back by one entry a rejection?"
-    )
+    if used > allowed:
+        raise FEW_RPCS.failed(
+            f"a server {BEHIND} entries behind took {used} RPCs to catch up, more than {allowed}: "
+            "does next_index go back by one entry a rejection?"
+        )
 
 
 @part("2B", points=5)
@@ -251,10 +257,11 @@ def test_rpc_count(raft_cluster):
     cluster = raft_cluster(servers=3)
     leader = cluster.one_leader()
     elected = cluster.rpc_count()
-    assert 1 <= elected <= 30, (
-        f"{elected} RPCs were sent in the first {cluster.now:.1f} s, for one election, not 1 to 30: "
-        f"{cluster.most_sent()}"
-    )
+    if not 1 <= elected <= 30:
+        raise FEW_RPCS.failed(
+            f"{elected} RPCs were sent in the first {cluster.now:.1f} s, for one election, not 1 to 30: "
+            f"{cluster.most_sent()}"
+        )
 
     for attempt in range(5):
         if attempt:
@@ -275,17 +282,17 @@ def test_rpc_count(raft_cluster):
         assert applied == commands, "other commands were applied than were started"
         used = cluster.rpc_count() - before
         # For each command and follower: a request, and perhaps an acknowledgement in a message of its own.
-        assert used <= (12 + 1 + 1) * 6, (
-            f"agreeing on 12 commands took {used} RPCs, more than 84: {cluster.most_sent(began)}"
-        )
+        if used > (12 + 1 + 1) * 6:
+            raise FEW_RPCS.failed(f"agreeing on 12 commands took {used} RPCs, more than 84: {cluster.most_sent(began)}")
         break
     else:
-        raise AssertionError("the term changed in each of 5 tries, though nothing failed")
+        raise STEADY_TERM.failed("the term changed in each of 5 tries, though nothing failed")
 
     before, began = cluster.rpc_count(), cluster.now
     cluster.sleep(ELECTION_TIMEOUT)
     idle = cluster.rpc_count() - before
-    assert idle <= 60, f"one idle second took {idle} RPCs, more than 60: {cluster.most_sent(began)}"
+    if idle > 60:
+        raise FEW_RPCS.failed(f"one idle second took {idle} RPCs, more than 60: {cluster.most_sent(began)}")
 
 
 @part("2B", points=5)
@@ -402,7 +409,11 @@ def test_lost_appends(raft_cluster):
         cluster.sleep(3 * ELECTION_TIMEOUT)
         if is_leader and cluster.server(leader).get_state() == (term, True):  # there has been no election since
             applied = cluster.applied_by(index)
-            assert applied == 3, (
-                f"{applied} of 3 servers have applied index {index}, whose first messages were lost 3 s ago, though "
-                f"server {leader} still leads: does it send an entry again until the follower has it (§5.3)?"
-            )
+            if applied != 3:
+                raise SENDS_AGAIN.failed(
+                    f"{applied} of 3 servers have applied index {index}, whose first messages were lost 3 s ago, "
+                    f"though server {leader} still leads: does it send an entry again until the follower has it "
+                    "(§5.3)?",
+                    leader,
+                    index=index,
+                )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from tester.judge.graded_rules import QUIET_RESTART
 from tester.parts import part
 from tester.raft_cluster import ELECTION_TIMEOUT
 
@@ -321,7 +322,8 @@ def test_follower_returns(raft_cluster):
         cluster.start(follower)
         cluster.sleep(2 * ELECTION_TIMEOUT)
         deposed += cluster.server(leader).get_state() != (term, True)
-    assert deposed < 4, (
-        "each time that a follower restarted, it deposed a healthy leader (§5.2): does the leader write to it "
-        "in time, and does it wait for that?"
-    )
+    if deposed >= 4:
+        raise QUIET_RESTART.failed(
+            "each time that a follower restarted, it deposed a healthy leader (§5.2): does the leader write to it "
+            "in time, and does it wait for that?"
+        )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from tester.judge.graded_rules import STEPS_DOWN
 from tester.parts import part
 
 SNAPSHOT_INTERVAL = 10
@@ -91,7 +92,12 @@ def test_snapshot_install(raft_cluster):
         cluster.connect(old)
         cluster.sleep(0.5)
         term, leads = cluster.server(old).get_state()
-        assert not leads, f"server {old} leads term {term}, though the leader of a newer one has sent it a snapshot"
+        if leads:
+            raise STEPS_DOWN.failed(
+                f"server {old} leads term {term}, though the leader of a newer one has sent it a snapshot",
+                old,
+                term=term,
+            )
         for other in others:
             cluster.network.mend(old, other)
         cluster.one(cluster.command(), 3, retry=True)

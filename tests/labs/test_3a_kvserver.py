@@ -27,16 +27,16 @@ def test_reliable_put(kv_cluster):
     """A put takes effect only if its version equals the key's version."""
     cluster = kv_cluster()
     clerk = cluster.clerk()
-    assert clerk.put("k", "one", 0) == "OK", clerk.told("but the first put of a key expects version 0")
-    assert clerk.get("k") == ("one", 1, "OK"), clerk.told("but the key was put once, to 'one'")
-    assert clerk.put("k", "two", 0) == "VERSION", clerk.told("but the key has version 1, so this put does nothing")
-    assert clerk.put("k", "two", 2) == "VERSION", clerk.told("but the key has version 1, so this put does nothing")
-    assert clerk.put("other", "x", 1) == "NO_KEY", clerk.told(
-        "but there is no such key, and only a put of version 0 makes one"
+    clerk.demand(clerk.put("k", "one", 0) == "OK", "but the first put of a key expects version 0")
+    clerk.demand(clerk.get("k") == ("one", 1, "OK"), "but the key was put once, to 'one'")
+    clerk.demand(clerk.put("k", "two", 0) == "VERSION", "but the key has version 1, so this put does nothing")
+    clerk.demand(clerk.put("k", "two", 2) == "VERSION", "but the key has version 1, so this put does nothing")
+    clerk.demand(
+        clerk.put("other", "x", 1) == "NO_KEY", "but there is no such key, and only a put of version 0 makes one"
     )
-    assert clerk.get("other") == ("", 0, "NO_KEY"), clerk.told("but the only put of this key was refused")
-    assert clerk.get("k") == ("one", 1, "OK"), clerk.told(
-        "but the key is still 'one' (version 1): refused puts change nothing"
+    clerk.demand(clerk.get("other") == ("", 0, "NO_KEY"), "but the only put of this key was refused")
+    clerk.demand(
+        clerk.get("k") == ("one", 1, "OK"), "but the key is still 'one' (version 1): refused puts change nothing"
     )
     cluster.assert_linearizable()
 
@@ -48,13 +48,13 @@ def test_put_answers(kv_cluster):
     cluster = kv_cluster()
     first, second = cluster.clerk(), cluster.clerk()
     for version in range(3):
-        assert first.put("k", "same", version) == "OK", first.told("but the key has this version")
+        first.demand(first.put("k", "same", version) == "OK", "but the key has this version")
         made = f"but the put before has made version {version + 1} of the same value"
-        assert second.put("k", "same", version) == "VERSION", second.told(made)
-        assert second.get("k") == ("same", version + 1, "OK"), second.told(made)
+        second.demand(second.put("k", "same", version) == "VERSION", made)
+        second.demand(second.get("k") == ("same", version + 1, "OK"), made)
     cluster.network.reliable = False
     for number in range(50):
-        assert first.put(f"missing {number}", "x", 1) == "NO_KEY", first.told("but there is no such key")
+        first.demand(first.put(f"missing {number}", "x", 1) == "NO_KEY", "but there is no such key")
     cluster.assert_linearizable()
 
 
@@ -98,7 +98,8 @@ def test_put_concurrent(kv_cluster):
     results = [task.join() for task in tasks]
     puts = sum(ok for ok, _ in results)
     unsure = cluster.clerks.first_in_doubt()
-    assert unsure is None, cluster.clerks.told(unsure, "though no message is lost on this network")
+    if unsure is not None:
+        raise cluster.clerks.blame(unsure, "though no message is lost on this network").error()
     _, version, _ = cluster.clerk().get("k")
     cluster.assert_linearizable()  # before the versions are counted, since it names the operation that is wrong
     assert version == puts, f"the key has version {version} after {puts} puts that ended in OK"
@@ -134,26 +135,28 @@ def test_unreliable_put(kv_cluster):
     maybe = 0
     for version in range(100):
         err = clerk.put("k", str(version), version)
-        assert err in ("OK", "MAYBE"), clerk.told("though no other client puts")
+        clerk.demand(err in ("OK", "MAYBE"), "though no other client puts")
         maybe += err == "MAYBE"
-        assert clerk.get("k") == (str(version), version + 1, "OK"), clerk.told(
-            f"but the put before, of version {version}, ended in {err}: was it lost, or done twice?"
+        clerk.demand(
+            clerk.get("k") == (str(version), version + 1, "OK"),
+            f"but the put before, of version {version}, ended in {err}: was it lost, or done twice?",
         )
     assert maybe > 0, "none of clerk 0's 100 puts ended in MAYBE, though this network loses some of the answers"
 
     cluster.network.disconnect(0)
     get = cluster.spawn(lambda: clerk.get("k"))
     cluster.sleep(3)
-    assert not get.done, clerk.told("though no message reached the server")
+    clerk.demand(not get.done, "though no message reached the server")
     cluster.network.connect(0)
-    assert get.join() == ("99", 100, "OK"), clerk.told("but the last put made '99' (version 100)")
+    clerk.demand(get.join() == ("99", 100, "OK"), "but the last put made '99' (version 100)")
     cluster.assert_linearizable()
 
 
-def taken_too_early(clerk, holder, lock: str) -> str:
-    """For an error message: how `clerk` got a lock that `holder` held."""
+def taken_too_early(clerk, holder, lock: str) -> AssertionError:
+    """The error that says how `clerk` got a lock that `holder` held."""
     how = holder.who_wrote_over(lock) or "nobody has written to its key since, so acquire was too early"
-    return f"clerk {clerk.name[1:]} got the lock while clerk {holder.name[1:]} held it; {how}"
+    text = f"clerk {clerk.name[1:]} got the lock while clerk {holder.name[1:]} held it; {how}"
+    return holder.rules.lock_taken(text, holder.name, lock, clerk.name).error()
 
 
 def share_a_lock(cluster, clients: int, *, seconds: float = 2.0, longest: float = 0.01) -> None:
@@ -173,7 +176,8 @@ def share_a_lock(cluster, clients: int, *, seconds: float = 2.0, longest: float 
             began = cluster.now
             lock.acquire()
             waits.append((cluster.now - began, began, clerk))
-            assert not holder, taken_too_early(clerk, holder[0], "lock")
+            if holder:
+                raise taken_too_early(clerk, holder[0], "lock")
             holder.append(clerk)
             cluster.sleep(0.01 if longest == 0.01 else cluster.random.between(0.01, longest))
             holder.remove(clerk)
@@ -225,7 +229,8 @@ def test_lock_many_clients(kv_cluster):
         f"clerk {waiter.name[1:]} sent {sent} requests in 2 s while it waited for a lock, {MOST_REQUESTS} are allowed"
     )
     cluster.sleep(8)
-    assert not waiting.done, taken_too_early(waiter, holder, "other")
+    if waiting.done:
+        raise taken_too_early(waiter, holder, "other")
     holder.lock("other").release()
     released = cluster.now
     waiting.join()

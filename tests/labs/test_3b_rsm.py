@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import reprlib
 
+from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
 from tester.parts import part
 
 MAX_RAFT_STATE = 1000
@@ -48,7 +49,8 @@ def test_rsm_concurrent(rsm_cluster):
     """Fifty requests are submitted at the same time, and each takes effect once."""
     cluster = rsm_cluster(servers=3)
     values = sorted(task.join()[1] for task in submit_many(cluster, 50))
-    assert len(set(values)) == 50, f"some of 50 increments returned the same value: {values}"
+    if len(set(values)) != 50:
+        raise DISTINCT_RESULTS.failed(f"some of 50 increments returned the same value: {values}")
     cluster.assert_count(values[-1], 50)
     cluster.wait_for_counter(50, 3)
 
@@ -136,8 +138,12 @@ def demand_none_done(cluster, leader: int, request: str, doomed: list) -> None:
                 done = [server for server in range(cluster.n) if cluster.server(server).has_done_decs()]
                 told += f", and server {done[0]} has done a dec" if done else ", and no server has done a dec"
             if answer[1] is None:
-                raise AssertionError(f"{told}: a submit that is given up returns WRONG_LEADER")
-            raise AssertionError(f"{told}: is this the result of another request, which took its place?")
+                raise OWN_RESULT.failed(
+                    f"{told}: a submit that is given up returns WRONG_LEADER", leader, has_value=False
+                )
+            raise OWN_RESULT.failed(
+                f"{told}: is this the result of another request, which took its place?", leader, has_value=True
+            )
 
 
 @part("3B", points=5)

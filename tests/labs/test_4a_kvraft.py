@@ -25,7 +25,7 @@ def test_basic(replicated_kv_cluster):
     run_traffic(cluster, 1)
     first, second = cluster.clerk(), cluster.clerk()
     put_alone(first, "same", "value", 0)
-    assert second.put("same", "value", 0) in ("VERSION", "MAYBE"), second.told("though the key had version 1 by then")
+    second.demand(second.put("same", "value", 0) in ("VERSION", "MAYBE"), "though the key had version 1 by then")
     cluster.assert_linearizable()
     for stopped in [cluster.shutdown(server) for server in range(5)]:
         stopped.assert_all_returned()
@@ -55,7 +55,7 @@ def test_one_partition(replicated_kv_cluster):
     cluster = replicated_kv_cluster(servers=5, reliable=False)
     inside, outside_put, outside_get, anywhere = (cluster.clerk() for _ in range(4))
     put_alone(inside, "1", "13", 0)
-    assert anywhere.get("1")[2] == "OK", anywhere.told("but '13' was put before")  # this client knows the leader now
+    anywhere.demand(anywhere.get("1")[2] == "OK", "but '13' was put before")  # this client knows the leader now
     leader = cluster.one_leader()
     others = [server for server in range(5) if server != leader]
     minority, majority = [leader, others[0]], others[1:]
@@ -63,15 +63,15 @@ def test_one_partition(replicated_kv_cluster):
     version = inside.get("1")[1]
     put_alone(inside, "1", "14", version)
     newest = f"but '14' (version {version + 1}) was put before"
-    assert inside.get("1") == ("14", version + 1, "OK"), inside.told(newest)
-    assert anywhere.get("1") == ("14", version + 1, "OK"), anywhere.told(newest)  # it reaches all servers
+    inside.demand(inside.get("1") == ("14", version + 1, "OK"), newest)
+    anywhere.demand(anywhere.get("1") == ("14", version + 1, "OK"), newest)  # it reaches all servers
 
     put = cluster.spawn(lambda: outside_put.put("1", "15", version + 1))
     get = cluster.spawn(lambda: outside_get.get("1"))
     cluster.sleep(1)
-    assert not put.done, outside_put.told("though it reached only 2 of 5 servers")
-    assert not get.done, outside_get.told("though it reached only 2 of 5 servers, whose state may be old")
-    assert inside.get("1") == ("14", version + 1, "OK"), inside.told(f"{newest}, and no later put reached a majority")
+    outside_put.demand(not put.done, "though it reached only 2 of 5 servers")
+    outside_get.demand(not get.done, "though it reached only 2 of 5 servers, whose state may be old")
+    inside.demand(inside.get("1") == ("14", version + 1, "OK"), f"{newest}, and no later put reached a majority")
     put_alone(inside, "1", "16", version + 1)
 
     cluster.network.heal()
@@ -81,8 +81,8 @@ def test_one_partition(replicated_kv_cluster):
     for clerk in (outside_put, outside_get):
         demand_prompt_answer(clerk, healed)
     newest = f"but '16' (version {version + 2}) was there when the network healed"
-    assert seen >= version + 2, outside_get.told(newest)
-    assert inside.get("1") == ("16", version + 2, "OK"), inside.told(newest)
+    outside_get.demand(seen >= version + 2, newest)
+    inside.demand(inside.get("1") == ("16", version + 2, "OK"), newest)
     cluster.assert_linearizable()
 
 
@@ -155,7 +155,7 @@ def test_no_majority(replicated_kv_cluster):
     before = clerk.requests
     get = cluster.spawn(lambda: clerk.get("k"))
     cluster.sleep(2)
-    assert not get.done, clerk.told("though no server can lead")
+    clerk.demand(not get.done, "though no server can lead")
     sent = clerk.requests - before
     assert sent <= MOST_REQUESTS, (
         f"clerk {clerk.name[1:]} sent {sent} requests in 2 s though all servers refuse, {MOST_REQUESTS} are allowed"
@@ -163,7 +163,7 @@ def test_no_majority(replicated_kv_cluster):
     cluster.sleep(8)
     cluster.network.heal()
     healed = cluster.now
-    assert get.join() == ("1", 1, "OK"), clerk.told("but '1' (version 1) was put before")
+    clerk.demand(get.join() == ("1", 1, "OK"), "but '1' (version 1) was put before")
     demand_prompt_answer(clerk, healed)
     cluster.assert_linearizable()
 

@@ -24,7 +24,7 @@ def put(clerk, key: str, value: str) -> None:
 def demand(clerk, key: str, value: str) -> None:
     """`key` must have `value`, which was put last."""
     got, _, err = clerk.get(key)
-    assert (got, err) == (value, "OK"), clerk.told(f"but {value!r} was put")
+    clerk.demand((got, err) == (value, "OK"), f"but {value!r} was put")
 
 
 @part("4B", points=5)
@@ -83,7 +83,7 @@ def test_snapshot_size(replicated_kv_cluster):
         value = str(number % 2)
         put_alone(clerk, "x", value, version)
         got, version, _ = clerk.get("x")
-        assert got == value, clerk.told(f"but {value!r} was put")
+        clerk.demand(got == value, f"but {value!r} was put")
     cluster.sleep(1)
     demand_short_logs(cluster, MOST_RAFT_STATE)
     for server in range(3):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from labrpc import SHARDS, Configuration
+from tester.judge.graded_rules import MOVE_ANSWERS, SHARD_WAITS
 from tester.kv_traffic import put_alone
 from tester.parts import part
 from tester.shard_cluster import described
@@ -48,9 +49,9 @@ def test_one_group(shard_cluster):
     cluster = shard_cluster(groups=1)
     keys = Keys(cluster)
     clerk = keys.clerk
-    assert clerk.get("absent") == ("", 0, "NO_KEY"), clerk.told("but the key was never put")
-    assert clerk.put("absent", "x", 1) == "NO_KEY", clerk.told("but the key was never put")
-    assert clerk.put(key_in(0), "x", 0) in ("VERSION", "MAYBE"), clerk.told("but the key has version 1")
+    clerk.demand(clerk.get("absent") == ("", 0, "NO_KEY"), "but the key was never put")
+    clerk.demand(clerk.put("absent", "x", 1) == "NO_KEY", "but the key was never put")
+    clerk.demand(clerk.put(key_in(0), "x", 0) in ("VERSION", "MAYBE"), "but the key has version 1")
     for leader in cluster.leaders(1)[:1]:
         cluster.network.partition([leader], [name for name in cluster.group(1) if name != leader])
     keys.check()
@@ -67,7 +68,8 @@ def test_group_joins(shard_cluster):
     waiting = keys.check_aside(11)
     keys.check(cluster.shards_of(1))
     cluster.sleep(0.5)
-    assert not waiting.done, "a get of shard 11 was answered while its group 2 was down"
+    if waiting.done:
+        raise SHARD_WAITS.failed("a get of shard 11 was answered while its group 2 was down", shard=11)
     cluster.start_group(2)
     waiting.join()
 
@@ -92,7 +94,7 @@ def test_moved_shards_are_freed(shard_cluster):
         f"{new}: together at most {MOST_GROWTH} times as much is allowed (does delete drop the keys?)"
     )
     for key, value in values.items():
-        assert clerk.get(key) == (value, 1, "OK"), clerk.told("but another value was put")
+        clerk.demand(clerk.get(key) == (value, 1, "OK"), "but another value was put")
 
 
 @part("5A", points=4)
@@ -224,10 +226,10 @@ def test_shards_move_to_and_fro(shard_cluster):
     keys = Keys(cluster, [full])
     for shard in (full, empty, full, full, empty):
         to_and_fro(cluster, shard)
-        assert keys.clerk.put(key_in(full), "x", 0) in ("VERSION", "MAYBE"), keys.clerk.told("but the key exists")
+        keys.clerk.demand(keys.clerk.put(key_in(full), "x", 0) in ("VERSION", "MAYBE"), "but the key exists")
         keys.put()
     keys.check()
-    assert keys.clerk.get(key_in(empty))[2] == "NO_KEY", keys.clerk.told("but the key was never put")
+    keys.clerk.demand(keys.clerk.get(key_in(empty))[2] == "NO_KEY", "but the key was never put")
 
 
 @part("5A", points=4)
@@ -293,7 +295,7 @@ def test_waiting_clerk_is_patient(shard_cluster):
     clerk = cluster.misled_clerk(2)
     waiting = cluster.spawn(lambda: clerk.get(key_in(7)))
     cluster.sleep(2)
-    assert not waiting.done, clerk.told("but it asked group 2, which has never got shard 7: the answer is WRONG_GROUP")
+    clerk.demand(not waiting.done, "but it asked group 2, which has never got shard 7: the answer is WRONG_GROUP")
     assert clerk.requests <= MOST_REQUESTS, (
         f"a clerk that waits for a shard sent {clerk.requests} requests in 2 s, {MOST_REQUESTS} are allowed"
     )
@@ -308,9 +310,12 @@ def test_requests_come_again(shard_cluster):
 
     def demand(err: str, why: str, group: int, kind: str, shard: int, number: int, *state):
         found, answered = cluster.controller.send(group, kind, shard, number, *state)
-        assert found == err, (
-            f"group {group} answered the {kind} of shard {shard} under number {number} with {found}, not {err}: {why}"
-        )
+        if found != err:
+            raise MOVE_ANSWERS.failed(
+                f"group {group} answered the {kind} of shard {shard} under number {number} with {found}, "
+                f"not {err}: {why}",
+                shard=shard,
+            )
         return answered
 
     def move(shard: int, number: int, source: int, target: int):

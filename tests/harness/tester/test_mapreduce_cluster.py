@@ -9,7 +9,7 @@ from tester.attempts.graded import graded_test, graded_tests
 from tester.failures.evidence import Evidence
 from tester.instructor import mutants
 from tester.instructor.planted_changes import Change, ChangedSolution
-from tester.judge.job_output import ExpectedOutput
+from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, ExpectedOutput
 from tester.mapreduce_cluster import MapReduceCluster
 from tester.run import Options, Run
 from tester.trace.journal_reader import read
@@ -45,20 +45,20 @@ def test_a_clue_names_the_other_worker(tmp_path, name, clue):
 
 
 @pytest.mark.parametrize(
-    ("outputs", "fault"),
+    ("outputs", "rule"),
     [
-        ({"out-0": "", "out-1": "b 1\na 2"}, ""),
-        ({"out-1": "b 1\na 2"}, "there is no out-0"),
-        ({"out-0": "a 2\n"}, "the output lacks 1 of 2 keys, such as 'b'; there is no out-1"),
-        ({"out-0": "a 1\nb 1\n"}, "out-0 has the line 'a 1', but a run without machines gives 'a 2'"),
-        ({"out-0": "a 1\n", "out-1": "a 1\nb 1\n"}, "key 'a' is in out-0 and again in out-1"),
-        ({"out-0": "a\t2\n"}, "out-0 has the line 'a\\t2', which is not a key of the job, a blank and a result"),
-        ({"out-2": "a 2\nb 1\n"}, "there is a file out-2, but the output of this job is out-0, out-1"),
+        ({"out-0": "", "out-1": "b 1\na 2"}, None),
+        ({"out-1": "b 1\na 2"}, OUTPUT_FILES),
+        ({"out-0": "a 2\n"}, ALL_KEYS),
+        ({"out-0": "a 1\nb 1\n"}, RIGHT_LINES),
+        ({"out-0": "a 1\n", "out-1": "a 1\nb 1\n"}, KEY_ONCE),
+        ({"out-0": "a\t2\n"}, RIGHT_LINES),
+        ({"out-2": "a 2\nb 1\n"}, OUTPUT_FILES),
     ],
 )
-def test_what_is_wrong_with_an_output(outputs, fault):
+def test_what_is_wrong_with_an_output(outputs, rule):
     found = ExpectedOutput("count", {"in": "a b a"}, 2).fault_in({name: (text, "") for name, text in outputs.items()})
-    assert found.partition(" (")[0] == fault
+    assert (found and found.rule) == (rule and rule.name)
 
 
 @pytest.mark.parametrize(

@@ -138,22 +138,22 @@ def test_long_texts_are_cut_and_control_characters_escaped():
 
 def test_a_run_whose_hosts_send_too_much_fails_and_names_the_worst():
     budget = Budget(Bounds(run_bytes=5 << 20, run_wall_s=3.0))
-    assert budget.spend("server 0", 1 << 20, 0.1) is None
-    assert budget.spend("server 2", 3 << 20, 0.1) is None
-    assert str(budget.spend("server 1", 2 << 20, 0.1)).startswith(
+    assert budget.spend("0", 1 << 20, 0.1) is None
+    assert budget.spend("2", 3 << 20, 0.1) is None
+    assert str(budget.spend("1", 2 << 20, 0.1)).startswith(
         "server 2: the run's servers and clerks sent more than 5 MiB"
     )
 
 
 def test_a_run_whose_steps_take_too_long_fails_and_names_the_slowest_host():
     budget = Budget(Bounds(run_wall_s=3.0))
-    assert budget.spend("server 0", 1, 1.0) is None
-    assert budget.spend("clerk 1", 1, 1.5) is None
-    slow = budget.spend("server 0", 1, 0.6)
+    assert budget.spend("0", 1, 1.0) is None
+    assert budget.spend("c1", 1, 1.5) is None
+    slow = budget.spend("0", 1, 0.6)
     assert slow is not None
     assert "3 s of wall time" in str(slow)
     assert slow.is_of_the_machine
-    assert str(budget.spend("clerk 1", 1, 2.0)).startswith("clerk 1: ")
+    assert str(budget.spend("c1", 1, 2.0)).startswith("clerk 1: ")
 
 
 # ------------------------------------------------------------------ bytes

@@ -108,16 +108,16 @@ def test_a_put_that_was_sent_again_too_early():
     run.ask(10, "2", args, PutReply(Err.OK), 35)
     run.ask(30, "2", args, PutReply(Err.VERSION), 40)
     expected = "its clerk sent it again after 0.020 s without an answer from server 2"
-    assert run.story.why_sent_again(PUT) == expected
+    assert run.story.why_sent_again(PUT)[0] == expected
 
 
 def test_a_put_that_was_sent_again_after_a_refusal():
     run = Run()
     args = PutArgs("k", "v", 1)
     run.ask(10, "2", args, PutReply(Err.WRONG_LEADER), 20)
-    assert run.story.why_sent_again(PUT) == ""
+    assert run.story.why_sent_again(PUT)[0] == ""
     run.ask(30, "2", args, PutReply(Err.VERSION), 40)
-    assert run.story.why_sent_again(PUT) == "its clerk sent it again because server 2 had answered WRONG_LEADER"
+    assert run.story.why_sent_again(PUT)[0] == "its clerk sent it again because server 2 had answered WRONG_LEADER"
 
 
 def test_a_silent_clerk():

@@ -1,0 +1,53 @@
+"""What the threads of a host do at one moment, in words. Virtual and real hosts describe theirs alike."""
+
+from __future__ import annotations
+
+import linecache
+import re
+from collections.abc import Iterable, Sequence
+from types import FrameType
+from typing import NamedTuple
+
+__all__ = ["Line", "ThreadState", "described"]
+
+_NUMBERED = re.compile(r"\bThread-\d+")
+"""Python's own name for a thread that was given none."""
+
+
+class Line(NamedTuple):
+    """A line on a thread's stack. `site` is file:line."""
+
+    site: str
+    function: str
+    source: str
+
+    @classmethod
+    def of(cls, frame: FrameType, site: str) -> Line:
+        code = frame.f_code
+        return cls(site, code.co_name, linecache.getline(code.co_filename, frame.f_lineno).strip())
+
+    def __str__(self) -> str:
+        return f"{self.site} in {self.function}: {self.source}"
+
+
+class ThreadState(NamedTuple):
+    """One thread.
+
+    Attributes:
+        state: what it does or waits for, as in "sleeps".
+        stack: its lines in the code under test, outermost first.
+    """
+
+    name: str
+    state: str
+    stack: Sequence[Line]
+
+
+def described(threads: Iterable[ThreadState]) -> str:
+    """A block of lines for each thread. Threads that differ only in their numbers share one."""
+    alike: dict[str, list[str]] = {}
+    for thread in threads:
+        block = "\n".join([f"  {thread.name} {thread.state}", *(f"    {line}" for line in thread.stack)])
+        alike.setdefault(_NUMBERED.sub("Thread", block), []).append(block)
+    shown = (f"{first}\n    … and {len(more)} more like it" if more else first for first, *more in alike.values())
+    return "\n".join(shown) or "  no threads"

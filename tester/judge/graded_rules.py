@@ -1,0 +1,64 @@
+"""The rules that graded tests and their clusters check themselves: `raise FEW_RPCS.failed(text)`.
+
+A check needs a rule only if a clue or a timeline is to know what it is about. Otherwise a plain `assert` is enough.
+"""
+
+from __future__ import annotations
+
+from labrpc.verdict import Rule
+
+__all__ = [
+    "CHANGE_SUCCEEDS",
+    "DISTINCT_RESULTS",
+    "FAST_PUTS",
+    "FEW_RPCS",
+    "JOB_ENDS",
+    "MOVE_ANSWERS",
+    "NOT_LEFT_FROZEN",
+    "OWN_RESULT",
+    "QUIET_RESTART",
+    "RIGHT_CONFIGURATION",
+    "RIGHT_COUNT",
+    "SENDS_AGAIN",
+    "SHARD_WAITS",
+    "STEADY_TERM",
+    "STEPS_DOWN",
+    "SUBMIT_SUCCEEDS",
+    "TAKES_SNAPSHOTS",
+    "TASKS_GO_ON",
+    "WORKERS_LEAVE",
+]
+
+STEADY_TERM = Rule("steady-term", "While nothing fails, a leader keeps its place.", "§5.2")
+QUIET_RESTART = Rule("quiet-restart", "A follower that restarts does not depose a healthy leader every time.", "§5.2")
+STEPS_DOWN = Rule(
+    "steps-down", "A server does not lead without a majority, or after it has heard of a later term.", "§5.1, §5.2"
+)
+SENDS_AGAIN = Rule("sends-again", "A leader sends an entry again until the follower has it.", "§5.3")
+FEW_RPCS = Rule("few-rpcs", "Servers send few RPCs, and few bytes in them.", "handout 2B")
+SUBMIT_SUCCEEDS = Rule("submit-succeeds", "Some server does a submitted request within ten seconds.", "handout 3B")
+RIGHT_COUNT = Rule("right-count", "The replicated counter shows each increment once.", "handout 3B")
+DISTINCT_RESULTS = Rule("distinct-results", "No two increments return the same value.", "handout 3B")
+OWN_RESULT = Rule("own-result", "No submit succeeds at a leader without a majority.", "handout 3B")
+"""Facts: `has_value`, whether the submit returned a value beside OK."""
+FAST_PUTS = Rule("fast-puts", "A put does not wait for a heartbeat.", "handout 4A")
+SHARD_WAITS = Rule("shard-waits", "A get of a shard is not answered while the shard's group is down.", "handout 5A")
+"""Facts: `shard`."""
+MOVE_ANSWERS = Rule(
+    "move-answers", "A group answers each freeze, install and delete as its number requires.", "handout 5A"
+)
+"""Facts: `shard`."""
+CHANGE_SUCCEEDS = Rule(
+    "change-succeeds", "`change_to` publishes the next configuration if no other controller is at work.", "handout 5A"
+)
+RIGHT_CONFIGURATION = Rule(
+    "right-configuration", "The published configuration is one that the changes so far can have made.", "handout 5A"
+)
+NOT_LEFT_FROZEN = Rule(
+    "not-left-frozen", "A shard is deleted at its old group before the configuration is published.", "handout 5A"
+)
+"""Facts: `shard`."""
+TAKES_SNAPSHOTS = Rule("takes-snapshots", "A server takes snapshots as its log grows.", "§7")
+TASKS_GO_ON = Rule("tasks-go-on", "A worker that is free gets a task that is left.", "handout 1A")
+JOB_ENDS = Rule("job-ends", "A job ends once nothing fails any more, and then stays done.", "handout 1A")
+WORKERS_LEAVE = Rule("workers-leave", "Workers return from `run()` after the job is done.", "handout 1A")
