@@ -7,8 +7,9 @@ import pytest
 from kvraft import Err, GetArgs, GetReply, PutArgs, PutReply
 from labrpc.codec import Record, encode
 from labrpc.errors import InvariantViolation
-from labrpc.journal import Delivered, Dropped, Reported, Sent
-from tester.judge.clerk_rules import ClerkRules
+from labrpc.journal import Controlled, Delivered, Dropped, Journal, Reported, Returned, Sent
+from labrpc.verdict import Rule, Verdict
+from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, KNOWN_RESULT, ONE_HOLDER, TOLD_RESULT, ClerkRules
 from tester.porcupine import KvInput, KvOutput
 
 GET = KvInput("get", "k")
@@ -25,6 +26,8 @@ class Wire:
         self.count = 0
         self.rules = ClerkRules(self)  # type: ignore[arg-type]
         self.rules.begin("c0")
+        self.journal = Journal()
+        self.journal.listeners.append(self.rules.observe)
 
     def fail(self, error: BaseException) -> None:
         raise error
@@ -34,15 +37,19 @@ class Wire:
         method = method or ("KV.get" if isinstance(args, GetArgs) else "KV.put")
         self.count += 1
         request = self.count
-        self.rules.observe(Sent(0, request, 0, clerk, 1, "2", method, encode(args)))
+        self.journal.append(Sent(0, request, 0, clerk, 1, "2", method, encode(args)))
         if reply is not None:
             self.count += 1
-            self.rules.observe(Sent(0, self.count, request, "2", 1, clerk, method, encode(reply)))
-            self.rules.observe(Delivered(0, self.count) if arrives else Dropped(0, self.count, "lost"))
+            self.journal.append(Sent(0, self.count, request, "2", 1, clerk, method, encode(reply)))
+            self.journal.append(Delivered(0, self.count) if arrives else Dropped(0, self.count, "lost"))
 
-    def refuses(self, asked: KvInput, result: KvOutput, text: str) -> None:
-        with pytest.raises(InvariantViolation, match=text):
+    def refuses(self, asked: KvInput, result: KvOutput, rule: Rule) -> None:
+        self.journal.append(Returned(0, "c0", 1, encode(None)))
+        with pytest.raises(InvariantViolation) as caught:
             self.rules.judge("c0", asked, result)
+        verdict = Verdict.of(caught.value)
+        assert (verdict.rule, verdict.hosts, verdict.events) == (rule.name, ("c0",), (len(self.journal),))
+        assert verdict.facts == {"call": asked.op, "is_refused": result.err == "VERSION"}
 
     def accepts(self, asked: KvInput, result: KvOutput) -> None:
         self.rules.judge("c0", asked, result)
@@ -61,13 +68,13 @@ def test_a_get_that_a_server_answered_is_fine():
 def test_a_get_must_be_what_a_server_said(result):
     wire = Wire()
     wire.attempt(GetArgs("k"), GetReply("v", 2, Err.OK))
-    wire.refuses(GET, result, r"clerk 0's get\('k'\) returned .* but no server told it so at 2.500 s")
+    wire.refuses(GET, result, TOLD_RESULT)
 
 
 def test_a_reply_that_did_not_arrive_is_none():
     wire = Wire()
     wire.attempt(GetArgs("k"), GetReply("v", 2, Err.OK), arrives=False)
-    wire.refuses(GET, KvOutput("OK", "v", 2), "no server told it so")
+    wire.refuses(GET, KvOutput("OK", "v", 2), TOLD_RESULT)
 
 
 def test_a_reply_about_another_key_or_of_an_earlier_operation_is_none():
@@ -76,14 +83,14 @@ def test_a_reply_about_another_key_or_of_an_earlier_operation_is_none():
     wire.accepts(GET, KvOutput("OK", "v", 2))
     wire.rules.begin("c0")
     wire.attempt(GetArgs("other"), GetReply("v", 2, Err.OK))
-    wire.refuses(GET, KvOutput("OK", "v", 2), "no server told it so")
+    wire.refuses(GET, KvOutput("OK", "v", 2), TOLD_RESULT)
 
 
 def test_another_clerks_reply_is_none():
     wire = Wire()
     wire.rules.begin("c1")
     wire.attempt(GetArgs("k"), GetReply("v", 2, Err.OK), clerk="c1")
-    wire.refuses(GET, KvOutput("OK", "v", 2), "no server told it so")
+    wire.refuses(GET, KvOutput("OK", "v", 2), TOLD_RESULT)
 
 
 @pytest.mark.parametrize("err", [Err.OK, Err.NO_KEY, Err.VERSION])
@@ -99,13 +106,13 @@ def test_a_put_must_be_what_a_server_said(result):
     wire = Wire()
     wire.attempt(PUT_ARGS)
     wire.attempt(PUT_ARGS, PutReply(Err.WRONG_LEADER))
-    wire.refuses(PUT, KvOutput(result), f"returned {result}, but no server answered")
+    wire.refuses(PUT, KvOutput(result), TOLD_RESULT)
 
 
 def test_a_put_under_another_version_is_another_put():
     wire = Wire()
     wire.attempt(PutArgs("k", "v", 2), PutReply(Err.OK))
-    wire.refuses(PUT, KvOutput("OK"), "no server answered OK")
+    wire.refuses(PUT, KvOutput("OK"), TOLD_RESULT)
 
 
 def test_a_students_message_may_say_more():
@@ -121,21 +128,21 @@ def test_what_was_sent_between_operations_backs_nothing():
     wire.accepts(GET, KvOutput("OK", "v", 2))
     wire.attempt(GetArgs("k"), GetReply("v", 2, Err.OK))  # of a thread that came too late
     wire.rules.begin("c0")
-    wire.refuses(GET, KvOutput("OK", "v", 2), "no server told it so")
+    wire.refuses(GET, KvOutput("OK", "v", 2), TOLD_RESULT)
     assert wire.rules.requests == {"c0": 2}
 
 
 def test_an_only_attempt_is_never_maybe():
     wire = Wire()
     wire.attempt(PUT_ARGS, PutReply(Err.VERSION))
-    wire.refuses(PUT, KvOutput("MAYBE"), "only attempt was refused: it did not take effect")
+    wire.refuses(PUT, KvOutput("MAYBE"), JUSTIFIED_MAYBE)
 
 
 def test_after_an_attempt_without_answer_a_refusal_is_maybe():
     wire = Wire()
     wire.attempt(PUT_ARGS, PutReply(Err.OK), arrives=False)
     wire.attempt(PUT_ARGS, PutReply(Err.VERSION))
-    wire.refuses(PUT, KvOutput("VERSION"), r"without an answer may have taken effect \(the result must be MAYBE")
+    wire.refuses(PUT, KvOutput("VERSION"), CERTAIN_VERSION)
 
 
 def test_a_server_that_knows_its_clients_may_refuse_a_repeated_put():
@@ -160,15 +167,15 @@ def test_after_refusals_by_servers_that_do_not_lead_both_are_fine(result):
     ("asked", "err"), [(GET, "WRONG_LEADER"), (GET, "MAYBE"), (PUT, "WRONG_LEADER"), (PUT, "None")]
 )
 def test_results_that_a_clerk_cannot_have(asked, err):
-    Wire().refuses(asked, KvOutput(err), f"returned {err}")
+    Wire().refuses(asked, KvOutput(err), KNOWN_RESULT)
 
 
 def test_bytes_that_are_no_message_back_nothing():
     wire = Wire()
-    wire.rules.observe(Sent(0, 1, 0, "c0", 1, "2", "KV.get", encode(GetArgs("k"))))
-    wire.rules.observe(Sent(0, 2, 1, "2", 1, "c0", "KV.get", b"\xc1"))
-    wire.rules.observe(Delivered(0, 2))
-    wire.refuses(GET, KvOutput("OK", "v", 2), "no server told it so")
+    wire.journal.append(Sent(0, 1, 0, "c0", 1, "2", "KV.get", encode(GetArgs("k"))))
+    wire.journal.append(Sent(0, 2, 1, "2", 1, "c0", "KV.get", b"\xc1"))
+    wire.journal.append(Delivered(0, 2))
+    wire.refuses(GET, KvOutput("OK", "v", 2), TOLD_RESULT)
 
 
 # ------------------------------------------------------------------ locks that are taken from their holder
@@ -181,21 +188,22 @@ def takes(wire: Wire, clerk: str, lock: str = "l", err: Err = Err.OK) -> None:
 
 def dies(wire: Wire, clerk: str, kind: str = "died") -> None:
     text = f"{clerk}: a thread died of AssertionError: not mine"
-    wire.rules.observe(Reported(0, clerk, kind, text, "kvraft/lock.py:7", ""))
+    wire.journal.append(Reported(0, clerk, kind, text, "kvraft/lock.py:7", ""))
 
 
 def test_a_release_that_died_names_who_wrote_into_the_lock():
     wire = Wire()
     takes(wire, "c0")
+    wire.journal.append(Controlled(0, "c0", 1, "acquire", encode(("l",))))
+    wire.journal.append(Returned(0, "c0", 1, encode(None)))
+    acquired = len(wire.journal)
     takes(wire, "c1")
     takes(wire, "c2")
     wire.rules.releasing["c0"] = "l"
     with pytest.raises(InvariantViolation) as caught:
         dies(wire, "c0")
-    assert str(caught.value) == (
-        "clerk 1 wrote 'c1' into lock 'l' while clerk 0 held it, so its release failed: c0: a thread died of "
-        "AssertionError: not mine"
-    )
+    verdict = Verdict.of(caught.value)
+    assert (verdict.rule, verdict.hosts, verdict.events) == (ONE_HOLDER.name, ("c1", "c0"), (acquired, acquired + 2))
 
 
 def nobody_else_wrote(wire: Wire) -> None:
@@ -240,4 +248,4 @@ def test_only_a_death_ends_the_run():
     takes(wire, "c1")
     wire.rules.releasing["c0"] = "l"
     dies(wire, "c0", kind="spins")
-    assert wire.rules.who_wrote_over("c0", "l") == "clerk 1 wrote 'c1' into lock 'l' while clerk 0 held it"
+    assert wire.rules.lock_taken("taken", "c0", "l").hosts == ("c1", "c0")
