@@ -23,6 +23,7 @@ import msgspec
 
 from kvraft.load import ANSWERS, Histogram, Recorded
 from kvraft.load.histogram import merged
+from tester.histories.history_file import Line, header
 
 __all__ = ["Acknowledged", "Recording", "Second"]
 
@@ -74,8 +75,7 @@ class Recording:
         self.acknowledged: dict[str, Acknowledged] = {}
         self.seconds: list[Second] = []
         self._file: IO[bytes] = open(path, "wb", buffering=1 << 20)  # noqa: SIM115 - closed by `close`
-        head = {"format": "raftlab-history", "version": 1, "model": "kv", "time_unit": "ns"}
-        self._file.write(_encode(head) + b"\n")
+        self._file.write(header("kv", "ns").encode())
         # Operations that ended before `begin`, as the arguments of `_count`. They are counted once it is called.
         self._early: list[tuple[str, float, float, float | None]] = []
         # For each slot: the first and the last answer in it, and the earliest answer to an operation called in it.
@@ -121,13 +121,9 @@ class Recording:
         if outcome == "REFUSED":
             return
         self.operations += 1
-        line = {
-            "client": operation.client if client is None else client,
-            "call": int((operation.called_at - self._origin) * 1e9),
-            "return": None if returned is None else int((returned - self._origin) * 1e9),
-            "input": asked,
-            "output": answer,
-        }
+        call = int((operation.called_at - self._origin) * 1e9)
+        end = None if returned is None else int((returned - self._origin) * 1e9)
+        line = Line(operation.client if client is None else client, call, end, asked, answer)
         self._file.write(_encode(line) + b"\n")
 
     def _count(self, outcome: str, due_at: float, called_at: float, returned_at: float | None) -> None:

@@ -19,6 +19,7 @@ from typing import Any
 
 import msgspec
 
+from tester.histories.history_file import Line
 from tester.porcupine import (
     CheckResult,
     KvInput,
@@ -66,27 +67,6 @@ class Checked:
     page: Path | None = None
 
 
-class _Input(msgspec.Struct):
-    op: str
-    key: str
-    value: str = ""
-    version: int = 0
-
-
-class _Output(msgspec.Struct):
-    err: str
-    value: str = ""
-    version: int = 0
-
-
-class _Line(msgspec.Struct):
-    client: int | str
-    call: int
-    returned: int | None = msgspec.field(name="return")
-    input: _Input
-    output: _Output | None
-
-
 class _KeyOnly(msgspec.Struct):
     key: str
 
@@ -95,7 +75,7 @@ class _LineOfKey(msgspec.Struct):
     input: _KeyOnly
 
 
-_decode = msgspec.json.Decoder(_Line).decode
+_decode = msgspec.json.Decoder(Line[KvInput, KvOutput]).decode
 _decode_key = msgspec.json.Decoder(_LineOfKey).decode
 
 
@@ -159,15 +139,8 @@ def _by_key(path: Path, *, has_head: bool) -> dict[str, list[Operation]]:
     found: dict[str, list[Operation]] = {}
     for text in _lines(path, has_head=has_head):
         line = _decode(text)
-        asked, answer = line.input, line.output
-        operation = Operation(
-            line.client,
-            KvInput(asked.op, asked.key, asked.value, asked.version),
-            line.call,
-            None if answer is None else KvOutput(answer.err, answer.value, answer.version),
-            line.returned,
-        )
-        found.setdefault(asked.key, []).append(operation)
+        operation = Operation(line.client, line.input, line.call, line.output, line.returned)
+        found.setdefault(line.input.key, []).append(operation)
     return found
 
 

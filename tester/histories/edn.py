@@ -18,6 +18,7 @@ from typing import Any, ClassVar, Final, Self
 from weakref import WeakValueDictionary
 
 from labrpc.errors import UsageError
+from tester.text import shortened
 
 __all__ = ["MOST_DIGITS", "EdnError", "Keyword", "Map", "Symbol", "Tagged", "integer", "read_forms", "text_of"]
 
@@ -259,4 +260,4 @@ def text_of(form: Any) -> str:
         text = f"{{{', '.join(f'{text_of(key)} {text_of(value)}' for key, value in form.items())}}}"
     else:
         text = "nil" if form is None else f'"{repr(form)[1:-1]}"' if isinstance(form, str) else str(form)
-    return text if len(text) <= 60 else f"{text[:57]}..."
+    return shortened(text, 60)

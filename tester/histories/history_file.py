@@ -30,21 +30,38 @@ from __future__ import annotations
 import json
 import math
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from typing import IO, Any, Final
+from typing import IO, Any, Final, Generic, TypeVar
+
+import msgspec
 
 from labrpc.errors import UsageError
 from tester.histories.json_values import read_values
 from tester.histories.named_models import KNOWN_MODELS, KnownModel
 from tester.porcupine.model import Operation, Time
 
-__all__ = ["History", "history_of", "lines_of", "load_history", "read_history", "save_history"]
+__all__ = ["History", "Line", "header", "history_of", "lines_of", "load_history", "read_history", "save_history"]
 
 _FORMAT: Final = "raftlab-history"
 _VERSION: Final = 1
 _LONGEST_LINE: Final = 64 * 2**20
-_FIELDS: Final = ("client", "call", "return", "input", "output")
+
+Input = TypeVar("Input")
+Output = TypeVar("Output")
+
+
+class Line(msgspec.Struct, Generic[Input, Output]):
+    """An operation as the file has it. A program with a long history of its own encodes and decodes it directly."""
+
+    client: int | str
+    call: int | float
+    returned: int | float | None = msgspec.field(name="return")
+    input: Input
+    output: Output | None
+
+
+_FIELDS: Final = Line.__struct_encode_fields__
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +78,11 @@ class History:
     operations: list[Operation]
 
 
+def header(model_name: str, time_unit: str) -> str:
+    """The first line of a file, with its end."""
+    return _dumped({"format": _FORMAT, "version": _VERSION, "model": model_name, "time_unit": time_unit})
+
+
 def save_history(
     path: str | os.PathLike[str], model_name: str, operations: Iterable[Operation], *, time_unit: str = "ns"
 ) -> None:
@@ -71,9 +93,8 @@ def save_history(
         OSError: the file cannot be written.
     """
     known = _known(model_name)
-    head = {"format": _FORMAT, "version": _VERSION, "model": model_name, "time_unit": time_unit}
     with open(path, "w", encoding="utf-8", newline="\n") as file:
-        file.write(_dumped(head))
+        file.write(header(model_name, time_unit))
         for number, operation in enumerate(operations):
             try:
                 file.write(_dumped(_written(known, operation)))
@@ -219,8 +240,7 @@ def _written(known: KnownModel, operation: Operation) -> dict[str, Any]:
         raise ValueError(f"it never returned, but has the output {operation.output!r}")
     asked = known.write_input(operation.input)
     answer = None if returned is None else known.write_output(operation.input, operation.output)
-    values: Sequence[Any] = (client, operation.call_time, returned, asked, answer)
-    return dict(zip(_FIELDS, values, strict=True))
+    return dict(zip(_FIELDS, (client, operation.call_time, returned, asked, answer), strict=True))
 
 
 def _dumped(fields: dict[str, Any]) -> str:

@@ -47,9 +47,11 @@ from tester.porcupine import (
     set_model,
     string_kv_model,
 )
+from tester.text import listed, short_repr
 
 __all__ = ["KNOWN_MODELS", "KnownModel"]
 
+_MOST_SHOWN: Final = 60
 _STRING: Final = (str,)
 _INTEGER: Final = (int,)
 _BOOLEAN: Final = (bool,)
@@ -94,14 +96,16 @@ class KnownModel:
         op = written.get("op") if isinstance(written, dict) else None
         if not isinstance(op, str) or op not in self.ops:
             known = " or ".join(f'"{name}"' for name in self.ops)
-            raise ValueError(f"input {_short(written)} of model {self.name} is not an object with the op {known}")
+            shown = short_repr(written, _MOST_SHOWN)
+            raise ValueError(f"input {shown} of model {self.name} is not an object with the op {known}")
         values = {name: value for name, value in written.items() if name != "op"}
         return self.input_type(op=op, **_checked(f"input of {op}", values, self.ops[op][0]))
 
     def output_of(self, input: Any, written: Any) -> Any:
         """Converts a JSON object to the output for `input`. Raises the same errors as `input_of`."""
         if not isinstance(written, dict):
-            raise ValueError(f"output {_short(written)} of {input.op} is not an object; without a result it is {{}}")
+            shown = short_repr(written, _MOST_SHOWN)
+            raise ValueError(f"output {shown} of {input.op} is not an object; without a result it is {{}}")
         return self.output_type(**_checked(f"output of {input.op}", written, self.ops[input.op][1]))
 
     def write_input(self, input: Any) -> dict[str, Any]:
@@ -111,7 +115,7 @@ class KnownModel:
             ValueError: it is not an input of this model, or JSON cannot represent it.
         """
         if type(input) is not self.input_type or input.op not in self.ops:
-            raise ValueError(f"input {_short(input)} is not one of model {self.name}")
+            raise ValueError(f"input {short_repr(input, _MOST_SHOWN)} is not one of model {self.name}")
         return {"op": input.op, **_written(f"input of {input.op}", input, self.ops[input.op][0])}
 
     def write_output(self, input: Any, output: Any) -> dict[str, Any]:
@@ -119,7 +123,7 @@ class KnownModel:
         if output is None and all(name.endswith("?") for name in self.ops[input.op][1]):
             return {}
         if type(output) is not self.output_type:
-            raise ValueError(f"output {_short(output)} of {input.op} is not one of model {self.name}")
+            raise ValueError(f"output {short_repr(output, _MOST_SHOWN)} of {input.op} is not one of model {self.name}")
         return _written(f"output of {input.op}", output, self.ops[input.op][1])
 
 
@@ -131,10 +135,10 @@ def _checked(what: str, values: dict[str, Any], allowed: _Fields) -> dict[str, A
             raise ValueError(f'{what} has the field "{name}"; its fields are {has}')
         if type(value) not in types[name]:
             kind = _NAMES.get(types[name], "a number, a string, true, false or null")
-            raise ValueError(f'"{name}" of {what} is {_short(value)}; it must be {kind}')
+            raise ValueError(f'"{name}" of {what} is {short_repr(value, _MOST_SHOWN)}; it must be {kind}')
     missing = [f'"{name}"' for name in allowed if not name.endswith("?") and name not in values]
     if missing:
-        raise ValueError(f"{what} lacks {' and '.join(missing)}")
+        raise ValueError(f"{what} lacks {listed(missing)}")
     return {name: _as_tuples(value) for name, value in values.items()}
 
 
@@ -151,11 +155,6 @@ def _written(what: str, value: Any, allowed: _Fields) -> dict[str, Any]:
     return _checked(
         what, {name: sorted(it, key=repr) if type(it) is frozenset else it for name, it in kept.items()}, allowed
     )
-
-
-def _short(value: Any) -> str:
-    text = repr(value)
-    return text if len(text) <= 60 else f"{text[:57]}..."
 
 
 _REGISTER_OPS: Final[dict[str, tuple[_Fields, _Fields]]] = {
