@@ -12,6 +12,7 @@ one server in a fraction of a second. The command also says whether the server s
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -127,9 +128,8 @@ def replay(
         folder=FOLDER / f"{file_name_of(test)}-seed-{number}",
         until_ns=None if until is None else parse_end("--until", until),
         breaks=[parse_break(text, server=host) for text in breaks or ()],
-        solution=solution,
         servers=servers,
-        schedule=schedule,
+        options=Options(solution=solution, schedule=schedule),
         shrunk=shrunk,
     )
     if not has_own_servers(Path(test.partition("::")[0])):  # else only the run knows the code under test
@@ -142,46 +142,36 @@ def replay(
     raise typer.Exit(replay_server(console, request, host, anew=record))
 
 
-def _options_text(*, solution: Path | None, schedule: str, shrunk: Path | None) -> str:
-    """Describes what the run depends on besides test and seed. A recorded inbox is used again only if this is equal."""
-    code = "the repository's code" if solution is None else f"the code in {solution.resolve()}"
-    parts = [
-        code,
-        "" if schedule == Options.schedule else f"schedule {schedule}",
-        f"shrunk as in {shrunk.resolve()}" if shrunk else "",
-    ]
-    return ", ".join(part for part in parts if part)
-
-
+@dataclass(frozen=True, kw_only=True)
 class Request:
     """The run to repeat, with its options."""
 
-    def __init__(
-        self,
-        *,
-        test: str,
-        name: str,
-        seed: int,
-        folder: Path,
-        until_ns: int | None,
-        breaks: list[Break],
-        solution: Path | None,
-        servers: str,
-        schedule: str,
-        shrunk: Path | None,
-    ) -> None:
-        self.test, self.name, self.seed, self.folder = test, name, seed, folder
-        self.until_ns, self.breaks = until_ns, breaks
-        self._servers = servers
-        self._shrunk = shrunk
-        self.options = Options(solution=solution, schedule=schedule)
-        self.world = _options_text(solution=solution, schedule=schedule, shrunk=shrunk)
+    test: str
+    name: str
+    seed: int
+    folder: Path
+    until_ns: int | None
+    breaks: list[Break]
+    servers: str
+    options: Options
+    shrunk: Path | None
+
+    @property
+    def world(self) -> str:
+        """Describes what the run depends on besides test and seed. A recorded inbox is reused only if this is equal."""
+        solution, schedule = self.options.solution, self.options.schedule
+        parts = [
+            "the repository's code" if solution is None else f"the code in {solution.resolve()}",
+            "" if schedule == Options.schedule else f"schedule {schedule}",
+            f"shrunk as in {self.shrunk.resolve()}" if self.shrunk else "",
+        ]
+        return ", ".join(part for part in parts if part)
 
     def run(self, console: Console, arguments: Sequence[str]) -> int:
         """Repeats the whole run under pytest; 0 if it passed, 1 if it failed."""
         colour = "yes" if console.is_terminal and not console.no_color else "no"
         command = [
-            self.test, "--seed", str(self.seed), "--servers", self._servers,
+            self.test, "--seed", str(self.seed), "--servers", self.servers,
             "--schedule", self.options.schedule, "--replay-folder", str(self.folder), f"--color={colour}",
             "-p", "raftlab.plain_imports", "-p", "tester.plugin.replay", "-p", "no:xdist",
             "-qq", "--capture=no", "--no-header", "--no-summary", "-o", "console_output_style=classic",
@@ -189,8 +179,8 @@ class Request:
         ]  # fmt: skip
         if self.options.solution is not None:
             command += ["--solution", str(self.options.solution)]
-        if self._shrunk is not None:
-            command += ["--shrunk", str(self._shrunk)]
+        if self.shrunk is not None:
+            command += ["--shrunk", str(self.shrunk)]
         code = run_pytest(command)
         if code == HARNESS_FAULT:
             raise HarnessError("what pytest says of it is above")
