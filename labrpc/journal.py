@@ -23,6 +23,7 @@ from typing import IO, Any, Final, cast, get_args
 
 import msgspec
 
+from labrpc import socket_messages
 from labrpc.errors import HarnessError
 
 __all__ = [
@@ -270,9 +271,8 @@ class Journal:
     def write(self, file: IO[bytes]) -> None:
         """Writes all events for `Journal.read`."""
         file.write(_HEADER % VERSION)
-        for data in self.encoded():
-            file.write(len(data).to_bytes(_LENGTH_BYTES, "big") + data)
-        file.write(bytes(_LENGTH_BYTES))
+        file.writelines(map(socket_messages.frame, self.encoded()))
+        file.write(socket_messages.frame(b""))
 
     @classmethod
     def read(cls, file: IO[bytes], *, partial: bool = False) -> Journal:
@@ -287,21 +287,16 @@ class Journal:
                 many events.
         """
         journal = cls()
-        whole = _read_header(file)
-        while whole:
-            head = file.read(_LENGTH_BYTES)
-            size = int.from_bytes(head, "big")
-            if size == 0 and len(head) == _LENGTH_BYTES:
+        has_header = _read_header(file)
+        while has_header and (data := socket_messages.read(file)) is not None:
+            if not data:
                 if file.read(1):
                     raise ValueError(f"the journal ends after {len(journal)} events, but its file goes on")
                 return journal
-            data = file.read(size)
-            whole = len(head) == _LENGTH_BYTES and len(data) == size
-            if whole:
-                try:
-                    journal.append(_decoder.decode(data))
-                except (msgspec.MsgspecError, UnicodeDecodeError) as error:
-                    raise ValueError(f"no journal event after {len(journal)} events: {error}") from None
+            try:
+                journal.append(_decoder.decode(data))
+            except (msgspec.MsgspecError, UnicodeDecodeError) as error:
+                raise ValueError(f"no journal event after {len(journal)} events: {error}") from None
         if not partial:
             raise ValueError(f"the journal is cut short after {len(journal)} events")
         journal.cut_short = True
@@ -360,7 +355,7 @@ class Journal:
             if self._file is None:
                 self._file = tempfile.TemporaryFile(prefix="raftlab-journal-")  # noqa: SIM115  # closed in close()
             self._file.seek(0, 2)
-            self._file.writelines(len(data).to_bytes(_LENGTH_BYTES, "big") + data for data in self._chunks)
+            self._file.writelines(map(socket_messages.frame, self._chunks))
             self._file.flush()
         except OSError as error:
             raise HarnessError(

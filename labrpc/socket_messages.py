@@ -1,12 +1,14 @@
-"""Messages over a stream socket. Each is a 4-byte length, then that many bytes."""
+"""Messages over a stream socket or a pipe, or in a file. Each is a 4-byte length, then that many bytes."""
 
 from __future__ import annotations
 
 import math
 import socket
 import time
+from collections.abc import Awaitable, Callable
+from typing import IO
 
-__all__ = ["LONGEST", "Splitter", "frame", "receive", "send"]
+__all__ = ["LONGEST", "Splitter", "frame", "read", "read_async", "receive", "send"]
 
 _HEADER = 4
 
@@ -17,6 +19,21 @@ LONGEST = 1 << 28
 def frame(message: bytes) -> bytes:
     """Puts the length before `message`."""
     return len(message).to_bytes(_HEADER, "big") + message
+
+
+def read(file: IO[bytes]) -> bytes | None:
+    """Reads one message from a buffered file or pipe; None if that ends before the message does."""
+    head = file.read(_HEADER)
+    size = int.from_bytes(head, "big")
+    return message if len(head) == _HEADER and len(message := file.read(size)) == size else None
+
+
+async def read_async(read_exactly: Callable[[int], Awaitable[bytes]]) -> bytes | None:
+    """As `read`, with the `readexactly` of an `asyncio.StreamReader`."""
+    try:
+        return await read_exactly(int.from_bytes(await read_exactly(_HEADER), "big"))
+    except EOFError:
+        return None
 
 
 def send(connection: socket.socket, message: bytes, files: list[int] | None = None) -> None:

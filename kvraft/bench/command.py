@@ -19,10 +19,10 @@ from kvraft.bench import report
 from kvraft.bench.machine import cpu_seconds, fsync_times, load_average, machine_facts, memory_bytes
 from kvraft.load import Load, LoadFailed, Result, run
 from kvraft.service.client import Client
-from kvraft.service.node.settings import parse_peers, read_token
+from kvraft.service.node.settings import parse_peers
 from kvraft.service.process.cluster import START_SECONDS, ending_of, node_ports, node_processes
 from kvraft.service.process.exits import DONE, FAILED, INTERRUPTED, one_line_errors
-from kvraft.service.process.options import NODES_VARIABLE, Authority, Certificate, Key, TokenFile
+from kvraft.service.process.options import NODES_VARIABLE, Access, with_access
 from kvraft.service.process.signals import stopped_by_signals
 from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import temporary_folder
@@ -47,7 +47,9 @@ def register(app: typer.Typer) -> None:
     app.add_typer(bench)
 
 
+@with_access
 def measure(
+    access: Access,
     context: typer.Context,
     nodes: Annotated[
         int | None,
@@ -91,10 +93,6 @@ def measure(
     ] = None,
     json_file: Annotated[Path | None, typer.Option("--json", help="Also write the result to this file.")] = None,
     plain: Plain = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
 ) -> None:
     """Measures how many operations a second a cluster does, and how long they take.
 
@@ -129,7 +127,7 @@ def measure(
         )
         if json_file is not None:
             _check_writable(json_file)
-        options = {"token": read_token(token_file), "authority": tls_ca, "certificate": tls_cert, "key": tls_key}
+        options = access.for_client()
         stop = threading.Event()
         with stopped_by_signals(stop), _cluster(nodes, nodes_at, data, node_option or []) as found:
             result = _measure(load, found, options, stop, is_plain=plain)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import json
 import os
-import tempfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -16,6 +15,7 @@ from rich.table import Table
 
 from kvraft.load import RELATIVE_ERROR, Histogram, Load, Result, Second
 from labrpc.errors import UsageError
+from labrpc.files import fsync, replacing
 
 __all__ = ["compare", "console", "progress", "read_result", "shortcomings", "show", "write_result"]
 
@@ -174,18 +174,11 @@ def write_result(result: Result, file: Path) -> None:
     Raises:
         OSError: of the file system.
     """
-    with tempfile.NamedTemporaryFile("w", dir=file.parent, prefix=f".{file.name}.", delete=False) as temporary:
-        try:
-            json.dump(result.as_json(), temporary, indent=1)
-            temporary.write("\n")
-            temporary.flush()
-            os.fsync(temporary.fileno())
-            temporary.close()
-            os.chmod(temporary.name, 0o644)
-            os.replace(temporary.name, file)
-        except BaseException:
-            os.unlink(temporary.name)
-            raise
+    with replacing(file) as temporary, temporary.open("w") as out:
+        out.write(json.dumps(result.as_json(), indent=1) + "\n")
+        out.flush()
+        fsync(out.fileno())
+        temporary.chmod(0o644)
 
 
 def read_result(file: Path) -> Result:

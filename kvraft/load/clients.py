@@ -15,10 +15,10 @@ from collections import deque
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from kvraft.load.frames import KindPart, SecondPart
+from kvraft.load.frames import SecondPart
 from kvraft.load.histogram import Histogram, merged
 from kvraft.load.load import Load
-from kvraft.load.result import ANSWERS
+from kvraft.load.result import ANSWERS, Kind
 from kvraft.rpc import Err
 from kvraft.service.client import AsyncClient, Refused, Unavailable
 
@@ -75,14 +75,11 @@ class Tally:
                 outcomes[outcome] = outcomes.get(outcome, 0) + part.count
                 self.times.setdefault(kind, Histogram()).merge(part)
         errors = times.count - done
-        return SecondPart(number, done, errors, late, times.as_pairs(), times.total, times.largest, records)
+        return SecondPart(number, done, errors, late, times, records)
 
-    def kinds(self) -> dict[str, KindPart]:
+    def kinds(self) -> dict[str, Kind]:
         """The results of all operations that count, up to the last `take_second`."""
-        return {
-            kind: KindPart(self.outcomes[kind], times.as_pairs(), times.total, times.largest)
-            for kind, times in self.times.items()
-        }
+        return {kind: Kind(outcomes=self.outcomes[kind], times=times) for kind, times in self.times.items()}
 
 
 class Schedule:
@@ -280,7 +277,6 @@ class _Client:
 
     async def _get(self, key: int, name: str, load: Load, due: float) -> None:
         called_at = time.monotonic()
-        result: Any
         try:
             value, version, err = await self.connection.get(name, reads=load.reads)
         except (Unavailable, Refused) as error:
@@ -289,8 +285,7 @@ class _Client:
         returned_at = time.monotonic()
         if load.contended or key in self.own:
             self.versions[key] = version
-        result = (value, version, err.value)
-        self._record("get", name, (), result, due, called_at, returned_at)
+        self._record("get", name, (), (value, version, err.value), due, called_at, returned_at)
         self.clients.tally.note("get", err.value, due, returned_at)
 
     async def _put(self, key: int, name: str, version: int, due: float) -> None:

@@ -6,22 +6,11 @@ from typing import Any
 
 import msgspec
 
-__all__ = [
-    "LENGTH_BYTES",
-    "Ended",
-    "Failed",
-    "Go",
-    "Order",
-    "Ready",
-    "SecondPart",
-    "Stop",
-    "decode_frame",
-    "encode_frame",
-]
+from kvraft.load.histogram import Histogram
+from kvraft.load.result import Kind
+from labrpc import socket_messages
 
-LENGTH_BYTES = 4
-
-Pairs = list[tuple[int, int]]
+__all__ = ["Ended", "Failed", "Go", "Order", "Ready", "SecondPart", "Stop", "decode_frame", "encode_frame"]
 
 
 class Order(msgspec.Struct, tag=True):
@@ -56,25 +45,14 @@ class SecondPart(msgspec.Struct, tag=True):
     done: int
     errors: int
     late: int
-    buckets: Pairs
-    total: float
-    largest: float
+    times: Histogram
     records: list[tuple[int, str, str, tuple[Any, ...], Any, float, float | None, float]]
-
-
-class KindPart(msgspec.Struct):
-    """The results of all gets, or of all puts."""
-
-    outcomes: dict[str, int]
-    buckets: Pairs
-    total: float
-    largest: float
 
 
 class Ended(msgspec.Struct, tag=True):
     """From a process, last: the results of the whole load."""
 
-    kinds: dict[str, KindPart]
+    kinds: dict[str, Kind]
     elapsed: float
     never_begun: int
     cpu: float
@@ -94,8 +72,7 @@ _decode = msgspec.msgpack.Decoder(Frame).decode
 
 def encode_frame(frame: Frame) -> bytes:
     """The bytes of a frame, with its length in front."""
-    body = _encode(frame)
-    return len(body).to_bytes(LENGTH_BYTES, "big") + body
+    return socket_messages.frame(_encode(frame))
 
 
 def decode_frame(body: bytes) -> Frame:

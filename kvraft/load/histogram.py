@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 
 __all__ = ["RELATIVE_ERROR", "Histogram", "merged", "summary"]
 
@@ -13,17 +14,15 @@ RELATIVE_ERROR = 1 / (2 * _BUCKETS_AN_OCTAVE)
 """The largest relative difference of a percentile from the recorded value: 0.4 %."""
 
 
+@dataclass(slots=True, eq=False)
 class Histogram:
     """Durations in seconds, above 0. The largest is exact; the others are known to `RELATIVE_ERROR`."""
 
-    __slots__ = ("count", "counts", "largest", "total")
-
-    def __init__(self) -> None:
-        # The number of durations in each bucket.
-        self.counts: dict[int, int] = {}
-        self.count = 0
-        self.total = 0.0
-        self.largest = 0.0
+    counts: dict[int, int] = field(default_factory=dict)
+    """The number of durations in each bucket."""
+    count: int = 0
+    total: float = 0.0
+    largest: float = 0.0
 
     def add(self, seconds: float, times: int = 1) -> None:
         """Records a duration that occurred so many times."""

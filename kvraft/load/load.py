@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from typing import Any
 
-from kvraft.service.node.settings import READS
+from kvraft.service.node.settings import check_reads
 from labrpc.errors import UsageError
 
 __all__ = ["Load"]
@@ -78,8 +78,8 @@ class Load:
             raise UsageError(f"warm_up must be 0 or more, not {self.warm_up:g}")
         if not 0 <= self.read_share <= 1:
             raise UsageError(f"read_share must be in 0..1, not {self.read_share:g}")
-        if self.reads is not None and self.reads not in READS:
-            raise UsageError(f"reads must be one of {', '.join(READS)}, not {self.reads!r}")
+        if self.reads is not None:
+            check_reads(self.reads)
         if self.connections is not None and self.connections > self.clients:
             raise UsageError(f"{self.connections} connections for {self.clients} clients: some would have none")
         if self.processes > (self.connections or self.clients):

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -15,21 +16,12 @@ from typing import Any
 from msgspec.structs import replace
 
 from kvraft.grpc_environment import grpc_environment
-from kvraft.load.frames import (
-    LENGTH_BYTES,
-    Ended,
-    Failed,
-    Go,
-    Order,
-    Ready,
-    SecondPart,
-    Stop,
-    decode_frame,
-    encode_frame,
-)
-from kvraft.load.histogram import Histogram
+from kvraft.load.frames import Ended, Failed, Go, Order, Ready, SecondPart, Stop, decode_frame, encode_frame
+from kvraft.load.histogram import merged
 from kvraft.load.load import Load
 from kvraft.load.result import Kind, Recorded, Result, Second
+from kvraft.service.process.signals import wait_or_kill
+from labrpc import socket_messages
 from labrpc.errors import HarnessError, UsageError
 
 __all__ = ["LoadFailed", "run"]
@@ -107,25 +99,16 @@ class _Worker:
         assert self.process.stdin is not None
         with contextlib.suppress(OSError):
             self.process.stdin.close()
-        try:
-            self.process.wait(2.0)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
+        wait_or_kill([self.process], 2.0)
         self._thread.join(2.0)
         if self.process.stdout is not None:
             self.process.stdout.close()
 
     def _read(self) -> None:
         pipe: Any = self.process.stdout
-        try:
-            while len(head := pipe.read(LENGTH_BYTES)) == LENGTH_BYTES:
-                length = int.from_bytes(head, "big")
-                if len(body := pipe.read(length)) < length:
-                    break
+        with contextlib.suppress(OSError, ValueError):  # closed from this side
+            while (body := socket_messages.read(pipe)) is not None:
                 self._frames.put((self._number, decode_frame(body)))
-        except (OSError, ValueError):
-            pass  # closed from this side
         self._frames.put((self._number, None))
 
 
@@ -218,9 +201,7 @@ class _Run:
             if any(number not in parts and number not in self._ended for number in range(len(self._workers))):
                 return
             del self._parts[second]
-            times = Histogram()
-            for part in parts.values():
-                times.merge(Histogram.from_pairs(part.buckets, part.total, part.largest))
+            times = merged(part.times for part in parts.values())
             told = Second(
                 second=second,
                 began_at=self._at + self._load.warm_up + second,
@@ -236,20 +217,16 @@ class _Run:
                 self._on_second(told)
 
     def result(self, addresses: tuple[str, ...]) -> Result:
-        outcomes: dict[str, dict[str, int]] = {}
-        times: dict[str, Histogram] = {}
-        for ended in self._ended.values():
-            for kind, part in ended.kinds.items():
-                counts = outcomes.setdefault(kind, {})
-                for outcome, count in part.outcomes.items():
-                    counts[outcome] = counts.get(outcome, 0) + count
-                mine = Histogram.from_pairs(part.buckets, part.total, part.largest)
-                times.setdefault(kind, Histogram()).merge(mine)
+        kinds = {}
+        for name in sorted({name for ended in self._ended.values() for name in ended.kinds}):
+            parts = [ended.kinds[name] for ended in self._ended.values() if name in ended.kinds]
+            outcomes = sum((Counter(part.outcomes) for part in parts), Counter[str]())
+            kinds[name] = Kind(outcomes=dict(outcomes), times=merged(part.times for part in parts))
         return Result(
             load=self._load,
             addresses=addresses,
             elapsed=max(ended.elapsed for ended in self._ended.values()),
-            kinds={kind: Kind(outcomes=outcomes[kind], times=times[kind]) for kind in sorted(outcomes)},
+            kinds=kinds,
             series=tuple(self._series),
             never_begun=sum(ended.never_begun for ended in self._ended.values()),
             was_stopped=self._is_stopped,

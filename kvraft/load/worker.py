@@ -15,19 +15,11 @@ from pathlib import Path
 from typing import Any
 
 from kvraft.load.clients import LoadClients
-from kvraft.load.frames import (
-    LENGTH_BYTES,
-    Ended,
-    Failed,
-    Go,
-    Order,
-    Ready,
-    decode_frame,
-    encode_frame,
-)
+from kvraft.load.frames import Ended, Failed, Go, Order, Ready, decode_frame, encode_frame
 from kvraft.load.load import Load
 from kvraft.service.client import Refused, Unavailable
 from kvraft.service.process.event_loop import run
+from labrpc import socket_messages
 from labrpc.errors import UsageError
 
 __all__ = ["main"]
@@ -122,11 +114,8 @@ class _Process:
 
     async def _read(self) -> object:
         """The next frame; None at the end of the input."""
-        try:
-            length = int.from_bytes(await self._reader.readexactly(LENGTH_BYTES), "big")
-            return decode_frame(await self._reader.readexactly(length))
-        except asyncio.IncompleteReadError:
-            return None
+        body = await socket_messages.read_async(self._reader.readexactly)
+        return None if body is None else decode_frame(body)
 
 
 def _named(place: str) -> Any:

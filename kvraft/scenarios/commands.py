@@ -18,13 +18,13 @@ from kvraft.scenarios.driver import Options, Run
 from kvraft.scenarios.outcome import Outcome
 from kvraft.scenarios.plans import SCENARIOS
 from kvraft.scenarios.report import write_report
-from kvraft.service.node.settings import READS
+from kvraft.service.node.settings import check_reads
+from kvraft.service.process.exits import INTERRUPTED
 from labrpc.errors import HarnessError, UsageError
 
 __all__ = ["register", "run_scenario"]
 
 HELD, BROKEN, MISUSE, UNDECIDED = 0, 1, 2, 3
-INTERRUPTED = 130
 
 
 def register(app: typer.Typer) -> None:
@@ -89,8 +89,7 @@ def scenario(
         if name is None or name not in SCENARIOS:
             problem = "name a scenario" if name is None else f"no scenario {name!r}"
             raise UsageError(f"{problem}; there are {', '.join(SCENARIOS)}")
-        if reads not in READS:
-            raise UsageError(f"reads must be one of {', '.join(READS)}, not {reads!r}")
+        check_reads(reads)
         options = Options(
             nodes=nodes,
             seconds=seconds,

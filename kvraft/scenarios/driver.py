@@ -14,9 +14,10 @@ import random
 import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from kvraft.load import Load, Recorded, Second
 from kvraft.load import run as run_load
@@ -38,7 +39,7 @@ from kvraft.scenarios.plans import Scenario, make_plan
 from kvraft.scenarios.recording import Recording
 from kvraft.scenarios.verdict import Checked, check
 from kvraft.service.client import Client, Refused, Unavailable
-from kvraft.service.process.cluster import node_ports
+from kvraft.service.process.cluster import last_words, node_ports
 from kvraft.service.process.signals import stopped_by_signals
 from labrpc.errors import HarnessError, UsageError
 
@@ -51,6 +52,8 @@ SETTLE_SECONDS = 60.0
 """After the last fault, all nodes must have all committed entries within this time."""
 
 FINAL_READS_AT_ONCE = 200
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -170,7 +173,6 @@ class Run:
         self._installed = 0
         self._notes: list[str] = []
         self._mu = threading.Lock()
-        self._load_error: BaseException | None = None
         self._has_begun = threading.Event()
 
     def run(self, tick: Callable[[], Any] = lambda: None) -> Outcome:
@@ -209,7 +211,7 @@ class Run:
                 self.nodes.start(number)
             has_leader = self._await(lambda: self.nodes.leader() is not None, START_SECONDS, tick)
             if not has_leader and not self.stop.is_set():
-                raise HarnessError(f"no leader in {START_SECONDS:g} s; node 0: {self.nodes.last_words(0)}")
+                raise HarnessError(f"no leader in {START_SECONDS:g} s; node 0: {last_words(0, self.folder)}")
             self._drive(tick)
             settled = self._settle(tick)
             self.progress.phase = "reading all keys once more"
@@ -223,8 +225,9 @@ class Run:
             # Inside the `with` block, so that signals still end the run in order, and the proxy still removes the
             # folder if this process is killed.
             self.progress.phase = "checking the history"
-            checked = self._background(lambda: check(self.recording.path, on_slice=self._on_slice), tick)
-        return self._judge(checked, settled, nothing_lost, until, counts)
+            checking = _begin(check, self.recording.path, on_slice=self._on_slice)
+            _wait_for(checking, tick)
+        return self._judge(checking.result(), settled, nothing_lost, until, counts)
 
     _is_temporary = False
 
@@ -237,48 +240,36 @@ class Run:
     def _drive(self, tick: Callable[[], Any]) -> None:
         """Runs the load, and the faults at the same time, until the load ends."""
         self.progress.phase = "creating the keys"
-        ended = threading.Event()
         load_stop = threading.Event()
-
-        def work() -> None:
-            try:
-                run_load(
-                    self.load,
-                    self.nodes.addresses,
-                    on_second=self._on_second,
-                    record=self.recording.add,
-                    stop=load_stop,
-                )
-            except BaseException as error:
-                self._load_error = error
-            finally:
-                ended.set()
-
         probes = Probes(self.nodes.addresses, self.recording, reads=self.options.reads, seed=self.options.seed)
-        thread = threading.Thread(target=work, name="load")
-        thread.start()
+        load = _begin(
+            run_load,
+            self.load,
+            self.nodes.addresses,
+            on_second=self._on_second,
+            record=self.recording.add,
+            stop=load_stop,
+        )
         faults = threading.Thread(target=self._faults, name="faults")
         try:
-            self._await(lambda: self._has_begun.is_set() or ended.is_set(), math.inf, tick)
+            self._await(lambda: self._has_begun.is_set() or load.done(), math.inf, tick)
             if self._has_begun.is_set():
                 self.progress.phase = "running"
                 faults.start()
                 probes.start()
-            self._await(ended.is_set, self.options.seconds + START_SECONDS, tick)
+            self._await(load.done, self.options.seconds + START_SECONDS, tick)
         finally:
             self._until = min(self.progress.elapsed, self.options.seconds)
             load_stop.set()
             self._over.set()
             probes.close()
-            while thread.is_alive():
-                thread.join(0.2)
-                tick()
+            _wait_for(load, tick)
             if faults.ident is not None:
                 faults.join()
         if self.stop.is_set() and not self.progress.began_at:
             raise KeyboardInterrupt  # the load has not begun, so there is nothing to judge
-        if self._load_error is not None:
-            raise HarnessError(f"the load failed: {self._load_error}") from self._load_error
+        if (error := load.exception()) is not None:
+            raise HarnessError(f"the load failed: {error}") from error
 
     def _on_second(self, second: Second) -> None:
         if not self._has_begun.is_set():
@@ -525,22 +516,16 @@ class Run:
             time.sleep(0.05)
         return is_true
 
-    def _background(self, work: Callable[[], Any], tick: Callable[[], Any]) -> Any:
-        """Runs `work` on a thread of its own, and returns or raises what it does."""
-        found: list[Any] = []
-        errors: list[BaseException] = []
 
-        def do() -> None:
-            try:
-                found.append(work())
-            except BaseException as error:
-                errors.append(error)
+def _begin(work: Callable[..., T], *arguments: Any, **options: Any) -> Future[T]:
+    """Runs `work` on a thread of its own."""
+    pool = ThreadPoolExecutor(1, work.__name__)
+    future = pool.submit(work, *arguments, **options)
+    pool.shutdown(wait=False)  # a second Ctrl-C must not wait for it
+    return future
 
-        thread = threading.Thread(target=do)
-        thread.start()
-        while thread.is_alive():
-            thread.join(0.1)
-            tick()
-        if errors:
-            raise errors[0]
-        return found[0]
+
+def _wait_for(future: Future[Any], tick: Callable[[], Any]) -> None:
+    while not future.done():
+        wait([future], 0.1)
+        tick()

@@ -56,6 +56,9 @@ class World(Protocol):
     def network(self) -> Network: ...
 
 
+Harm = Callable[[World, list[int], Step, random.Random], Iterator[float]]
+
+
 @dataclass(frozen=True)
 class Fault:
     """A kind of fault.
@@ -67,7 +70,7 @@ class Fault:
     """
 
     text: str
-    run: Callable[[World, list[int], Step, random.Random], Iterator[float]]
+    run: Harm
     mark: str
 
 
@@ -103,24 +106,22 @@ def targets_of(world: World, step: Step, choice: random.Random) -> list[int]:
     return sorted([leader, *choice.sample(others, max(min(count - 1, len(others)), 0))])[: max(count, 1)]
 
 
-def _kill(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
-    for node in targets:
-        world.nodes.kill(node)
-    try:
-        yield step.seconds
-    finally:
-        for node in targets:
-            world.nodes.start(node)
+def _of_nodes(do: Callable[[Nodes, int], object], undo: Callable[[Nodes, int], object]) -> Harm:
+    """A fault that does something to each target, and undoes it at its end."""
+
+    def run(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
+        try:
+            for node in targets:
+                do(world.nodes, node)
+            yield step.seconds
+        finally:
+            for node in targets:
+                undo(world.nodes, node)
+
+    return run
 
 
-def _restart(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
-    try:
-        for node in targets:
-            world.nodes.stop(node)
-        yield step.seconds
-    finally:
-        for node in targets:
-            world.nodes.start(node)
+_restart = _of_nodes(Nodes.stop, Nodes.start)
 
 
 def _upgrade(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
@@ -138,17 +139,7 @@ def _leave(world: World, targets: list[int], step: Step, choice: random.Random) 
         yield step.seconds
 
 
-def _pause(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
-    for node in targets:
-        world.nodes.pause(node)
-    try:
-        yield step.seconds
-    finally:
-        for node in targets:
-            world.nodes.resume(node)
-
-
-def _ways(field: str, value: Any, *, cut: bool = False, outgoing: bool = True, incoming: bool = True) -> Any:
+def _ways(field: str, value: Any, *, cut: bool = False, outgoing: bool = True, incoming: bool = True) -> Harm:
     """A fault that sets `field` of the ways between the targets and the other nodes.
 
     `cut`: whether it also resets the connections, for a fault that only affects new ones.
@@ -219,7 +210,7 @@ def _slow_link(world: World, targets: list[int], step: Step, choice: random.Rand
         world.network.change(ways, delay=0.0, jitter=0.0, rate=0.0)
 
 
-def _surroundings(name: str, none: float) -> Any:
+def _surroundings(name: str, none: float) -> Harm:
     def run(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
         for node in targets:
             world.nodes.change(node, **{name: step.strength})
@@ -232,16 +223,14 @@ def _surroundings(name: str, none: float) -> Any:
     return run
 
 
-def _full_disk(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
-    for node in targets:
-        world.nodes.change(node, disk_full=True)
-    try:
-        yield step.seconds
-    finally:
-        for node in targets:
-            world.nodes.kill(node)  # a node that had nothing to write has not noticed the full disk, and still runs
-            world.nodes.change(node, disk_full=False)
-            world.nodes.start(node)
+def _fill_disk(nodes: Nodes, node: int) -> None:
+    nodes.change(node, disk_full=True)
+
+
+def _empty_disk(nodes: Nodes, node: int) -> None:
+    nodes.kill(node)  # a node that had nothing to write has not noticed the full disk, and still runs
+    nodes.change(node, disk_full=False)
+    nodes.start(node)
 
 
 def _skew(world: World, targets: list[int], step: Step, choice: random.Random) -> Iterator[float]:
@@ -265,12 +254,12 @@ def _jump(world: World, targets: list[int], step: Step, choice: random.Random) -
 
 
 FAULTS = {
-    "kill": Fault("SIGKILL to {target}", _kill, "killed"),
+    "kill": Fault("SIGKILL to {target}", _of_nodes(Nodes.kill, Nodes.start), "killed"),
     "restart": Fault("SIGTERM to {target}, then started again", _restart, "restarting"),
     "upgrade": Fault("SIGTERM to {target}, then started with this release", _upgrade, "upgrading"),
     "replace": Fault("{target} is lost with its disk, and replaced by a new member", _replace, "replaced"),
     "leave": Fault("{target} is removed while it runs; then as many new members are added", _leave, "removed"),
-    "pause": Fault("SIGSTOP to {target}", _pause, "paused"),
+    "pause": Fault("SIGSTOP to {target}", _of_nodes(Nodes.pause, Nodes.resume), "paused"),
     "isolate": Fault("black holes between {target} and the others", _ways("hold", True), "isolated"),
     "mute": Fault("what {target} sends to the others is held back", _ways("hold", True, incoming=False), "mute"),
     "deaf": Fault("what the others send to {target} is held back", _ways("hold", True, outgoing=False), "deaf"),
@@ -293,7 +282,9 @@ FAULTS = {
         "{target} gets no processor time for {percent:.0f} % of the time", _surroundings("busy", 0.0), "slow CPU"
     ),
     "full-disk": Fault(
-        "the disk of {target} is full; it is emptied and the node started again", _full_disk, "full disk"
+        "the disk of {target} is full; it is emptied and the node started again",
+        _of_nodes(_fill_disk, _empty_disk),
+        "full disk",
     ),
     "skew": Fault("clocks of {target} run up to {percent:.1f} % fast or slow", _skew, "clock"),
     "jump": Fault("the clock of {target} jumps by {strength:+.1f} s", _jump, "clock"),

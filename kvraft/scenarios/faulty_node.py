@@ -12,7 +12,6 @@ import asyncio
 import contextlib
 import ctypes
 import json
-import logging
 import os
 import signal
 import sys
@@ -29,7 +28,7 @@ from kvraft.service.node.node import Node
 from kvraft.service.node.settings import Settings
 from kvraft.service.process.event_loop import run
 from kvraft.service.process.joining import join
-from kvraft.service.process.serve import serve
+from kvraft.service.process.serve import log_to_stderr, serve
 
 __all__ = ["Surroundings", "main"]
 
@@ -105,12 +104,7 @@ def main(text: str) -> int:
         joining = join(told["id"], told.pop("join"), Path(told["data"]), told["cluster"])
         told["peers"], told["founders"] = run(joining, loop_factory=surroundings.clock.new_event_loop)
     settings = Settings(**{**told, "data": Path(told["data"]), "dial": dial, "timing": timing})
-    logging.basicConfig(
-        level=logging.INFO,
-        format="%(asctime)s.%(msecs)03d %(levelname)s %(message)s",
-        datefmt="%Y-%m-%dT%H:%M:%S",
-        stream=sys.stderr,
-    )
+    log_to_stderr()
     return run(_run(settings, surroundings), loop_factory=surroundings.clock.new_event_loop)
 
 

@@ -5,6 +5,7 @@ The ends of a link have names: the nodes are "0", "1", and so on, and all client
 
 from __future__ import annotations
 
+import contextlib
 import json
 import subprocess
 import sys
@@ -15,6 +16,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kvraft.scenarios.proxy import PLAIN, Conditions, as_json
+from kvraft.service.process.signals import wait_or_kill
 from labrpc.errors import HarnessError
 
 __all__ = ["CLIENTS", "Counts", "Network"]
@@ -109,16 +111,10 @@ class Network:
         """Ends the proxy. It may be called twice."""
         if self._proxy.stdin is None or self._proxy.stdin.closed:
             return
-        try:
+        with contextlib.suppress(OSError):
             self._proxy.stdin.write(b'{"bye": true}\n')
             self._proxy.stdin.close()
-        except OSError:
-            pass
-        try:
-            self._proxy.wait(5)
-        except subprocess.TimeoutExpired:
-            self._proxy.kill()
-            self._proxy.wait()
+        wait_or_kill([self._proxy], 5)
         assert self._proxy.stdout is not None
         self._proxy.stdout.close()
 

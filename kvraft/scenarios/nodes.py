@@ -5,6 +5,7 @@ A node is named by its place, which has an address and a directory. A new member
 
 from __future__ import annotations
 
+import contextlib
 import json
 import shutil
 import signal
@@ -20,6 +21,8 @@ from typing import IO, Any
 
 from kvraft.grpc_environment import grpc_environment
 from kvraft.scenarios.network import Network
+from kvraft.service.process.cluster import last_words
+from kvraft.service.process.signals import wait_or_kill
 
 __all__ = ["NodeProgram", "Nodes", "Seen"]
 
@@ -207,11 +210,7 @@ class Nodes:
         if process is not None and process.poll() is None:
             self._must_end.add(process.pid)
             process.send_signal(signal.SIGTERM)
-            try:
-                process.wait(STOP_SECONDS)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+            wait_or_kill([process], STOP_SECONDS)
         self._gone(number)
 
     def pause(self, number: int) -> None:
@@ -231,11 +230,9 @@ class Nodes:
             if process is not None and process.poll() is None and process.stdin is not None:
                 if surroundings.get("disk_full"):
                     self._may_end.add(process.pid)
-                try:
+                with contextlib.suppress(OSError):  # it has just ended; the next process is told at its start
                     process.stdin.write((json.dumps(surroundings) + "\n").encode())
                     process.stdin.flush()
-                except OSError:
-                    pass  # it has just ended; the next process is told at its start
 
     def trouble(self, number: int, what: str, *, over: bool = False) -> None:
         """Notes for the display that the fault `what` is done to a node, or is over."""
@@ -267,11 +264,6 @@ class Nodes:
             for n, seen in enumerate(self.seen)
         )
 
-    def last_words(self, number: int) -> str:
-        """The last line of a node's log."""
-        lines = (self.folder / f"node-{number}.log").read_text(errors="replace").strip().splitlines()
-        return lines[-1] if lines else "its log is empty"
-
     def close(self) -> None:
         """Ends all nodes. It may be called twice."""
         with self._mu:
@@ -281,22 +273,14 @@ class Nodes:
                 self._must_end.add(process.pid)
                 process.send_signal(signal.SIGCONT)
                 process.send_signal(signal.SIGTERM)
-        deadline = time.monotonic() + STOP_SECONDS
-        for process in running:
-            try:
-                process.wait(max(deadline - time.monotonic(), 0.1))
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+        wait_or_kill(running, STOP_SECONDS)
         self._starter.shutdown()
         for reader in self._readers:
             reader.join(5)
         for process in self._processes.values():
             if process.stdin is not None:
-                try:
+                with contextlib.suppress(OSError):
                     process.stdin.close()
-                except OSError:
-                    pass
 
     # -------------------------------------------------------------- helpers
 
@@ -327,18 +311,8 @@ class Nodes:
                     seen.heard_at = time.monotonic()
                     if seen.state == "starting":
                         seen.state = "up"
-                    for name in (
-                        "role",
-                        "term",
-                        "commit",
-                        "applied",
-                        "snapshot",
-                        "log_bytes",
-                        "operations",
-                        "is_voter",
-                    ):
-                        if name in what:
-                            setattr(seen, name, what[name])
+                    for name in what.keys() & vars(seen).keys():
+                        setattr(seen, name, what[name])
                 if self._on_event is not None:
                     self._on_event(number, what)
         code = process.wait()
@@ -346,7 +320,7 @@ class Nodes:
             # A process that has only just begun does not handle SIGTERM yet, and dies of it.
             is_in_order = process.pid in self._must_end and code in (0, -signal.SIGTERM)
             if not is_in_order and process.pid not in self._may_end:
-                self.deaths.append((number, code, self.last_words(number)))
+                self.deaths.append((number, code, last_words(number, self.folder)))
             is_current = self._processes.get(number) is process and self.seen[number].state != "down"
         if is_current:
             self._gone(number)

@@ -92,9 +92,24 @@ def make_plan(
     return [replace(step, draw=draw.choice.getrandbits(32)) for step in steps]
 
 
-def _leader_churn(draw: Draw) -> Iterator[Step]:
-    for at, seconds in draw.rhythm(pause=(2.0, 3.5), lasts=(1.0, 2.0)):
-        yield Step(at=at, seconds=seconds, fault="kill", target="leader")
+def _in_turn(
+    faults: list[str],
+    targets: list[str],
+    *,
+    pause: tuple[float, float],
+    lasts: tuple[float, float],
+    strength: tuple[float, float] | None = None,
+    survivable: bool = True,
+) -> Callable[[Draw], Iterator[Step]]:
+    """A plan of faults that follow each other. Each is one of `faults`, and is done to one of `targets`."""
+
+    def plan(draw: Draw) -> Iterator[Step]:
+        for at, seconds in draw.rhythm(pause, lasts):
+            fault, target = (draw.choice.choice(each) if len(each) > 1 else each[0] for each in (faults, targets))
+            drawn = 0.0 if strength is None else draw.strength(*strength)
+            yield Step(at=at, seconds=seconds, fault=fault, target=target, strength=drawn, survivable=survivable)
+
+    return plan
 
 
 def _rolling_restart(draw: Draw) -> Iterator[Step]:
@@ -109,51 +124,10 @@ def _rolling_upgrade(draw: Draw) -> Iterator[Step]:
         yield replace(step, fault="upgrade" if number < draw.nodes else "replace")
 
 
-def _replace_node(draw: Draw) -> Iterator[Step]:
-    for at, seconds in draw.rhythm(pause=(4.0, 5.0), lasts=(0.3, 0.8)):
-        yield Step(at=at, seconds=seconds, fault="replace", target="node")
-
-
-def _grow_and_shrink(draw: Draw) -> Iterator[Step]:
-    for at, seconds in draw.rhythm(pause=(7.0, 9.0), lasts=(2.0, 3.0)):
-        yield Step(at=at, seconds=seconds, fault="leave", target=draw.choice.choice(["minority", "follower"]))
-
-
 def _frozen_node(draw: Draw) -> Iterator[Step]:
     """Some pauses outlast the pings by which connections are given up."""
     for at, seconds in draw.rhythm(pause=(2.5, 3.5), lasts=(2.0, max(2.0, min(draw.end / 3, 20.0)))):
         yield Step(at=at, seconds=seconds, fault="pause", target=draw.choice.choice(["leader", "leader", "follower"]))
-
-
-def _kill_minority(draw: Draw) -> Iterator[Step]:
-    for at, seconds in draw.rhythm(pause=(3.0, 4.0), lasts=(2.0, 3.0)):
-        yield Step(at=at, seconds=seconds, fault="kill", target="minority")
-
-
-def _partition_leader(draw: Draw) -> Iterator[Step]:
-    for at, seconds in draw.rhythm(pause=(2.5, 3.5), lasts=(2.0, 3.5)):
-        fault = draw.choice.choice(["isolate", "isolate", "mute", "deaf", "half-open"])
-        yield Step(at=at, seconds=seconds, fault=fault, target="leader")
-
-
-def _flapping_links(draw: Draw) -> Iterator[Step]:
-    for at, seconds in draw.rhythm(pause=(2.5, 3.5), lasts=(3.0, 5.0)):
-        yield Step(
-            at=at, seconds=seconds, fault="flap", target="all", strength=draw.strength(0.2, 0.5), survivable=False
-        )
-
-
-def _unreliable(draw: Draw) -> Iterator[Step]:
-    for at, seconds in draw.rhythm(pause=(2.0, 3.0), lasts=(4.0, 6.0)):
-        yield Step(
-            at=at, seconds=seconds, fault="weather", target="all", strength=draw.strength(0.01, 0.05), survivable=False
-        )
-
-
-def _slow_disk(draw: Draw) -> Iterator[Step]:
-    for at, seconds in draw.rhythm(pause=(2.0, 2.5), lasts=(3.0, 4.0)):
-        target = draw.choice.choice(["leader", "follower", "minority"])
-        yield Step(at=at, seconds=seconds, fault="slow-disk", target=target, strength=draw.strength(0.03, 0.2))
 
 
 def _slow_follower(draw: Draw) -> Iterator[Step]:
@@ -163,11 +137,6 @@ def _slow_follower(draw: Draw) -> Iterator[Step]:
     for number, (at, seconds) in enumerate(draw.rhythm(pause=(2.0, 3.0), lasts=(3.0, 5.0))):
         fault = kinds[number % 3]
         yield Step(at=at, seconds=seconds, fault=fault, target="follower", strength=draw.strength(*bounds[fault]))
-
-
-def _snapshot_catch_up(draw: Draw) -> Iterator[Step]:
-    for at, seconds in draw.rhythm(pause=(3.0, 4.0), lasts=(4.0, 6.0)):
-        yield Step(at=at, seconds=seconds, fault=draw.choice.choice(["kill", "isolate"]), target="follower")
 
 
 def _clock_skew(draw: Draw) -> Iterator[Step]:
@@ -231,7 +200,7 @@ SCENARIOS = {
         Scenario(
             name="leader-churn",
             shows="The leader is killed again and again: another one takes over, and nothing acknowledged is lost.",
-            plan=_leader_churn,
+            plan=_in_turn(["kill"], ["leader"], pause=(2.0, 3.5), lasts=(1.0, 2.0)),
         ),
         Scenario(
             name="rolling-restart",
@@ -241,28 +210,38 @@ SCENARIOS = {
         Scenario(
             name="kill-minority",
             shows="As many nodes as may fail are killed at once, the leader among them: the rest goes on.",
-            plan=_kill_minority,
+            plan=_in_turn(["kill"], ["minority"], pause=(3.0, 4.0), lasts=(2.0, 3.0)),
         ),
         Scenario(
             name="partition-leader",
             shows="A leader that is cut off, in one direction or in both, answers nothing that is no longer true.",
-            plan=_partition_leader,
+            plan=_in_turn(
+                ["isolate", "isolate", "mute", "deaf", "half-open"], ["leader"], pause=(2.5, 3.5), lasts=(2.0, 3.5)
+            ),
         ),
         Scenario(
             name="flapping-links",
             shows="Links between nodes come and go; the cluster answers again soon after they stay.",
-            plan=_flapping_links,
+            plan=_in_turn(["flap"], ["all"], pause=(2.5, 3.5), lasts=(3.0, 5.0), strength=(0.2, 0.5), survivable=False),
         ),
         Scenario(
             name="unreliable",
             shows="Delays and resets on all links, the clients' too: operations are sent again, none is done twice.",
-            plan=_unreliable,
+            plan=_in_turn(
+                ["weather"], ["all"], pause=(2.0, 3.0), lasts=(4.0, 6.0), strength=(0.01, 0.05), survivable=False
+            ),
             needs_fronts=True,
         ),
         Scenario(
             name="slow-disk",
             shows="A slow disk costs time while it is the leader's, or a majority's, and never an answer.",
-            plan=_slow_disk,
+            plan=_in_turn(
+                ["slow-disk"],
+                ["leader", "follower", "minority"],
+                pause=(2.0, 2.5),
+                lasts=(3.0, 4.0),
+                strength=(0.03, 0.2),
+            ),
         ),
         Scenario(
             name="slow-follower",
@@ -272,7 +251,7 @@ SCENARIOS = {
         Scenario(
             name="snapshot-catch-up",
             shows="A follower comes back when the log it lacks is gone: it is brought up to date by a snapshot.",
-            plan=_snapshot_catch_up,
+            plan=_in_turn(["kill", "isolate"], ["follower"], pause=(3.0, 4.0), lasts=(4.0, 6.0)),
             snapshot_bytes=24 << 10,
             must_install=True,
         ),
@@ -289,13 +268,13 @@ SCENARIOS = {
         Scenario(
             name="replace-node",
             shows="A node is lost with its disk, again and again: a new member takes its place while clients go on.",
-            plan=_replace_node,
+            plan=_in_turn(["replace"], ["node"], pause=(4.0, 5.0), lasts=(0.3, 0.8)),
             snapshot_bytes=1 << 20,
         ),
         Scenario(
             name="grow-and-shrink",
             shows="Running nodes are removed, the leader too, and new ones added: the majority follows the members.",
-            plan=_grow_and_shrink,
+            plan=_in_turn(["leave"], ["minority", "follower"], pause=(7.0, 9.0), lasts=(2.0, 3.0)),
             snapshot_bytes=1 << 20,
         ),
         Scenario(

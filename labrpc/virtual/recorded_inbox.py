@@ -13,7 +13,6 @@ The file begins with a line of JSON (see `InboxHead`). Frames follow, each of wh
 from __future__ import annotations
 
 import hashlib
-import os
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -21,9 +20,10 @@ from typing import IO, Any, NamedTuple
 
 import msgspec
 
-from labrpc import frames
+from labrpc import frames, socket_messages
 from labrpc.code.project import Project
 from labrpc.errors import UsageError
+from labrpc.files import replacing
 from labrpc.virtual import interpreter_state, recursion_limit
 from labrpc.virtual.step_machine import Step, StepMachine, StepMachines
 
@@ -46,7 +46,6 @@ __all__ = [
 FORMAT = "raftlab-inbox"
 VERSION = 1
 
-_LENGTH_BYTES = 4
 _LONGEST_HEAD = 1 << 16
 
 _DEEDS = (frames.Call, frames.Answer, frames.Save, frames.Saved, frames.Apply, frames.Result)
@@ -159,13 +158,8 @@ def _read_head(path: Path, file: IO[bytes]) -> InboxHead:
 
 def _read_records(path: Path, file: IO[bytes]) -> Iterator[Born | Stepped | Ended]:
     count = 0
-    while True:
-        head = file.read(_LENGTH_BYTES)
-        size = int.from_bytes(head, "big")
-        data = file.read(size)
-        if len(head) < _LENGTH_BYTES or len(data) < size:
-            raise UsageError(f"{path} is cut short after {count} records")
-        if not size:
+    while (data := socket_messages.read(file)) is not None:
+        if not data:
             if file.read(1):
                 raise UsageError(f"{path} goes on after its end, which comes after {count} records")
             return
@@ -174,6 +168,7 @@ def _read_records(path: Path, file: IO[bytes]) -> Iterator[Born | Stepped | Ende
         except (msgspec.MsgspecError, UnicodeDecodeError) as error:
             raise UsageError(f"{path} has no record after {count} records: {error}") from None
         count += 1
+    raise UsageError(f"{path} is cut short after {count} records")
 
 
 # ------------------------------------------------------------------ recording
@@ -229,12 +224,9 @@ class RecordingMachines:
             OSError: the file cannot be written.
         """
         path.parent.mkdir(parents=True, exist_ok=True)
-        partial = path.with_name(f"{path.name}.{os.getpid()}")
-        with partial.open("wb") as file:
+        with replacing(path) as temporary, temporary.open("wb") as file:
             file.write(msgspec.json.encode(head) + b"\n")
-            for data in (*self.records, b""):
-                file.write(len(data).to_bytes(_LENGTH_BYTES, "big") + data)
-        partial.replace(path)
+            file.writelines(map(socket_messages.frame, (*self.records, b"")))
 
 
 class _RecordedMachine:

@@ -49,10 +49,6 @@ class Route:
             self.nodes[:] = dict.fromkeys([*others, *(member.address for member in members.members if member.address)])
             self._turn = itertools.cycle(tuple(self.nodes))
 
-    def next_node(self) -> str:
-        """The nodes one after the other, again and again."""
-        return next(self._turn)
-
     def turn_away(self, node: str) -> None:
         """Makes another node the target, if it is `node`."""
         while self.target == node:

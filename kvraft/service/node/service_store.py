@@ -12,6 +12,7 @@ from kvraft.rpc import Err, PutArgs, PutReply
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.store import Store
 from labrpc.errors import HarnessError
+from labrpc.socket_messages import Splitter, frame
 
 __all__ = ["KEYS_A_PIECE", "PIECE_CHARACTERS", "RESTORING", "ServiceStore", "parts_of"]
 
@@ -26,7 +27,6 @@ _PROGRESS = ""
 """While a backup is restored, this key, which no client can use, holds (the attempt, the number of its next part). So
 snapshots hold that too."""
 
-_LENGTH = 4
 _NOTHING = ("", 0)
 
 Watcher = Callable[[str, str, int, int], None]
@@ -34,11 +34,6 @@ Watcher = Callable[[str, str, int, int], None]
 
 _encode = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder(dict[str, tuple[str, int]]).decode
-
-
-def _piece(part: dict[str, tuple[str, int]]) -> bytes:
-    encoded = _encode(part)
-    return len(encoded).to_bytes(_LENGTH, "big") + encoded
 
 
 def parts_of(keys: Iterable[tuple[str, str, int]]) -> Iterator[Any]:
@@ -170,10 +165,10 @@ class ServiceStore(Store):
             part[key] = entry
             length += len(key) + len(entry[0])
             if len(part) == KEYS_A_PIECE or length >= PIECE_CHARACTERS:
-                yield _piece(part)
+                yield frame(_encode(part))
                 part, length = {}, 0
         if part:
-            yield _piece(part)
+            yield frame(_encode(part))
 
     async def load(self, pieces: Iterable[bytes], index: int) -> None:
         """Replaces the state by that of a snapshot, taken at `index`. Other tasks run in between.
@@ -184,26 +179,19 @@ class ServiceStore(Store):
             HarnessError: the snapshot is cut short.
         """
         entries: dict[str, tuple[str, int]] = {}
-        data = bytearray()
+        splitter = Splitter(most=1 << 32)  # a damaged length is left to the file's checksum
         rest = iter(pieces)
         for piece in rest:
-            data += piece
-            start = 0
-            while len(data) - start >= _LENGTH:
-                end = start + _LENGTH + int.from_bytes(data[start : start + _LENGTH], "big")
-                if len(data) < end:
-                    break
+            for part in splitter.feed(piece):
                 try:
-                    entries.update(_decode(data[start + _LENGTH : end]))
+                    entries.update(_decode(part))
                 except (msgspec.DecodeError, UnicodeDecodeError):
                     for _ in rest:  # at the end of a damaged file, its checksum raises the better error
                         pass
                     raise
-                start = end
                 await asyncio.sleep(0)
-            del data[:start]
-        if data:
-            raise HarnessError(f"a snapshot of the store ends inside a piece, with {len(data)} bytes of it")
+        if splitter.left:
+            raise HarnessError(f"a snapshot of the store ends inside a piece, with {splitter.left} bytes of it")
         self._entries, self.index = entries, index
         self._tell_all()
 

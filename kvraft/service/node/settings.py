@@ -13,7 +13,7 @@ import grpc
 from kvraft.service.consensus.timing import Timing
 from labrpc.errors import UsageError
 
-__all__ = ["Limits", "Settings", "Tls", "check_pem_files", "parse_peers", "read_token"]
+__all__ = ["Limits", "Settings", "Tls", "check_pem_files", "check_reads", "parse_peers", "read_token"]
 
 ADMITTED = "admitted"
 """The key of the metadata by which a node admits a client's stream. Other metadata may come before a refusal."""
@@ -158,8 +158,7 @@ class Settings:
     def __post_init__(self) -> None:
         if not 0 <= self.id < len(self.peers):
             raise UsageError(f"id {self.id} is not in 0..{len(self.peers) - 1}, the places in the list of peers")
-        if self.reads not in READS:
-            raise UsageError(f"reads must be one of {', '.join(READS)}, not {self.reads!r}")
+        check_reads(self.reads)
         for peer in self.dial:
             if isinstance(peer, int) and not 0 <= peer < len(self.peers):
                 raise UsageError(f"dial names peer {peer}, which is not in 0..{len(self.peers) - 1}")
@@ -192,6 +191,12 @@ class Settings:
     def log_folder(self) -> Path:
         """The folder in `data` that holds the log and its snapshots."""
         return self.data / "raft"
+
+
+def check_reads(reads: str) -> None:
+    """Raises: UsageError: `reads` is no way to answer gets."""
+    if reads not in READS:
+        raise UsageError(f"reads must be one of {', '.join(READS)}, not {reads!r}")
 
 
 def parse_peers(text: str) -> list[str]:

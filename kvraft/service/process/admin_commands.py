@@ -15,7 +15,7 @@ from kvraft.service.client.backup_file import writing_backup
 from kvraft.service.node.settings import parse_peers
 from kvraft.service.node.stopped_node import read_stopped_node
 from kvraft.service.process.exits import one_line_errors
-from kvraft.service.process.options import AsJson, Authority, Certificate, Key, Nodes, Timeout, TokenFile, connect
+from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, with_access
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
@@ -38,60 +38,30 @@ def register(app: typer.Typer) -> None:
         app.command()(command)
 
 
-def list_members(
-    nodes: Nodes,
-    timeout: Timeout = 10.0,
-    as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
-) -> None:
+@with_access
+def list_members(access: Access, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False) -> None:
     """Lists the members, as the leader knows them. Without a leader, use kvraft status."""
-    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with one_line_errors(), access.connect(nodes, timeout) as client:
         _show(client.change_members(), as_json)
 
 
-def add(
-    address: Address,
-    nodes: Nodes,
-    timeout: Timeout = 10.0,
-    as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
-) -> None:
+@with_access
+def add(access: Access, address: Address, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False) -> None:
     """Adds a node, and says how to start it. It votes once it has caught up."""
-    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with one_line_errors(), access.connect(nodes, timeout) as client:
         _add(client, None, address, as_json)
 
 
-def remove(
-    id: Id,
-    nodes: Nodes,
-    timeout: Timeout = 10.0,
-    as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
-) -> None:
+@with_access
+def remove(access: Access, id: Id, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False) -> None:
     """Removes a node for good. If it runs, it hands over if it leads, and ends."""
-    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with one_line_errors(), access.connect(nodes, timeout) as client:
         _show(client.change_members(remove=id), as_json)
 
 
+@with_access
 def replace(
-    id: Id,
-    address: Address,
-    nodes: Nodes,
-    timeout: Timeout = 10.0,
-    as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
+    access: Access, id: Id, address: Address, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False
 ) -> None:
     """Removes a node that is lost, adds a new one, and says how to start that.
 
@@ -100,19 +70,17 @@ def replace(
 
         kvraft member replace 2 c:7000
     """
-    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with one_line_errors(), access.connect(nodes, timeout) as client:
         _add(client, id, address, as_json)
 
 
+@with_access
 def backup(
+    access: Access,
     file: File,
     nodes: Nodes = "",
     timeout: Timeout = 10.0,
     as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
     data: Annotated[
         Path | None, typer.Option(help="Read this directory of a stopped node instead of asking the cluster.")
     ] = None,
@@ -131,7 +99,7 @@ def backup(
             return
         if not nodes:
             raise UsageError("give --nodes (or KVRAFT_NODES), or --data with the directory of a stopped node")
-        with connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+        with access.connect(nodes, timeout) as client:
             try:
                 keys = client.backup(file)
             except Unavailable as error:
@@ -139,18 +107,10 @@ def backup(
     print(json.dumps({"file": str(file), "keys": keys}) if as_json else f"keys saved in {file}: {keys:,}")
 
 
-def restore(
-    file: File,
-    nodes: Nodes,
-    timeout: Timeout = 10.0,
-    as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
-) -> None:
+@with_access
+def restore(access: Access, file: File, nodes: Nodes, timeout: Timeout = 10.0, as_json: AsJson = False) -> None:
     """Puts a backup into a running cluster that is empty. Clients wait until all of it is there."""
-    with one_line_errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with one_line_errors(), access.connect(nodes, timeout) as client:
         keys = client.restore(file)
     print(json.dumps({"file": str(file), "keys": keys}) if as_json else f"keys restored from {file}: {keys:,}")
 

@@ -20,14 +20,14 @@ from rich.live import Live
 from rich.text import Text
 
 from kvraft.service.client import Client
-from kvraft.service.node.settings import READS
+from kvraft.service.node.settings import check_reads
 from kvraft.service.process.display import status_lines, status_table
-from kvraft.service.process.signals import stopped_by_signals
+from kvraft.service.process.signals import stopped_by_signals, wait_or_kill
 from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import temporary_folder
 from labrpc.errors import UsageError
 
-__all__ = ["START_SECONDS", "ending_of", "free_ports", "node_ports", "node_processes", "run_cluster"]
+__all__ = ["START_SECONDS", "ending_of", "free_ports", "last_words", "node_ports", "node_processes", "run_cluster"]
 
 REFRESH_SECONDS = 0.5
 PLAIN_SECONDS = 2.0
@@ -53,8 +53,7 @@ def run_cluster(
     Raises:
         UsageError: `data` holds a cluster of another size, or cannot be created; a port is invalid or taken.
     """
-    if reads not in READS:
-        raise UsageError(f"reads must be one of {', '.join(READS)}, not {reads!r}")
+    check_reads(reads)
     metrics_ports = range(metrics_port, metrics_port + nodes) if metrics_port else range(0)
     _check_ports(metrics_ports)
     stop = threading.Event()
@@ -87,8 +86,13 @@ def ending_of(number: int, process: subprocess.Popen[bytes], folder: Path) -> st
     """Says why a node of `node_processes` has ended: by a signal, or as the last line of its log says."""
     if process.returncode < 0:
         return f"node {number} has ended: signal {-process.returncode} has killed it"
-    log = (folder / f"node-{number}.log").read_text(errors="replace").strip().splitlines()
-    return f"node {number} has ended: {log[-1] if log else 'its log is empty'}"
+    return f"node {number} has ended: {last_words(number, folder)}"
+
+
+def last_words(number: int, folder: Path) -> str:
+    """The last line of a node's log."""
+    lines = (folder / f"node-{number}.log").read_text(errors="replace").strip().splitlines()
+    return lines[-1] if lines else "its log is empty"
 
 
 def _check_ports(ports: range) -> None:
@@ -161,15 +165,11 @@ def node_processes(
         yield processes
     finally:
         for process in processes:
-            if process.poll() is None:
-                process.send_signal(signal.SIGTERM)
-        deadline = time.monotonic() + STOP_SECONDS
+            process.terminate()
+        wait_or_kill(processes, STOP_SECONDS)
         for process in processes:
-            try:
-                process.communicate(timeout=max(deadline - time.monotonic(), 0.1))  # also closes its input
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+            assert process.stdin is not None
+            process.stdin.close()
 
 
 def _show(

@@ -24,7 +24,8 @@ from kvraft.service.process.event_loop import run
 from kvraft.service.process.exits import DONE, NOT_DONE
 from kvraft.service.process.exits import one_line_errors as _errors
 from kvraft.service.process.joining import join as ask_to_join
-from kvraft.service.process.options import AsJson, Authority, Certificate, Key, Nodes, Timeout, TokenFile, connect
+from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, with_access
+from kvraft.service.process.serve import log_to_stderr
 from kvraft.service.process.serve import serve as serve_node
 from kvraft.service.process.signals import end_with_stdin
 from kvraft.service.process.survey import Survey
@@ -65,7 +66,9 @@ def register(app: typer.Typer) -> None:
         app.command(cls=_TakesText if command in (get, put, watch) else None)(command)
 
 
+@with_access
 def serve(
+    access: Access,
     id: Annotated[
         int,
         typer.Option(
@@ -105,10 +108,6 @@ def serve(
             help="How gets are answered: index asks a majority, lease relies on the clocks' speed, log adds an entry."
         ),
     ] = "index",
-    token_file: TokenFile = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
-    tls_ca: Authority = None,
     max_key: Annotated[int, typer.Option(help="Most bytes of a key.")] = Limits.key_bytes,
     max_value: Annotated[int, typer.Option(help="Most bytes of a value.")] = Limits.value_bytes,
     max_message: Annotated[int, typer.Option(help="Most bytes of a client's message.")] = Limits.message_bytes,
@@ -146,13 +145,13 @@ def serve(
     Exit codes: 0 ended by a signal, or removed; 1 failed: a full disk, damaged
     data; 2 misuse: a taken port, another node's data.
     """
-    _log(verbose)
+    log_to_stderr(verbose=verbose)
     if attached:
         end_with_stdin()
     with _errors():
         if (peers is None) == (join is None):
             raise UsageError("give either --peers, for a node that the cluster begins with, or --join, for a later one")
-        token, tls = read_token(token_file), _tls(tls_cert, tls_key, tls_ca)
+        token, tls = read_token(access.token_file), _tls(access.tls_cert, access.tls_key, access.tls_ca)
         addresses, founders = parse_peers(peers or join or ""), 0
         if join is not None:
             addresses, founders = run(ask_to_join(id, addresses, data, cluster_name, token, tls))
@@ -205,20 +204,18 @@ def cluster(
     raise typer.Exit(code)
 
 
+@with_access
 def get(
+    access: Access,
     key: Annotated[str, typer.Argument(help="The key.", show_default=False)],
     nodes: Nodes,
     reads: Annotated[str | None, typer.Option(help="index, lease or log; default: as the nodes were started.")] = None,
     raw: Annotated[bool, typer.Option("--raw", help="Print no line end after the value.")] = False,
     timeout: Timeout = 10.0,
     as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
 ) -> None:
     """Prints the value of a key, and on stderr its version. Exit code 3: there is no such key."""
-    with _errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with _errors(), access.connect(nodes, timeout) as client:
         value, version, err = client.get(key, reads=reads)
         if as_json:
             _write(json.dumps({"key": key, "value": value, "version": version, "err": err.value}) + "\n")
@@ -230,7 +227,9 @@ def get(
     raise typer.Exit(DONE if err is Err.OK else NOT_DONE)
 
 
+@with_access
 def put(
+    access: Access,
     key: Annotated[str, typer.Argument(help="The key.", show_default=False)],
     nodes: Nodes,
     value: Annotated[
@@ -243,10 +242,6 @@ def put(
     ] = None,
     timeout: Timeout = 10.0,
     as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
 ) -> None:
     """Sets a key, if it has the expected version.
 
@@ -254,7 +249,7 @@ def put(
     (NO_KEY), or an answer was lost, so that the put may have been done or not
     (MAYBE).
     """
-    with _errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with _errors(), access.connect(nodes, timeout) as client:
         err, new_version = _put(client, key, _value(value, file), version)
     if as_json:
         print(json.dumps({"key": key, "version": new_version if err is Err.OK else None, "err": err.value}))
@@ -286,7 +281,9 @@ def _put(client: Client, key: str, value: str, version: int | None) -> tuple[Err
         # Another client was quicker: read the new version.
 
 
+@with_access
 def watch(
+    access: Access,
     key: Annotated[
         str, typer.Argument(help="The key, or with --prefix the beginning of the keys.", show_default=False)
     ],
@@ -297,17 +294,13 @@ def watch(
         float | None, typer.Option(min=0, help="Fail once no node has served the watch for so many seconds.")
     ] = None,
     as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
 ) -> None:
     """Prints the value of a key, and each new one, until Ctrl-C.
 
     It leaves a node that is cut off or lags behind. While it finds no other, it says so on stderr and tries on.
     """
     logging.basicConfig(format="kvraft: %(message)s")
-    with _errors(), connect(nodes, 10.0, token_file, tls_ca, tls_cert, tls_key) as client:
+    with _errors(), access.connect(nodes, 10.0) as client:
         for batch in client.watch_batches(key, prefix=prefix, timeout=timeout):
             lines = [
                 json.dumps(event._asdict()) if as_json else f"{event.key} = {event.value} (version {event.version})"
@@ -318,14 +311,8 @@ def watch(
                 break
 
 
-def status(
-    nodes: Nodes,
-    as_json: AsJson = False,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
-) -> None:
+@with_access
+def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
     """Shows the role, term, log and counts of every member.
 
     Exit code 1: clients are not served, because no node leads, the leader has no majority, or a restore has not ended.
@@ -333,7 +320,7 @@ def status(
     from google.protobuf.json_format import MessageToDict
     from rich.console import Console
 
-    with _errors(), connect(nodes, STATUS_SECONDS, token_file, tls_ca, tls_cert, tls_key) as client:
+    with _errors(), access.connect(nodes, STATUS_SECONDS) as client:
         survey = Survey(client, parse_peers(nodes), STATUS_SECONDS)
         if as_json:
             numbers = {row.address: row.id for row in survey.rows}
@@ -353,17 +340,15 @@ def status(
             raise Unavailable(survey.problem)
 
 
+@with_access
 def transfer(
+    access: Access,
     to: Annotated[int, typer.Argument(min=0, help="Number of the node that is to lead.", show_default=False)],
     nodes: Nodes,
     timeout: Timeout = 10.0,
-    token_file: TokenFile = None,
-    tls_ca: Authority = None,
-    tls_cert: Certificate = None,
-    tls_key: Key = None,
 ) -> None:
     """Has the leader hand over to another node, and waits until that node leads. Exit code 1: it does not."""
-    with _errors(), connect(nodes, timeout, token_file, tls_ca, tls_cert, tls_key) as client:
+    with _errors(), access.connect(nodes, timeout) as client:
         deadline, ask_at, done = time.monotonic() + timeout, 0.0, f"node {to} leads already"
         while not (survey := Survey(client, parse_peers(nodes), STATUS_SECONDS)).leads(to):
             leader, now = survey.leader, time.monotonic()
@@ -438,14 +423,3 @@ def _dial(options: list[str]) -> dict[int | str, str]:
             raise UsageError(f"--dial {option!r}: write ID=host:port")
         dial[int(peer) if peer.isdigit() else peer] = parse_peers(address)[0]
     return dial
-
-
-def _log(verbose: bool) -> None:
-    logging.basicConfig(
-        level=logging.DEBUG if verbose else logging.INFO,
-        format="%(asctime)s.%(msecs)03d %(levelname)s %(message)s",
-        datefmt="%Y-%m-%dT%H:%M:%S",
-        stream=sys.stderr,
-    )
-    if not verbose:
-        logging.getLogger("asyncio").setLevel(logging.WARNING)

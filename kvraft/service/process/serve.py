@@ -18,9 +18,20 @@ from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
 from labrpc.files import Files, RealFiles
 
-__all__ = ["serve"]
+__all__ = ["log_to_stderr", "serve"]
 
 log = logging.getLogger("kvraft")
+
+
+def log_to_stderr(*, verbose: bool = False) -> None:
+    """Sets up the log of a node's process."""
+    logging.basicConfig(
+        level=logging.DEBUG if verbose else logging.INFO,
+        format="%(asctime)s.%(msecs)03d %(levelname)s %(message)s",
+        datefmt="%Y-%m-%dT%H:%M:%S",
+    )
+    if not verbose:
+        logging.getLogger("asyncio").setLevel(logging.WARNING)
 
 
 async def serve(

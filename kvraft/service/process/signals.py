@@ -5,11 +5,13 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
+import subprocess
 import threading
-from collections.abc import Iterator
+import time
+from collections.abc import Iterable, Iterator
 from typing import Any
 
-__all__ = ["end_with_stdin", "stopped_by_signals"]
+__all__ = ["end_with_stdin", "stopped_by_signals", "wait_or_kill"]
 
 
 @contextlib.contextmanager
@@ -36,6 +38,17 @@ def stopped_by_signals(stop: threading.Event) -> Iterator[None]:
     finally:
         for number, handler in before.items():
             signal.signal(number, handler)
+
+
+def wait_or_kill(processes: Iterable[subprocess.Popen[bytes]], seconds: float) -> None:
+    """Waits for processes that were told to end, and kills those that still run after `seconds`."""
+    deadline = time.monotonic() + seconds
+    for process in processes:
+        try:
+            process.wait(max(deadline - time.monotonic(), 0.1))
+        except subprocess.TimeoutExpired:
+            process.kill()
+            process.wait()
 
 
 def end_with_stdin() -> None:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
+import io
 import random
 import socket
 import threading
 
 import pytest
 
-from labrpc.socket_messages import Splitter, frame, receive, send
+from labrpc.socket_messages import Splitter, frame, read, read_async, receive, send
 
 MESSAGES = [b"", b"a", b"bc" * 1000, b"", b"\x00" * 5, b"d" * 70_000]
 
@@ -56,3 +58,26 @@ def test_question_and_answer_over_a_socket():
     assert receive(ours) is None
     thread.join()
     ours.close()
+
+
+def from_a_file(stream: bytes) -> list[bytes]:
+    file = io.BytesIO(stream)
+    return list(iter(lambda: read(file), None))
+
+
+def from_an_event_loop(stream: bytes) -> list[bytes]:
+    async def all_of() -> list[bytes]:
+        reader, found = asyncio.StreamReader(), []
+        reader.feed_data(stream)
+        reader.feed_eof()
+        while (message := await read_async(reader.readexactly)) is not None:
+            found.append(message)
+        return found
+
+    return asyncio.run(all_of())
+
+
+@pytest.mark.parametrize("messages_in", [from_a_file, from_an_event_loop])
+@pytest.mark.parametrize("rest", [b"", b"\0\0", frame(b"cut short")[:-1]], ids=["whole", "in a length", "in a message"])
+def test_reading_gives_the_whole_messages_and_then_none(messages_in, rest):
+    assert messages_in(b"".join(map(frame, MESSAGES)) + rest) == MESSAGES

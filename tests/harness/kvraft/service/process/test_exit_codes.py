@@ -88,7 +88,7 @@ def test_status_and_transfer_need_only_one_address_and_tell_of_a_dead_node(local
 def test_a_transfer_that_is_begun_and_not_completed_fails(monkeypatch):
     client = client_of({address: status(number) for number, address in enumerate(PEERS)})
     client.__enter__.return_value = client
-    monkeypatch.setattr("kvraft.service.process.commands.connect", lambda *options: client)
+    monkeypatch.setattr("kvraft.service.process.options.Access.connect", lambda *options: client)
     done = kvraft("transfer", "1", "--timeout", "0.3", "--nodes", "a:1")
     assert (done.returncode, done.stdout) == (1, "")
 
