@@ -7,14 +7,16 @@ The supervisor, which is this process, never executes the submission. docs/sandb
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
+
+from msgspec.structs import asdict
 
 from labrpc.errors import HarnessError, UsageError
 from labrpc.sandbox.confinement import PROTECTIONS
 from labrpc.virtual.untrusted_child import Bounds, harmless
 from tester.attempts.attempt import attempt
 from tester.attempts.graded import graded_test
+from tester.attempts.result import Result
 from tester.run import Options, Run, protections
 
 __all__ = ["Verdict", "require_protections", "sandboxed_run"]
@@ -22,22 +24,17 @@ __all__ = ["Verdict", "require_protections", "sandboxed_run"]
 _LONGEST = 1_000
 
 
-@dataclass(frozen=True)
-class Verdict:
-    """How a run ended.
+class Verdict(Result, frozen=True):
+    """How a run ended, with texts that are safe to print.
 
     Attributes:
         text: one sentence, "" of a run that passed.
         detail: what there is beside it: a traceback, a list of threads.
-        journal_hash: of the run.
-        virtual_s: seconds of the run's own time.
     """
 
     passed: bool
     text: str
     detail: str
-    journal_hash: str
-    virtual_s: float
 
 
 def require_protections() -> None:
@@ -69,12 +66,11 @@ def sandboxed_run(
         require_protections()
     options = Options(servers="processes", sandbox=True, solution=solution, bounds=bounds or Bounds())
     with attempt(graded_test(test), Run(seed, options)) as made:
-        run, error = made.run, made.error
+        error = made.error
         if isinstance(error, HarnessError):
             raise error
-        virtual_s = max((cluster.now for cluster in run.clusters), default=0.0)
         detail = str(getattr(error, "detail", ""))
-        return Verdict(error is None, _sentence(error), detail, run.journal_hash, virtual_s)
+        return Verdict(error is None, _sentence(error), detail, **asdict(Result.of(made)))
 
 
 def _sentence(error: Exception | None) -> str:

@@ -55,7 +55,7 @@ class KeptRun:
         if self.failure is None:
             return ""
         when = datetime.fromtimestamp(self.journal.stat().st_mtime)
-        return clipped(f"{self.title}, {when:%Y-%m-%d %H:%M}: {' '.join(self.failure.verdict.split())}")
+        return clipped(f"{self.title}, {when:%Y-%m-%d %H:%M}: {' '.join(self.failure.text.split())}")
 
 
 def find_run(name: str | None, root: Path) -> KeptRun:

@@ -24,7 +24,10 @@ from pathlib import Path
 import msgspec
 
 from labrpc.errors import UsageError
+from labrpc.verdict import Verdict
+from tester.attempts.result import storable
 from tester.failures.evidence import JOURNAL, Evidence
+from tester.old_verdicts import read_old_verdict
 from tester.stored_files import load
 
 __all__ = ["FOLDER", "JOURNAL", "MOST_KEPT", "Failure", "Kept", "failure_in", "keep", "kept"]
@@ -36,16 +39,26 @@ MOST_KEPT = 100
 
 
 class Failure(msgspec.Struct, kw_only=True, frozen=True):
-    """One failing run, as in failure.json."""
+    """One failing run, as in failure.json.
+
+    Attributes:
+        text: the verdict's sentence.
+        details: the whole verdict. Files of earlier versions have only the sentence.
+    """
 
     test: str
     seed: int
-    verdict: str
+    text: str = msgspec.field(name="verdict")
     virtual_seconds: float
     journal_hash: str
     replay: str
     is_shrunk: bool = False
     version: int = 1
+    details: Verdict | None = None
+
+    @property
+    def verdict(self) -> Verdict:
+        return self.details or read_old_verdict(self.text)
 
     @property
     def name(self) -> str:
@@ -79,14 +92,17 @@ def keep(
     Raises:
         OSError: it cannot be written.
     """
+    assert evidence.error is not None
+    verdict = storable(Verdict.of(evidence.error), text=str(evidence.verdict))
     failure = Failure(
         test=evidence.test,
         seed=evidence.run.seed,
-        verdict=evidence.verdict,
+        text=verdict.text,
         virtual_seconds=evidence.seconds,
         journal_hash=evidence.run.journal_hash,
         replay=evidence.replay,
         is_shrunk=is_shrunk,
+        details=verdict,
     )
     folder = root / FOLDER / failure.name
     shutil.rmtree(folder, ignore_errors=True)
@@ -151,6 +167,6 @@ def _index(failures: list[Kept]) -> str:
         failure = each.failure
         rows.append(
             f"<li><p><b>{html.escape(failure.test)}</b>, seed {failure.seed}, at {failure.virtual_seconds:.3f} s: "
-            f"{links}</p><p>{html.escape(failure.verdict)}</p><p><code>{html.escape(failure.replay)}</code></p></li>"
+            f"{links}</p><p>{html.escape(failure.text)}</p><p><code>{html.escape(failure.replay)}</code></p></li>"
         )
     return _PAGE.format(rows="\n".join(rows))

@@ -1,92 +1,38 @@
 """When two failures count as the same one, and how many failures of each kind there are.
 
-Two failures are alike if their exceptions have the same type and their verdicts the same words, whatever the numbers:
-
-    server 1 voted for 1 and for 6 in term 2 (§5.2: …) at 0.870 s
-    server A voted for A and for B in term # (§5.2: …) at # s
-
-Servers and clients are renamed in the order in which the verdict names them, so it still matters which of them did
-what. What follows a semicolon does not count: these are further facts, which differ from run to run. Numbers that name
-a rule or a place in the code are kept: sections, figures, `raft/raft.py:212`.
-
+Two failures are alike if their verdicts have the same `Verdict.kind`: they break one rule, at one place in the code.
 Of many failing runs of a test, the first of each kind is reported in full, and the others are counted.
 """
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from tester.failures.evidence import verdict
+import msgspec
+
+from labrpc.verdict import Verdict
 from tester.terminal_excerpt import clipped
 
-__all__ = [
-    "FailedRun",
-    "Kind",
-    "Likeness",
-    "alike",
-    "likeness",
-    "pattern",
-    "reported",
-    "summary",
-    "tell_apart",
-    "test_of",
-    "told_apart",
-]
+__all__ = ["FailedRun", "Kind", "alike", "reported", "summary", "tell_apart", "test_of", "told_apart"]
 
 F = TypeVar("F")
-
-Likeness = tuple[str, str]
-"""(type of the exception, its verdict without numbers)."""
-
-_NOT_LINEARIZABLE = "the history is not linearizable"
-
-_TOKEN = re.compile(
-    r"(?P<kept>§[\d.]+|Fig(?:ure|\.) ?\d+|[\w./-]+\.py:\d+)"
-    r"|(?P<list>(?<=\[)\d+(?=\])|\d+(?:(?:, | and )\d+)+)"
-    r"|(?P<who>\b(?:server|clerk|candidate|for|granted) )(?P<number>\d+)\b"
-    r"|(?P<text>'[^']*'|\"[^\"]*\")"
-    r"|(?P<other>\d+(?:\.\d+)?)"
-)
 
 _SEEDS_SHOWN = 6
 
 
-def likeness(error: BaseException) -> Likeness:
-    """What `error` has in common with every failure that counts as the same."""
-    return type(error).__name__, pattern(verdict(error))
-
-
-def pattern(text: str) -> str:
-    """A verdict without its numbers: equal for failures that are alike, as far as their texts tell."""
-    names: dict[str, str] = {}
-
-    def abstract(match: re.Match[str]) -> str:
-        if match["kept"]:
-            return match["kept"]
-        if match["list"]:
-            return "#…"
-        if match["number"]:
-            return match["who"] + names.setdefault(match["number"], chr(ord("A") + len(names)))
-        return "'…'" if match["text"] else "#"
-
-    if text.startswith(_NOT_LINEARIZABLE):  # the explanation that follows is different for every history
-        text = _NOT_LINEARIZABLE
-    return _TOKEN.sub(abstract, text.partition("; ")[0])
-
-
-def alike(failures: Iterable[F], verdict_of: Callable[[F], str]) -> list[tuple[str, list[F]]]:
-    """Groups failures by kind: [(pattern, failures of that kind in their given order)].
+def alike(failures: Iterable[F], verdict_of: Callable[[F], Verdict | None]) -> list[list[F]]:
+    """Groups failures by kind, each kind in their given order.
 
     The most frequent kind comes first. Of equally frequent kinds, the one that occurred first does.
     """
-    kinds: dict[str, list[F]] = {}
+    kinds: dict[object, list[F]] = {}
     for failure in failures:
-        kinds.setdefault(pattern(verdict_of(failure)), []).append(failure)
-    return sorted(kinds.items(), key=lambda kind: -len(kind[1]))
+        verdict = verdict_of(failure)
+        kinds.setdefault(verdict and verdict.kind, []).append(failure)
+    return sorted(kinds.values(), key=len, reverse=True)
 
 
 # ------------------------------------------------------------------ many runs of one test
@@ -103,7 +49,7 @@ class FailedRun:
 
     test: str
     seed: str
-    verdict: str
+    verdict: Verdict
     source: Any
 
 
@@ -116,7 +62,7 @@ class Kind:
     def lines(self) -> Iterator[str]:
         """How many there are, with the first one's verdict; and their seeds."""
         count = len(self.runs)
-        verdict = clipped(" ".join(self.runs[0].verdict.split()))
+        verdict = clipped(" ".join(self.runs[0].verdict.text.split()))
         yield f"{count:6} {'run: ' if count == 1 else 'runs:'} {verdict}"
         more = count - _SEEDS_SHOWN
         rest = f" and {more} more" if more > 0 else ""
@@ -134,8 +80,9 @@ def reported(reports: Iterable[Any]) -> list[FailedRun]:
     runs = []
     for report in reports:
         properties = dict(getattr(report, "user_properties", ()))
-        if "verdict" in properties:
-            runs.append(FailedRun(test_of(report), properties["seed"], properties["verdict"], report))
+        if "details" in properties:
+            verdict = msgspec.json.decode(properties["details"], type=Verdict)
+            runs.append(FailedRun(test_of(report), properties["seed"], verdict, report))
     return sorted(runs, key=lambda run: int(run.seed))
 
 
@@ -144,7 +91,7 @@ def tell_apart(runs: Iterable[FailedRun]) -> dict[str, list[Kind]]:
     failures: dict[str, list[FailedRun]] = {}
     for run in runs:
         failures.setdefault(run.test, []).append(run)
-    return {test: [Kind(same) for _, same in alike(runs, lambda run: run.verdict)] for test, runs in failures.items()}
+    return {test: [Kind(same) for same in alike(runs, lambda run: run.verdict)] for test, runs in failures.items()}
 
 
 def told_apart(kinds: Sequence[Kind]) -> str:

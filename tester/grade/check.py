@@ -131,7 +131,7 @@ def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) ->
         out.print(Text(f"  {part.tests[0].sentence}", style="red"), soft_wrap=True)
         return
     firsts = [_first(test) for test in part.tests if test.counted or not test.never_starts]
-    verdicts = {first.verdict for first in firsts if first is not None}
+    verdicts = {str(first.verdict) for first in firsts if first is not None}
     if (
         len(part.tests) > 1 and None not in firsts and len(verdicts) == 1
     ):  # for instance, since none of the part is written yet

@@ -86,7 +86,8 @@ def _message(test: TestScore) -> str:
     if not test.failed:
         return test.sentence
     first = test.failed[0]
-    verdict = harmless(first.verdict, len(first.verdict)).encode()
+    text = str(first.verdict)
+    verdict = harmless(text, len(text)).encode()
     cut = verdict[:_MOST_VERDICT].decode("utf-8", "ignore") + ("…" if len(verdict) > _MOST_VERDICT else "")
     return f"{cut}; {replay_command(test.rule.test, first.job.seed)}"
 

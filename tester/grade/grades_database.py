@@ -26,8 +26,10 @@ from typing import Any
 import msgspec
 
 from labrpc.errors import HarnessError, UsageError
+from labrpc.verdict import Verdict
 from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
 from tester.grade.submission_names import safe_name
+from tester.old_verdicts import read_old_verdict
 
 __all__ = ["EXPLAINED", "FILE", "Store"]
 
@@ -53,11 +55,15 @@ CREATE INDEX IF NOT EXISTS plan_of_submission ON plan (digest, test, run);
 CREATE TABLE IF NOT EXISTS outcomes (
     digest TEXT, suite TEXT, test TEXT, run INTEGER, seed INTEGER, part TEXT NOT NULL, status TEXT NOT NULL,
     verdict TEXT NOT NULL, journal_hash TEXT NOT NULL, virtual_s REAL NOT NULL, cpu_s REAL NOT NULL,
-    attempts INTEGER NOT NULL, PRIMARY KEY (digest, suite, test, run, seed)) WITHOUT ROWID;
+    attempts INTEGER NOT NULL, details TEXT NOT NULL DEFAULT '',
+    PRIMARY KEY (digest, suite, test, run, seed)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS artefacts (
     digest TEXT, suite TEXT, test TEXT, run INTEGER, seed INTEGER, name TEXT, data BLOB NOT NULL,
     PRIMARY KEY (digest, suite, test, run, seed, name));
 """
+
+_ADDED_COLUMNS = {"submissions": "handed_in", "outcomes": "details"}
+"""The file of an earlier version may lack these. `details` is the verdict in JSON; `verdict` is only its text."""
 
 _KEY = "digest = ? AND suite = ? AND test = ? AND run = ? AND seed = ?"
 
@@ -77,8 +83,9 @@ class Store:
         try:
             self._db = _connect(self.path)
             self._db.executescript(_TABLES)
-            if "handed_in" not in {row[1] for row in self._db.execute("PRAGMA table_info(submissions)")}:
-                self._db.execute("ALTER TABLE submissions ADD COLUMN handed_in TEXT NOT NULL DEFAULT ''")
+            for table, column in _ADDED_COLUMNS.items():
+                if column not in {row[1] for row in self._db.execute(f"PRAGMA table_info({table})")}:
+                    self._db.execute(f"ALTER TABLE {table} ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")
             if self.fact("format", str(_FORMAT)) != str(_FORMAT):
                 raise UsageError(
                     f"{self.path} was written by another version of this program; name another folder with --out"
@@ -268,13 +275,14 @@ class Store:
         Raises:
             UsageError: the file cannot be written.
         """
-        job = outcome.job
+        job, verdict = outcome.job, outcome.verdict
         key = self._key(job)
+        text, details = (verdict.text, msgspec.json.encode(verdict).decode()) if verdict else ("", "")
         with self._transaction():
             self._db.execute(
-                "INSERT OR REPLACE INTO outcomes VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                (*key, job.part, outcome.status.value, outcome.verdict, outcome.journal_hash, outcome.virtual_s,
-                 outcome.cpu_s, outcome.attempts),
+                "INSERT OR REPLACE INTO outcomes VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                (*key, job.part, outcome.status.value, text, outcome.journal_hash, outcome.virtual_s,
+                 outcome.cpu_s, outcome.attempts, details),
             )  # fmt: skip
             self._db.execute(f"DELETE FROM artefacts WHERE {_KEY}", key)
             self._db.executemany(
@@ -305,12 +313,16 @@ class Store:
     def outcomes(self, digest: str) -> list[Outcome]:
         """The outcomes of a submission's planned jobs, in the order of the plan, without artefacts."""
         rows = self._db.execute(
-            "SELECT plan.digest, plan.part, plan.test, plan.run, plan.seed, status, verdict, journal_hash, virtual_s, "
-            "cpu_s, attempts FROM plan JOIN outcomes USING (digest, suite, test, run, seed) "
+            "SELECT plan.digest, plan.part, plan.test, plan.run, plan.seed, status, attempts, verdict, details, "
+            "journal_hash, virtual_s, cpu_s FROM plan JOIN outcomes USING (digest, suite, test, run, seed) "
             "WHERE plan.digest = ? ORDER BY place",
             (digest,),
         )
-        return [Outcome(Job(*row[:5]), Status(row[5]), *row[6:]) for row in rows]
+        return [
+            Outcome(Job(*job), Status(status), attempts, verdict=_verdict(text, details), journal_hash=journal_hash,
+                    virtual_s=virtual_s, cpu_s=cpu_s)
+            for *job, status, attempts, text, details, journal_hash, virtual_s, cpu_s in rows
+        ]  # fmt: skip
 
     def artefacts(self, job: Job) -> dict[str, bytes]:
         """File name -> content; empty unless `job` is one of the `EXPLAINED` lowest failing runs of its test."""
@@ -376,14 +388,17 @@ def _lock(out: Path) -> Any:
     return file
 
 
+def _verdict(text: str, details: str) -> Verdict | None:
+    if details:
+        return msgspec.json.decode(details, type=Verdict)
+    return read_old_verdict(text) if text else None
+
+
 def _row_of(each: Submission | Refusal) -> tuple[Any, ...]:
     if isinstance(each, Refusal):
         return each.original, None, each.reason, "[]", "[]", 0.0, each.handed_in
-    return each.original, each.digest, None, _json(each.notes), _json(each.left_out), each.days_late, each.handed_in
-
-
-def _json(texts: Sequence[str]) -> str:
-    return json.dumps(list(texts))
+    notes, left_out = json.dumps(each.notes), json.dumps(each.left_out)
+    return each.original, each.digest, None, notes, left_out, each.days_late, each.handed_in
 
 
 def _kind(before: str, now: str) -> str:

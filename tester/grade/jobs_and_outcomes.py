@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import StrEnum
+
+from tester.attempts.result import Result
 
 __all__ = ["Job", "Outcome", "Refusal", "Status", "Submission"]
 
@@ -78,26 +80,13 @@ class Status(StrEnum):
     """The harness failed, twice. The run does not count until it has been repeated."""
 
 
-@dataclass(frozen=True)
-class Outcome:
-    """The result of a job.
+class Outcome(Result, frozen=True):
+    """The result of a job as it counts. Unless it has passed, its verdict says why.
 
     Attributes:
-        verdict: one sentence; "" if the run passed.
-        journal_hash: a hash of the run's journal, the same on every machine; "" if there is no journal.
-        virtual_s: the run's length in virtual time, in seconds.
-        cpu_s: CPU time in seconds. It differs between machines, so results do not contain it.
-        wall_s: how long the worker was busy with it, in seconds. It is not stored.
         attempts: 2 if the first attempt failed for a reason outside the run.
-        artefacts: file name -> content, for a failing run: `report.txt`, `timeline.html`.
     """
 
     job: Job
     status: Status
-    verdict: str = ""
-    journal_hash: str = ""
-    virtual_s: float = 0.0
-    cpu_s: float = 0.0
     attempts: int = 1
-    artefacts: Mapping[str, bytes] = field(default_factory=dict)
-    wall_s: float = field(default=0.0, compare=False)

@@ -8,8 +8,9 @@ that was made needlessly, beside the run that decided, changes nothing.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
+
+from labrpc.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
 
 from tester.grade.course_rules import TestRule
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status
@@ -21,10 +22,6 @@ TRIES = 3
 
 _FIRST_START_S = 0.25
 """No test restarts a server that early. Whether a restart fails may depend on the seed."""
-
-_NOT_IMPORTED = re.compile(r"it did not start: (Syntax|Indentation|Tab|Import|ModuleNotFound)Error")
-_RAISED = re.compile(r"it did not start: |is not implemented yet")
-_NEVER_BUILT = re.compile(r"its constructor has not returned|thread (MainThread|main) used .* without blocking")
 
 
 class NeededRuns:
@@ -80,15 +77,23 @@ class NeededRuns:
     def _is_not_imported(self, part: str) -> bool:
         """Code that cannot be imported fails all tests of a part. A constructor may work for another cluster."""
         firsts = [self._runs[test].get(0) for test in self._first_tests(part)]
-        return len(firsts) == TRIES and all(_failed(each, _NOT_IMPORTED, _FIRST_START_S) for each in firsts)
+        return len(firsts) == TRIES and all(map(_cannot_be_imported, firsts))
 
 
 def _is_not_built(runs: Mapping[int, Outcome]) -> bool:
-    firsts = map(runs.get, range(TRIES))
-    return all(_failed(each, _RAISED, _FIRST_START_S) or _failed(each, _NEVER_BUILT) for each in firsts)
+    return all(_cannot_be_built(runs.get(run)) for run in range(TRIES))
 
 
-def _failed(outcome: Outcome | None, verdict: re.Pattern[str], within_s: float = float("inf")) -> bool:
-    if outcome is None or outcome.status is not Status.FAILED:
+def _cannot_be_imported(run: Outcome | None) -> bool:
+    if run is None or run.verdict is None or run.status is not Status.FAILED:
         return False
-    return outcome.virtual_s < within_s and verdict.search(outcome.verdict) is not None
+    is_import_error = run.verdict.breaks(STARTS) and bool(run.verdict.facts.get("is_import_error"))
+    return is_import_error and run.virtual_s < _FIRST_START_S
+
+
+def _cannot_be_built(run: Outcome | None) -> bool:
+    if run is None or run.verdict is None or run.status is not Status.FAILED:
+        return False
+    if run.verdict.breaks(STARTS, IS_IMPLEMENTED):
+        return run.virtual_s < _FIRST_START_S
+    return run.verdict.breaks(CALLS_RETURN, NO_SPIN) and bool(run.verdict.facts.get("in_constructor"))

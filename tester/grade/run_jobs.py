@@ -1,6 +1,6 @@
 """Runs jobs and stores their outcomes. A doubtful result is not stored: the job is repeated first, alone.
 
-    store.missing --> pool, all workers --> Answer --> Outcome --> store
+    store.missing --> pool, all workers --> Result --> Outcome --> store
                                   \\-- doubtful --> repeated, one at a time --> Outcome --> store
 
 A result is doubtful if its worker was lost, if the harness failed, or if the machine may have influenced the verdict: a
@@ -13,17 +13,22 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
+from msgspec.structs import asdict, replace
+
+from labrpc.verdict import Rule
+from tester.attempts.result import Result
 from tester.grade.course_rules import TestRule
 from tester.grade.grades_database import Store
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status
 from tester.grade.needed_runs import NeededRuns
-from tester.grade.worker_messages import Answer
 from tester.grade.worker_pool import Lost, Pool, Task
 
 __all__ = ["do_jobs", "needed_jobs", "outcome_of"]
 
 BUSY = 0.25
 """Minimum CPU share at which a second time-out counts against the submission."""
+
+RUN_COMPLETED = Rule("run-completed", "The harness completes every run of a grading. This says nothing about the code.")
 
 
 def needed_jobs(store: Store, rules: Sequence[TestRule]) -> list[Job]:
@@ -59,7 +64,7 @@ def do_jobs(
     needed = _needed_runs(store, jobs, rules)
     may_end_early = {rule.test for rule in rules if not rule.all_runs}
     files = {submission.digest: submission.files for submission in store.submissions()}
-    doubtful: dict[Job, Answer | Lost] = {}
+    doubtful: dict[Job, Result | Lost] = {}
     confirmed: set[tuple[str, str]] = set()
     """Submissions and tests for which a repeated run has shown that the submission is at fault."""
 
@@ -68,12 +73,12 @@ def do_jobs(
         needed[outcome.job.digest].add(outcome)
         on_outcome(outcome)
 
-    def is_confirmed(job: Job, result: Answer | Lost) -> bool:
-        return isinstance(result, Answer) and result.depends and (job.digest, job.test) in confirmed
+    def is_confirmed(job: Job, result: Result | Lost) -> bool:
+        return isinstance(result, Result) and result.depends and (job.digest, job.test) in confirmed
 
-    def keep_second(job: Job, result: Answer | Lost) -> None:
+    def keep_second(job: Job, result: Result | Lost) -> None:
         outcome = outcome_of(job, result, attempts=2)
-        if isinstance(result, Answer) and result.depends and outcome.status is Status.FAILED:
+        if isinstance(result, Result) and result.depends and outcome.status is Status.FAILED:
             confirmed.add((job.digest, job.test))
         keep(outcome)
 
@@ -91,7 +96,7 @@ def do_jobs(
                     repeated |= again
                     yield from sorted(again)
 
-    def repeat_alone(job: Job, first: Answer | Lost) -> None:
+    def repeat_alone(job: Job, first: Result | Lost) -> None:
         if job not in needed[job.digest]:
             on_needless(job)
         elif is_confirmed(job, first):
@@ -118,15 +123,15 @@ def do_jobs(
 
 def _tasks(store: Store, jobs: Iterable[Job], files: Mapping[str, Mapping[str, bytes]]) -> Iterator[Task]:
     for job in jobs:
-        yield Task(job, files[job.digest], explain=not store.is_explained(job))
+        yield Task(job, dict(files[job.digest]), explain=not store.is_explained(job))
 
 
-def is_doubtful(result: Answer | Lost) -> bool:
+def is_doubtful(result: Result | Lost) -> bool:
     """Whether the job must be repeated before its result counts."""
     return isinstance(result, Lost) or bool(result.fault) or result.depends
 
 
-def outcome_of(job: Job, result: Answer | Lost, *, attempts: int = 1) -> Outcome:
+def outcome_of(job: Job, result: Result | Lost, *, attempts: int = 1) -> Outcome:
     """The outcome of `job`, given the result of its last attempt."""
     if isinstance(result, Lost):
         why, _, more = result.reason.partition("\n")
@@ -134,24 +139,14 @@ def outcome_of(job: Job, result: Answer | Lost, *, attempts: int = 1) -> Outcome
     if result.fault:
         return _unresolved(job, f"the harness failed: {result.fault.strip().splitlines()[-1]}", result.fault, attempts)
     status = Status.FAILED if result.verdict else Status.PASSED
-    verdict = result.verdict
-    if result.is_over and (result.busy is None or result.busy < BUSY):
+    if result.verdict and result.is_over and (result.busy is None or result.busy < BUSY):
         status = Status.HARNESS
         share = "an unknown share" if result.busy is None else f"only {result.busy:.0%}"
-        verdict = f"{verdict}; its servers used the CPU for {share} of that time, so the machine may have been too busy"
-    return Outcome(
-        job=job,
-        status=status,
-        verdict=verdict,
-        journal_hash=result.journal_hash,
-        virtual_s=result.virtual_s,
-        cpu_s=result.cpu_s,
-        attempts=attempts,
-        artefacts=result.artefacts,
-        wall_s=result.wall_s,
-    )
+        doubt = f"its servers used the CPU for {share} of that time, so the machine may have been too busy"
+        result = replace(result, verdict=replace(result.verdict, text=f"{result.verdict}; {doubt}"))
+    return Outcome(job, status, attempts, **asdict(result))
 
 
-def _unresolved(job: Job, verdict: str, detail: str, attempts: int) -> Outcome:
+def _unresolved(job: Job, text: str, detail: str, attempts: int) -> Outcome:
     artefacts = {"harness.txt": detail.encode("utf-8", "replace")} if detail else {}
-    return Outcome(job, Status.HARNESS, verdict, attempts=attempts, artefacts=artefacts)
+    return Outcome(job, Status.HARNESS, attempts, verdict=RUN_COMPLETED.broken(text), artefacts=artefacts)

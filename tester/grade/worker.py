@@ -1,6 +1,6 @@
 """A process that does one job after the other: python -P -m tester.grade.worker FD FOLDER.
 
-    Ask --FD--> worker: the submission's files into FOLDER/trees/DIGEST, one graded test on them --FD--> Answer
+    Task --FD--> worker: the submission's files into FOLDER/trees/DIGEST, one graded test on them --FD--> Result
                   \\-- its fork server --fork--> a process for each server and clerk: there the submission's code runs
 
 Nothing of a submission runs in this process: it is read, compiled and drawn here, no more. When the other end of the
@@ -9,6 +9,7 @@ socket is gone the worker ends, at the next heartbeat at the latest, and all pro
 
 from __future__ import annotations
 
+import dataclasses
 import gc
 import os
 import shutil
@@ -18,22 +19,25 @@ import threading
 import time
 import traceback
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from pathlib import Path
 
-from labrpc.errors import CodeFault, HarnessError
+from msgspec.structs import replace
+
+from labrpc.errors import HarnessError
 from labrpc.fork_server import innermost_site
 from labrpc.socket_messages import receive, send
+from labrpc.verdict import Verdict
 from labrpc.virtual.processes import ProcessMachines
 from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt, attempt
 from tester.attempts.graded import GradedTest, graded_test
+from tester.attempts.result import Result, storable
 from tester.failures.evidence import Evidence
 from tester.failures.later_symptoms import later_symptoms
 from tester.grade import grading_options, process_usage
 from tester.grade.jobs_and_outcomes import Job
 from tester.grade.submission_names import is_name
-from tester.grade.worker_messages import Answer, Ask, Beat, decode_ask, encode
+from tester.grade.worker_messages import Beat, Task, decode_task, encode
 from tester.run import Run
 
 __all__ = ["answer_of", "main", "replay_command", "run_worker"]
@@ -57,7 +61,7 @@ def replay_command(test: str, seed: int) -> str:
     return f"tester replay {test} --seed {seed}"
 
 
-def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -> Answer:
+def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -> Result:
     """Does `job` on the code in `solution`; called on the main thread.
 
     Args:
@@ -70,45 +74,32 @@ def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -
         with attempt(graded_test(job.test), run, during=watch) as made:
             answer = _judge(made, watch, solution, explain=explain)
     except Exception as error:  # whatever it is, it is not the submission's
-        answer = Answer(fault="".join(traceback.format_exception(error)))
+        answer = Result(fault="".join(traceback.format_exception(error)))
     cpu_s = time.process_time() - began + max(0.0, _cpu_below() - cpu_began)
-    return _changed(answer, cpu_s=round(cpu_s, 3), wall_s=round(time.monotonic() - wall_began, 3))
-
-
-def _changed(answer: Answer, **changes: object) -> Answer:
-    return Answer(**{**{name: getattr(answer, name) for name in answer.__struct_fields__}, **changes})
+    return replace(answer, cpu_s=round(cpu_s, 3), wall_s=round(time.monotonic() - wall_began, 3))
 
 
 def _cpu_below() -> float:
     return sum(map(process_usage.cpu_seconds, process_usage.below(os.getpid())))
 
 
-def _judge(made: Attempt, watch: _Watch, solution: Path, *, explain: bool) -> Answer:
+def _judge(made: Attempt, watch: _Watch, solution: Path, *, explain: bool) -> Result:
     run, error = made.run, made.error
-    known = Answer(journal_hash=run.journal_hash, virtual_s=round(sum(each.now for each in run.clusters), 6))
-    if error is None:
-        return known
-    if not isinstance(error, AssertionError):
-        return _changed(known, fault="".join(traceback.format_exception(error)))
+    result = Result.of(made)
+    if error is None or result.fault:
+        return result
     replay = replay_command(made.test.name, run.seed)
     submission = f"{solution.resolve()}{os.sep}"  # students know their files without it
     evidence = Evidence(run, error, made.test.name, replay, most_events=_EVENTS[0], unnamed=submission)
-    sentence = evidence.verdict[:_MOST_SENTENCE]
-    is_over = isinstance(error, interrupts.TookTooLong)
-    if is_over and watch.site():
+    sentence = str(evidence.verdict)[:_MOST_SENTENCE]
+    if result.is_over and watch.site():
         sentence += f"; half a second before that a server was at {watch.site()}"
     artefacts = {}
     if explain and run.clusters:
-        symptoms = [] if is_over else later_symptoms(made, within_s=_SYMPTOMS_S)
+        symptoms = [] if result.is_over else later_symptoms(made, within_s=_SYMPTOMS_S)
         artefacts = {"report.txt": _report(evidence, symptoms), "timeline.html": _page(evidence)}
-    return _changed(
-        known,
-        verdict=sentence,
-        depends=is_over or (isinstance(error, CodeFault) and error.is_of_the_machine),
-        is_over=is_over,
-        busy=watch.busy if is_over else None,
-        artefacts=artefacts,
-    )
+    verdict = storable(Verdict.of(error), text=sentence, unnamed=submission)
+    return replace(result, verdict=verdict, busy=watch.busy if result.is_over else None, artefacts=artefacts)
 
 
 # ------------------------------------------------------------------ what is kept of a run that failed
@@ -142,7 +133,7 @@ def _page(evidence: Evidence) -> bytes:
     """The run's timeline, with fewer events if it is too large to be kept with all."""
     for most_events in _EVENTS:
         if most_events != evidence.most_events:
-            evidence = replace(evidence, most_events=most_events)
+            evidence = dataclasses.replace(evidence, most_events=most_events)
         page = evidence.page().encode("utf-8", "replace")
         if len(page) <= _MOST_PAGE:
             return page
@@ -207,28 +198,28 @@ class _Trees:
         self._folder = folder / "trees"
         self._digest = ""
 
-    def tree(self, ask: Ask) -> Path:
-        """The folder of the submission of `ask`.
+    def tree(self, task: Task) -> Path:
+        """The folder of the submission of `task`.
 
         Raises:
             HarnessError: its files did not come along, and are not here.
         """
-        path = self._folder / ask.job.digest
-        if ask.files is not None:
+        path = self._folder / task.job.digest
+        if task.files is not None:
             shutil.rmtree(self._folder, ignore_errors=True)
-            for name, content in ask.files.items():
+            for name, content in task.files.items():
                 if not is_name(name):
                     raise HarnessError(f"{name!r} is no name of a student's file")
                 file = path / name
                 file.parent.mkdir(parents=True, exist_ok=True)
                 file.write_bytes(content)
-            self._digest = ask.job.digest
-        elif ask.job.digest != self._digest:
-            raise HarnessError(f"the files of {ask.job.digest} are not here")
+            self._digest = task.job.digest
+        elif task.job.digest != self._digest:
+            raise HarnessError(f"the files of {task.job.digest} are not here")
         return path
 
 
-def main(connection: socket.socket, folder: Path, answer_to: Callable[[Ask, Path], Answer]) -> None:
+def main(connection: socket.socket, folder: Path, answer_to: Callable[[Task, Path], Result]) -> None:
     """Answers what is asked over `connection` until that is closed."""
     sending = threading.Lock()
     threading.Thread(target=_beat, args=(connection, sending, folder), name="beat", daemon=True).start()
@@ -237,12 +228,12 @@ def main(connection: socket.socket, folder: Path, answer_to: Callable[[Ask, Path
     gc.collect()
     gc.freeze()
     while (asked := receive(connection)) is not None:
-        ask = decode_ask(asked)
-        solution = trees.tree(ask)
-        answer = answer_to(ask, solution)
+        task = decode_task(asked)
+        solution = trees.tree(task)
+        answer = answer_to(task, solution)
         with sending:
             send(connection, encode(answer))
-        del ask, asked, answer
+        del task, asked, answer
         done += 1
         if done % _JOBS_A_COLLECTION == 0:
             gc.collect()
@@ -260,7 +251,7 @@ def _beat(connection: socket.socket, sending: threading.Lock, folder: Path) -> N
         time.sleep(BEAT_S)
 
 
-def run_worker(arguments: Sequence[str], answer_to: Callable[[Ask, Path], Answer]) -> None:
+def run_worker(arguments: Sequence[str], answer_to: Callable[[Task, Path], Result]) -> None:
     """Runs this process as a worker of `tester.grade.worker_pool`.
 
     Args:
@@ -274,8 +265,8 @@ def run_worker(arguments: Sequence[str], answer_to: Callable[[Ask, Path], Answer
     main(socket.socket(fileno=int(descriptor)), Path(folder), answer_to)
 
 
-def _answer(ask: Ask, solution: Path) -> Answer:
-    return answer_of(ask.job, solution, explain=ask.explain, wall_limit_s=ask.wall_limit_s)
+def _answer(task: Task, solution: Path) -> Result:
+    return answer_of(task.job, solution, explain=task.explain, wall_limit_s=task.wall_limit_s)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Worker processes on this machine, each of which does one job at a time.
 
-    Task --> LocalPool --Ask--> Worker (a process) --Answer--> (job, Answer or Lost)
+    Task --> LocalPool --> Worker (a process) --Result--> (job, Result or Lost)
 
 A worker that dies, falls silent, or takes too much time or memory is killed. Only its current job is lost: the next job
 gets a new process. All workers end with their pool, or with this process.
@@ -19,17 +19,19 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Protocol, TypeVar
 
+from msgspec.structs import replace
+
 import tester
 from labrpc.fork_server import describe_status
 from labrpc.socket_messages import Splitter, send
+from tester.attempts.result import Result
 from tester.grade.jobs_and_outcomes import Job
-from tester.grade.worker_messages import Answer, Ask, Beat, decode_answer, encode
-from tester.run import Options
+from tester.grade.worker_messages import Beat, Task, decode_answer, encode
 
 __all__ = ["Limits", "LocalPool", "Lost", "Pool", "Task", "Worker"]
 
@@ -62,22 +64,6 @@ class Limits:
 
 
 @dataclass(frozen=True)
-class Task:
-    """A job with all that a worker needs for it.
-
-    Attributes:
-        files: the submission's files.
-        explain: whether to return artefacts if the run fails.
-        schedule: as in `Options`. Submissions are always graded under the default.
-    """
-
-    job: Job
-    files: Mapping[str, bytes]
-    explain: bool = True
-    schedule: str = Options.schedule
-
-
-@dataclass(frozen=True)
 class Lost:
     """The worker ended without an answer, for this reason."""
 
@@ -92,7 +78,7 @@ class Pool(Protocol):
         """How many jobs run at the same time."""
         ...
 
-    def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Answer | Lost]]:
+    def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
         """Runs `tasks`; yields each job with its result as soon as it ends.
 
         A task is taken from the iterable only when it can begin. Closing the iterator abandons the current jobs.
@@ -109,7 +95,7 @@ class Worker:
 
     Args:
         folder: for the process's files. It is emptied first, and removed at the end.
-        program: the module that the process runs; it must answer each `Ask` with an `Answer`.
+        program: the module that the process runs; it must answer each `Task` with a `Result`.
     """
 
     def __init__(self, folder: Path, *, limits: Limits, program: str = "tester.grade.worker") -> None:
@@ -130,25 +116,19 @@ class Worker:
         """The current process's ID, if there is one."""
         return None if self._process is None else self._process.pid
 
-    def do(self, task: Task) -> Answer | Lost:
+    def do(self, task: Task) -> Result | Lost:
         """Runs one job."""
         is_new = task.job.digest != self._digest
         if self._jobs >= _MOST_JOBS or (is_new and self._submissions >= _MOST_SUBMISSIONS):
             self.end()
-        ask = Ask(
-            job=task.job,
-            files=dict(task.files) if self._process is None or is_new else None,
-            explain=task.explain,
-            wall_limit_s=self._limits.wall_s,
-            schedule=task.schedule,
-        )
+        files = task.files if self._process is None or is_new else None
         try:
             if self._process is None:
                 self._start()
             self._jobs += 1
-            self._submissions += ask.files is not None
+            self._submissions += files is not None
             self._digest = task.job.digest
-            return self._ask(ask)
+            return self._ask(replace(task, files=files, wall_limit_s=self._limits.wall_s))
         except _Loss as loss:
             self.end()
             return Lost(str(loss))
@@ -207,11 +187,11 @@ class Worker:
         self._connection = ours
         self._splitter = Splitter()
 
-    def _ask(self, ask: Ask) -> Answer:
+    def _ask(self, task: Task) -> Result:
         assert self._connection is not None
         deadline = time.monotonic() + self._limits.wall_s + self._limits.grace_s
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
-            send(self._connection, encode(ask))
+            send(self._connection, encode(task))
         while True:
             try:
                 data = self._connection.recv(1 << 20)
@@ -221,7 +201,7 @@ class Worker:
                 raise _Loss(self._how_it_ended())
             for message in self._splitter.feed(data):
                 heard = decode_answer(message)
-                if isinstance(heard, Answer):
+                if isinstance(heard, Result):
                     return heard
                 self._check(heard, deadline)
 
@@ -280,7 +260,7 @@ class LocalPool:
         """The process IDs of the workers that are running."""
         return [worker.pid for worker in self._workers if worker.pid is not None]
 
-    def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Answer | Lost]]:
+    def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
         """See `Pool.run`."""
         with contextlib.closing(self.each(tasks, Worker.do)) as results:
             for task, result in results:

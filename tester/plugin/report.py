@@ -12,10 +12,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import msgspec
 import pytest
 
 from labrpc.real.mirrored_disk import LostSave
+from labrpc.verdict import Verdict
 from tester.attempts.attempt import Attempt
+from tester.attempts.result import storable
 from tester.failures import folder
 from tester.failures.evidence import Evidence
 from tester.material import is_packed
@@ -67,6 +70,8 @@ def pytest_runtest_makereport(
         return result
     report = _explain(item, attempt, call.excinfo, item.stash.get(EXPLAINED, None) or nothing_known(item))
     result.user_properties.append(("verdict", report.reprcrash.message))
+    verdict = storable(Verdict.of(call.excinfo.value), text=report.reprcrash.message)
+    result.user_properties.append(("details", msgspec.json.encode(verdict).decode()))  # xdist sends only plain values
     result.longrepr = report  # type: ignore[assignment]
     return result
 

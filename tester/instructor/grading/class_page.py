@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import statistics
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
-from typing import TypeVar
 
-from tester.failures.likeness import pattern
+from tester.failures.likeness import alike
 from tester.grade.jobs_and_outcomes import Refusal
 from tester.grade.scores import SubmissionScore, TestScore, percent, shown
 from tester.instructor.grading.html_elements import Column, anchor, badge, code, link, render, table
 from tester.instructor.grading.results_json import why_no_points
 from tester.instructor.grading.safe_text import Markup, join, plain, tag
-from tester.instructor.grading.similar_failures import verdict_of
+from tester.instructor.grading.similar_failures import kinds, verdict_of
 from tester.instructor.grading.svg_charts import bar, histogram
 from tester.parts import PARTS
 
@@ -27,8 +26,6 @@ _BINS = 10
 _HARDEST = 8
 _MOST_VERDICTS = 15
 _MOST_NAMES = 8
-
-Each = TypeVar("Each")
 
 
 def class_page(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], course: str) -> bytes:
@@ -110,12 +107,12 @@ def _five(totals: Sequence[Decimal]) -> tuple[Decimal, Decimal, Decimal, Decimal
 def _parts(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = []
     for place, part in enumerate(scores[0].parts if scores else ()):
-        alike = [score.parts[place] for score in scores]
-        tests = [test for each in alike for test in each.tests]
-        full = sum(each.points == each.of for each in alike)
-        mean = sum((each.points for each in alike), Decimal(0)) / len(alike)
+        same = [score.parts[place] for score in scores]
+        tests = [test for each in same for test in each.tests]
+        full = sum(each.points == each.of for each in same)
+        mean = sum((each.points for each in same), Decimal(0)) / len(same)
         name = f"{part.part} {PARTS.get(part.part, '')}"
-        rows.append([name, *_rate(tests), f"{shown(mean)} of {shown(part.of)}", f"{full} of {len(alike)}"])
+        rows.append([name, *_rate(tests), f"{shown(mean)} of {shown(part.of)}", f"{full} of {len(same)}"])
     columns = [
         Column("part"), Column("runs that pass"), Column("", "number"), Column("mean points", "number"),
         Column("full points", "number"),
@@ -158,10 +155,8 @@ class _ClassTest:
     @property
     def commonest(self) -> str:
         """The verdict of the commonest kind of failure, "" without failures."""
-        found = _groups(
-            (pattern(verdict_of(failure)), verdict_of(failure)) for _, score in self.scores for failure in score.failed
-        )
-        return found[0][1][0] if found else ""
+        found = kinds(failure for _, score in self.scores for failure in score.failed)
+        return found[0].verdict if found else ""
 
 
 def _class_tests(scores: Sequence[SubmissionScore]) -> list[_ClassTest]:
@@ -207,29 +202,24 @@ def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
 
 
 def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
-    failures = [
-        (pattern(verdict_of(failure)), (score, test, verdict_of(failure)))
-        for score in scores
-        for test in score.tests
-        for failure in test.failed
-    ]
+    failures = [(score, test, failure) for score in scores for test in score.tests for failure in test.failed]
     rows = []
-    groups = _groups(failures)
-    groups.sort(key=lambda group: -len({score.name for score, _, _ in group[1]}))
-    for _, alike in groups[:_MOST_VERDICTS]:
-        names = list({score.name: score for score, _, _ in alike}.values())
-        tests = list(dict.fromkeys(test.rule.test for _, test, _ in alike))
-        where = {score.name: test for score, test, _ in reversed(alike)}
+    groups = alike(failures, lambda each: each[2].verdict)
+    groups.sort(key=lambda group: -len({score.name for score, _, _ in group}))
+    for same in groups[:_MOST_VERDICTS]:
+        names = list({score.name: score for score, _, _ in same}.values())
+        tests = list(dict.fromkeys(test.rule.test for _, test, _ in same))
+        where = {score.name: test for score, test, _ in reversed(same)}
         linked = [_to(score, anchor(where[score.name])) for score in names[:_MOST_NAMES]]
         more = f" and {len(names) - _MOST_NAMES} more" if len(names) > _MOST_NAMES else ""
-        cells = [alike[0][2], str(len(names)), str(len(alike)), join(map(code, tests[:3]), ", ")]
+        cells = [verdict_of(same[0][2]), str(len(names)), str(len(same)), join(map(code, tests[:3]), ", ")]
         cells[3] = join([cells[3], f" and {len(tests) - 3} more" if len(tests) > 3 else ""])
         rows.append([*cells, join([join(linked, ", "), more])])
     columns = [
         Column("verdict", "words"), Column("submissions", "number"), Column("runs", "number"), Column("tests", "words"),
         Column("of", "names"),
     ]  # fmt: skip
-    caption = "Verdicts that differ only in numbers are grouped; each row shows an example."
+    caption = "Failures that break one rule at one place are grouped; each row shows an example."
     left = len(groups) - _MOST_VERDICTS
     rest = [tag("p", f"And {left} more, each in fewer submissions.", class_="soft")] if left > 0 else []
     return [table(caption, columns, rows, stacked=True), *rest] if rows else []
@@ -333,11 +323,3 @@ def _rate(tests: Sequence[TestScore]) -> tuple[str, str]:
 
 def _to(whose: SubmissionScore | Refusal, fragment: str = "") -> Markup:
     return link(plain(whose.original or whose.name), "submissions", whose.name, REPORT, fragment=fragment)
-
-
-def _groups(pairs: Iterable[tuple[str, Each]]) -> list[tuple[str, list[Each]]]:
-    """Groups things by their key. The largest group comes first; of equally large groups, the one that began first."""
-    found: dict[str, list[Each]] = {}
-    for key, thing in pairs:
-        found.setdefault(key, []).append(thing)
-    return sorted(found.items(), key=lambda group: -len(group[1]))

@@ -1,6 +1,6 @@
 """Grades on a Dask cluster. Each thread of a Dask worker has its own worker process, as in `LocalPool`.
 
-    Task --> DaskPool --scheduler--> do_task in a Dask worker --Ask--> Worker (a process) --Answer--> DaskPool
+    Task --> DaskPool --scheduler--> do_task in a Dask worker --> Worker (a process) --Result--> DaskPool
 
 Submissions never run in Dask's own processes. If a Dask worker dies, Dask gives its jobs to another one. A job is lost
 if its Dask workers keep dying; like any lost job, it is then repeated alone.
@@ -18,9 +18,9 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
+from tester.attempts.result import Result
 from tester.grade import grading_options
 from tester.grade.jobs_and_outcomes import Job
-from tester.grade.worker_messages import Answer
 from tester.grade.worker_pool import Limits, Lost, Task, Worker
 
 __all__ = ["DaskPool", "do_task"]
@@ -32,7 +32,7 @@ _AHEAD = 2
 _of_this_thread = threading.local()
 
 
-def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) -> Answer | Lost:
+def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) -> Result | Lost:
     """Runs one job. Dask calls this in its workers; each of their threads keeps its own worker process.
 
     Raises:
@@ -89,7 +89,7 @@ class DaskPool:
         threads: dict[str, int] = self._client.nthreads()
         return max(1, sum(threads.values()))
 
-    def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Answer | Lost]]:
+    def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
         """See `Pool.run`."""
         todo = iter(tasks)
         under_way: dict[str, Job] = {}
@@ -122,10 +122,10 @@ class DaskPool:
                 )
             )
 
-    def _result(self, future: Any) -> Answer | Lost:
+    def _result(self, future: Any) -> Result | Lost:
         error = future.exception() if future.status == "error" else None
         if future.status == "finished":
-            result: Answer | Lost = future.result()
+            result: Result | Lost = future.result()
             return result
         if isinstance(error, UsageError):
             raise error

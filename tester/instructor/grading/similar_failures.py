@@ -1,4 +1,4 @@
-"""Groups similar failures: those whose verdicts differ only in numbers (see tester.failures.likeness)."""
+"""Groups similar failures: those that break one rule at one place (see tester.failures.likeness)."""
 
 from __future__ import annotations
 
@@ -17,14 +17,8 @@ NO_VERDICT = "the run failed without a verdict"
 
 @dataclass(frozen=True)
 class Kind:
-    """A group of similar failures.
+    """Similar failures in their original order; the first serves as the example."""
 
-    Attributes:
-        pattern: their verdict without its numbers.
-        failures: the failures in their original order; the first serves as the example.
-    """
-
-    pattern: str
     failures: tuple[Outcome, ...]
 
     @property
@@ -35,7 +29,7 @@ class Kind:
 
 def kinds(failures: Iterable[Outcome]) -> list[Kind]:
     """Groups `failures`; the largest group comes first, and of groups of equal size the one that began first."""
-    return [Kind(text, tuple(same)) for text, same in alike(failures, verdict_of)]
+    return [Kind(tuple(same)) for same in alike(failures, lambda failure: failure.verdict)]
 
 
 def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
@@ -43,15 +37,15 @@ def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
 
     If the code does not even start, that is a single group of all tests.
     """
-    found: dict[tuple[str, str], list[TestScore]] = {}
+    found: dict[object, list[TestScore]] = {}
     for test in tests:
         if test.failed:
-            first, *others = kinds(test.failed)
-            is_always = not test.passed and not others
-            found.setdefault(("", first.pattern) if is_always else (test.rule.part, test.rule.test), []).append(test)
+            ways = {failure.verdict and failure.verdict.kind for failure in test.failed}
+            is_always = not test.passed and len(ways) == 1
+            found.setdefault(ways.pop() if is_always else test.rule.test, []).append(test)
     return list(found.values())
 
 
 def verdict_of(failure: Outcome) -> str:
     """The failure's verdict, safe to show."""
-    return plain(failure.verdict) or NO_VERDICT
+    return plain(str(failure.verdict or "")) or NO_VERDICT

@@ -163,7 +163,7 @@ def _kind(kind: Kind, artefacts: Mapping[Job, Mapping[str, bytes]]) -> Markup:
     example = kept[0] if kept else kind.failures[0]
     pieces = [
         tag("p", kind.verdict, class_="verdict"),
-        tag("p", "1 run" if count == 1 else f"{count} runs that differ only in numbers", class_="soft"),
+        tag("p", "1 run" if count == 1 else f"{count} runs that fail alike", class_="soft"),
         tag("code", replay_command(example.job.test, example.job.seed), class_="command", tabindex=0),
     ]
     for place, failure in enumerate(kept):

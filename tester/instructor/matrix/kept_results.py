@@ -11,28 +11,25 @@ from __future__ import annotations
 import json
 import threading
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import asdict, dataclass
 from pathlib import Path
+
+import msgspec
+
+from labrpc.files import replacing
+from tester.attempts.result import Result
 
 __all__ = ["Known", "Results", "Subject", "Trial"]
 
 
-@dataclass(frozen=True)
-class Trial:
-    """How one run ended.
+class Trial(Result, frozen=True):
+    """The result of a test under a seed.
 
     Attributes:
-        verdict: why the test failed; "" if it passed.
-        skipped: whether the test does not apply to this kind of run.
-        cpu_s: the CPU time of the run, in seconds.
         carried_over: whether it passed under an earlier, stricter judge, and has not been made again.
     """
 
     test: str
     seed: int
-    verdict: str = ""
-    skipped: bool = False
-    cpu_s: float = 0.0
     carried_over: bool = False
 
 
@@ -69,18 +66,16 @@ class Results:
         kept = [line for line in lines if self._take(line)]
         self._again: dict[Subject, dict[tuple[str, int], Trial]] = {subject: {} for subject in fresh}
         file.parent.mkdir(parents=True, exist_ok=True)
-        written = file.with_suffix(".new")
-        written.write_text("".join(f"{line}\n" for line in kept), encoding="utf-8")
-        written.replace(file)
+        with replacing(file) as written:
+            written.write_text("".join(f"{line}\n" for line in kept), encoding="utf-8")
 
     def _take(self, line: str) -> bool:
         """Takes over the result in `line`; returns whether the line stays in the file."""
         try:
             data = json.loads(line)
             subject, key = (data.pop("solution"), data.pop("schedule")), data.pop("key")
-            data.pop("fault", None)  # in files of earlier versions, always ""
-            trial = Trial(**data)
-        except (ValueError, TypeError, KeyError, AttributeError):
+            trial = msgspec.convert(data, Trial)
+        except (ValueError, TypeError, KeyError, AttributeError, msgspec.ValidationError):
             return False
         if subject in self.keys:
             if key != self._key(subject, trial):
@@ -111,7 +106,7 @@ class Results:
         """Adds one result, also to `file`; any thread may call it."""
         solution, schedule = subject
         line = json.dumps(
-            {"solution": solution, "schedule": schedule, "key": self._key(subject, trial), **asdict(trial)}
+            {"solution": solution, "schedule": schedule, "key": self._key(subject, trial), **msgspec.to_builtins(trial)}
         )
         with self._lock:
             for runs in (self._known[subject], self._again.get(subject, {})):

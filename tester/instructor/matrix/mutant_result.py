@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from labrpc.verdict import Verdict
 from tester.instructor.matrix.kept_results import Known, Trial
 from tester.instructor.matrix.planned_runs import PlannedRuns
 from tester.instructor.mutants import Mutant
@@ -16,9 +17,10 @@ __all__ = ["Catch", "Finding", "first_catch"]
 
 @dataclass(frozen=True)
 class Catch:
-    """The first failing run, and the CPU time in seconds of all runs up to it."""
+    """The first failing run, its verdict, and the CPU time in seconds of all runs up to it."""
 
     trial: Trial
+    verdict: Verdict
     cpu_s: float
 
 
@@ -85,7 +87,8 @@ class Finding:
             and {
                 "test": catch.trial.test,
                 "seed": catch.trial.seed,
-                "verdict": catch.trial.verdict,
+                "verdict": catch.verdict.text,
+                "rule": catch.verdict.rule,
                 "cpu_s": catch.cpu_s,
             },
             "tests": {test: {"failed": failed, "first_seed": seed} for test, (failed, seed) in self.tests.items()},
@@ -104,7 +107,7 @@ def first_catch(trials: Iterable[Trial]) -> Catch | None:
     for trial in trials:
         cpu_s += trial.cpu_s
         if trial.verdict:
-            return Catch(trial, round(cpu_s, 3))
+            return Catch(trial, trial.verdict, round(cpu_s, 3))
     return None
 
 

@@ -161,9 +161,9 @@ def _row(finding: Finding) -> str:
     if catch is None:
         cells += [f"**{SURVIVES}**", _cell(mutant.survives)]
     else:
-        cells += [_tests(finding, code="`"), f"seed {catch.trial.seed}: {_cell(catch.trial.verdict)}"]
+        cells += [_tests(finding, code="`"), f"seed {catch.trial.seed}: {_cell(catch.verdict.text)}"]
         if finding.full:
-            cells[-1] = f"seed {catch.trial.seed}, `{catch.trial.test}`: {_cell(catch.trial.verdict)}"
+            cells[-1] = f"seed {catch.trial.seed}, `{catch.trial.test}`: {_cell(catch.verdict.text)}"
     return f"| {' | '.join(cells)} |"
 
 

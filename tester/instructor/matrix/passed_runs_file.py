@@ -4,7 +4,8 @@
 
 The number means that the test has passed under all seeds from 1 to it. An entry counts only if its key is current, and
 a test only if the current key of its file is among "tests". If runs have failed, the entry also has
-"failed": [{"test": …, "seed": …, "verdict": …}]. So a page that is made from the record cannot hide a known failure.
+"failed": [{"test": …, "seed": …, "verdict": …, "details": {"rule": …}}]. So a page that is made from the record cannot
+hide a known failure.
 
 An entry may also have "carried_over": {"test_…": 60}. Of that test's seeds, those from 1 to 60 passed under an earlier
 judge, and someone has declared that the judge has only become more lenient since.
@@ -16,13 +17,34 @@ import json
 from collections.abc import Iterator, Mapping
 from itertools import count
 from pathlib import Path
-from typing import Any
 
-from labrpc.errors import UsageError
+import msgspec
+
+from labrpc.files import replacing
+from labrpc.verdict import Verdict
 from tester.instructor.matrix.kept_results import Known, Results, Subject, Trial
 from tester.instructor.matrix.planned_runs import is_same_solution
+from tester.old_verdicts import read_old_verdict
+from tester.stored_files import load
 
 __all__ = ["read", "write"]
+
+
+class _Failed(msgspec.Struct):
+    test: str
+    seed: int
+    verdict: str
+    details: Verdict | None = None
+
+
+class _Entry(msgspec.Struct, kw_only=True, omit_defaults=True):
+    solution: str
+    schedule: str
+    key: str
+    tests: list[str] = []
+    passed: dict[str, int]
+    carried_over: dict[str, int] = {}
+    failed: list[_Failed] = []
 
 
 def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_over: bool = False) -> int:
@@ -41,16 +63,16 @@ def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_ove
     for subject, entry in _entries(file).items():
         if subject not in keys:
             continue
-        if entry["key"] == keys[subject]:
-            runs = [Trial(run["test"], run["seed"], run["verdict"]) for run in entry.get("failed", ())]
-            runs += _trials(entry["passed"], carried_over=entry.get("carried_over", {}))
-        elif carry_over and is_same_solution(entry["key"], keys[subject]):
-            runs = list(_trials(entry["passed"], carried_over=entry["passed"]))
+        if entry.key == keys[subject]:
+            runs = [Trial(it.test, it.seed, verdict=it.details or read_old_verdict(it.verdict)) for it in entry.failed]
+            runs += _trials(entry.passed, carried_over=entry.carried_over)
+        elif carry_over and is_same_solution(entry.key, keys[subject]):
+            runs = list(_trials(entry.passed, carried_over=entry.passed))
         else:
             runs = []
-        current = [run for run in runs if results.tests.get(run.test, "") in entry.get("tests", ())]
+        current = [run for run in runs if results.tests.get(run.test, "") in entry.tests]
         results.assume(subject, current)
-        outdated += sum(entry["passed"].values()) + len(entry.get("failed", ())) - len(current)
+        outdated += sum(entry.passed.values()) + len(entry.failed) - len(current)
     return outdated
 
 
@@ -60,45 +82,25 @@ def write(file: Path, keys: Mapping[Subject, str], results: Results) -> None:
     for subject, key in keys.items():
         known = results.known(subject)
         passed = _passed(known)
-        failed = [trial for _, trial in sorted(known.items()) if trial.verdict]
+        failed = [_Failed(*run, it.verdict.text, it.verdict) for run, it in sorted(known.items()) if it.verdict]
         if passed or failed:
-            solution, schedule = subject
-            tests = sorted({results.tests.get(test, "") for test in (*passed, *(trial.test for trial in failed))})
-            entries[subject] = {
-                "solution": solution,
-                "schedule": schedule,
-                "key": key,
-                "tests": tests,
-                "passed": passed,
-            }
-            if carried_over := {test: seed for (test, seed), trial in sorted(known.items()) if trial.carried_over}:
-                entries[subject]["carried_over"] = carried_over
-            if failed:
-                entries[subject]["failed"] = [
-                    {"test": trial.test, "seed": trial.seed, "verdict": trial.verdict} for trial in failed
-                ]
-    written = file.with_suffix(".new")
-    written.write_text(json.dumps(list(entries.values()), indent=1) + "\n", encoding="utf-8")
-    written.replace(file)
+            entries[subject] = _Entry(
+                solution=subject[0],
+                schedule=subject[1],
+                key=key,
+                tests=sorted({results.tests.get(test, "") for test in (*passed, *(run.test for run in failed))}),
+                passed=passed,
+                carried_over={test: seed for (test, seed), trial in sorted(known.items()) if trial.carried_over},
+                failed=failed,
+            )
+    with replacing(file) as written:
+        written.write_text(json.dumps(msgspec.to_builtins(list(entries.values())), indent=1) + "\n", encoding="utf-8")
 
 
-def _entries(file: Path) -> dict[Subject, dict[str, Any]]:
-    if not file.exists():
-        return {}
-    try:
-        entries = json.loads(file.read_text(encoding="utf-8"))
-        for entry in entries:
-            seeds = *entry["passed"].values(), *entry.get("carried_over", {}).values()
-            if not isinstance(entry["key"], str) or not all(type(seed) is int for seed in seeds):
-                raise TypeError
-            if not isinstance(entry.get("tests", []), list):
-                raise TypeError
-            for run in entry.get("failed", ()):
-                if (type(run["test"]), type(run["seed"]), type(run["verdict"])) != (str, int, str):
-                    raise TypeError
-        return {(entry["solution"], entry["schedule"]): entry for entry in entries}
-    except (ValueError, TypeError, KeyError, AttributeError, OSError):
-        raise UsageError(f"{file} is not a record of passed runs; remove it to begin a new one") from None
+def _entries(file: Path) -> dict[Subject, _Entry]:
+    remedy = "it is not a record of passed runs: remove it to begin a new one"
+    entries = load(file, list[_Entry], remedy=remedy) if file.exists() else []
+    return {(entry.solution, entry.schedule): entry for entry in entries}
 
 
 def _trials(passed: Mapping[str, int], *, carried_over: Mapping[str, int]) -> Iterator[Trial]:

@@ -14,6 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from msgspec.structs import asdict
 from rich.console import Console
 from rich.text import Text
 
@@ -102,7 +103,7 @@ def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[
                 is_checked = True
             if answer.fault:
                 raise HarnessError(f"{plan.planted.name}, {test} under seed {seed}: {answer.fault}")
-            yield Trial(test, seed, answer.verdict, skipped=answer.skipped, cpu_s=answer.cpu_s)
+            yield Trial(test, seed, **asdict(answer))
             if answer.verdict and not plan.full:
                 break
 

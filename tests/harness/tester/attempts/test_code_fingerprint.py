@@ -241,7 +241,7 @@ from tester.grade import grading_options, worker
 from tester.grade.jobs_and_outcomes import Job
 from tester.grade.run_jobs import outcome_of
 from tester.instructor.matrix import worker as matrix_worker
-from tester.grade.worker_messages import Ask
+from tester.grade.worker_messages import Task
 from tester.parts import PARTS
 
 called = set()
@@ -255,7 +255,7 @@ for test, solution in jobs:
     sys.settrace(note)
     answer = worker.answer_of(job, solution, explain=False, wall_limit_s=200)
     outcome_of(job, answer)
-    matrix_worker._answer(Ask(job, None, explain=False, wall_limit_s=0), solution)  # runs the hosts' code here
+    matrix_worker._answer(Task(job, None), solution)  # runs the hosts' code here
     sys.settrace(None)
     assert not answer.fault, answer.fault
     failed += bool(answer.verdict)

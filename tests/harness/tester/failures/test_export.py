@@ -30,7 +30,7 @@ from tests.harness.journals import journal_of, written
 from tests.harness.tester.failures.exported_runs import RUNS, SMALL
 
 DOCS = Path(__file__).parents[4] / "docs"
-FAILURE = Failure(test="test_x", seed=7, verdict="it broke", virtual_seconds=1.5, journal_hash="ab", replay="pytest x")
+FAILURE = Failure(test="test_x", seed=7, text="it broke", virtual_seconds=1.5, journal_hash="ab", replay="pytest x")
 
 
 @pytest.fixture(params=RUNS)

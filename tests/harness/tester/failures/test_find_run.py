@@ -30,7 +30,7 @@ def keep(root: Path, test: str, seed: int, at: int) -> Path:
     folder = root / FOLDER / f"{test}-seed-{seed}"
     folder.mkdir(parents=True)
     write_journal(folder / "run.journal")
-    failure = Failure(test=test, seed=seed, verdict="it broke", virtual_seconds=1, journal_hash="", replay="")
+    failure = Failure(test=test, seed=seed, text="it broke", virtual_seconds=1, journal_hash="", replay="")
     (folder / "failure.json").write_bytes(msgspec.json.encode(failure))
     os.utime(folder / "failure.json", (at, at))
     return folder

@@ -10,6 +10,7 @@ import pytest
 from typer.testing import CliRunner
 
 from labrpc.journal import Journal
+from labrpc.verdict import ASSERTION, Verdict
 from tester.cli import app
 from tester.failures import folder as failures
 from tester.failures.evidence import Evidence
@@ -31,9 +32,12 @@ def keep(tmp_path):
         clerk.get("k")
         cluster.sleep(1)
 
-        def kept(verdict: str = "it broke", *, seed: int = 7, report: str = "", is_shrunk: bool = False) -> Kept:
+        def kept(
+            verdict: str | Verdict = "it broke", *, seed: int = 7, report: str = "", is_shrunk: bool = False
+        ) -> Kept:
             run.seed = seed
-            evidence = Evidence(run, AssertionError(verdict), "test_x", f"pytest test_x --seed {seed}")
+            error = verdict.error() if isinstance(verdict, Verdict) else AssertionError(verdict)
+            evidence = Evidence(run, error, "test_x", f"pytest test_x --seed {seed}")
             return failures.keep(tmp_path, evidence, report, is_shrunk=is_shrunk)
 
         yield kept
@@ -63,7 +67,7 @@ def test_a_shrunk_run_is_kept_beside_the_whole_one(tmp_path, keep):
 def test_a_repeated_run_replaces_the_first(tmp_path, keep):
     keep("first")
     keep("second")
-    assert [each.failure.verdict for each in failures.kept(tmp_path)] == ["second"]
+    assert [each.failure.text for each in failures.kept(tmp_path)] == ["second"]
 
 
 @pytest.mark.slow
@@ -79,12 +83,19 @@ def test_a_failure_that_release_0_1_0_kept_still_opens(tmp_path, keep):
     """It also said when the verdict's moment was, as `focus`."""
     file = keep().folder / "failure.json"
     stored = {**json.loads(file.read_text()), "focus": 1_500_000_000}
+    del stored["details"]
     file.write_text(json.dumps(stored))
     (found,) = failures.kept(tmp_path)
-    assert (found.failure.test, found.failure.seed, found.failure.verdict) == ("test_x", 7, "it broke")
+    assert (found.failure.test, found.failure.seed, found.failure.text) == ("test_x", 7, "it broke")
     shown = CliRunner().invoke(app, ["timeline", "--root", str(tmp_path)])
     assert shown.exit_code == 0, shown.output
     assert re.search(r"test_x, seed 7, [-\d]+ [:\d]+: it broke", shown.output)
+
+
+def test_the_verdict_is_kept_with_its_rule_and_facts(tmp_path, keep):
+    verdict = ASSERTION.broken("it broke", 1, term=2, events=[5], place="a.py:1", key="k")
+    keep(verdict)
+    assert [each.failure.verdict for each in failures.kept(tmp_path)] == [verdict]
 
 
 def test_a_damaged_failure_is_skipped(tmp_path, keep):
@@ -111,8 +122,9 @@ def test_the_command_lists_the_failures(tmp_path, keep):
 
 def test_the_command_groups_the_failures_that_are_alike(tmp_path, keep):
     """As the summary of pytest does."""
-    for at, (seed, verdict) in enumerate([(1, "at 0.3 s"), (2, "at 0.7 s"), (3, "too late"), (4, "at 2 s")]):
-        os.utime(keep(verdict, seed=seed).folder / "failure.json", (at, at))
+    places = {"at 0.3 s": "a.py:1", "in other words": "a.py:1", "too late": "a.py:2", "at 2 s": "a.py:1"}
+    for seed, (text, place) in enumerate(places.items(), 1):
+        os.utime(keep(ASSERTION.broken(text, place=place), seed=seed).folder / "failure.json", (seed, seed))
     text = CliRunner().invoke(app, ["failures", "--root", str(tmp_path)], env={"COLUMNS": "300"}).output
     assert [line.strip() for line in text.splitlines() if "look" not in line] == [
         "test_x: 4 runs, in 2 ways",
@@ -138,7 +150,7 @@ def test_pytest_keeps_failing_runs_and_says_where(pytester, monkeypatch, tmp_pat
     result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "5")
     result.stdout.fnmatch_lines(["to look at: *.raftlab/failures/test_leader-seed-5/timeline.html"])
     [found] = failures.kept(pytester.path)
-    assert (found.failure.test, found.failure.seed, found.failure.verdict) == ("test_leader", 5, "there is a leader")
+    assert (found.failure.test, found.failure.seed, found.failure.text) == ("test_leader", 5, "there is a leader")
     (elsewhere := tmp_path / "elsewhere").mkdir()
     monkeypatch.chdir(elsewhere)
     file = f"{pytester.path}/test_pytest_keeps_failing_runs_and_says_where.py"

@@ -230,7 +230,7 @@ def test_the_run_that_is_shown_is_named(tmp_path):
     folder.mkdir(parents=True)
     (folder / "run.journal").write_bytes(written(journal_of(EVENTS)))
     os.utime(folder / "run.journal", (1e9, 1e9))
-    failure = Failure(test="test_x", seed=7, verdict="it\nbroke", virtual_seconds=1, journal_hash="", replay="")
+    failure = Failure(test="test_x", seed=7, text="it\nbroke", virtual_seconds=1, journal_hash="", replay="")
     (folder / "failure.json").write_bytes(msgspec.json.encode(failure))
     done = CliRunner().invoke(app, ["logs", "--root", str(tmp_path)], catch_exceptions=False)
     assert re.fullmatch(r"test_x, seed 7, 2001-09-0\d \d\d:\d\d: it broke\n", done.stderr)

@@ -6,6 +6,7 @@ import hashlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from labrpc.verdict import ASSERTION, Verdict
 from tester.grade.course_rules import Course, LateRule, TestRule
 from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
 
@@ -74,13 +75,18 @@ def submission(
     return Submission(name, hashlib.sha256(name.encode()).hexdigest(), files, (), notes, days_late, parts=tuple(TESTS))
 
 
-def outcomes(digest: str, rule: TestRule, statuses: Iterable[Status], verdict: str = "no leader") -> list[Outcome]:
-    """A run each; `{run}` in the verdict is the run's number."""
+def outcomes(
+    digest: str, rule: TestRule, statuses: Iterable[Status], verdict: str | Verdict = "no leader"
+) -> list[Outcome]:
+    """A run each. A text stands for a kind of failure of its own; `{run}` in it is the run's number."""
     found = []
     for run, status in enumerate(statuses):
         seed = int.from_bytes(hashlib.sha256(f"{digest}{rule.test}{run}".encode()).digest()[:8], "big") >> 1
-        said = "" if status is PASSED else verdict.replace("{run}", str(run))
-        found.append(Outcome(Job(digest, rule.part, rule.test, run, seed), status, said, "ab", 1.5, 0.25))
+        said = None if status is PASSED else verdict
+        if isinstance(said, str):
+            said = ASSERTION.broken(said.replace("{run}", str(run)), place=said)
+        job = Job(digest, rule.part, rule.test, run, seed)
+        found.append(Outcome(job, status, verdict=said, journal_hash="ab", virtual_s=1.5, cpu_s=0.25))
     return found
 
 

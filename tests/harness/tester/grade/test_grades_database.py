@@ -12,8 +12,10 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from labrpc.code_rules import STARTS
 
 from labrpc.errors import UsageError
+from labrpc.verdict import ASSERTION
 from tester.grade.grades_database import FILE, Store
 from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
 from tester.grade.submission_names import safe_name
@@ -22,6 +24,7 @@ from tests.harness.conftest import ROOT
 ANN = Submission("ann", "a" * 64, {"raft/x.py": b"1"}, ("README",), ("kvraft/ is not there",), 1.5, parts=("2A",))
 BOB = Submission("bob", "b" * 64, {"raft/x.py": b"2", "kvraft/y.py": b"\0"}, parts=("2A",))
 PLAN = [Job(each.digest, "2A", test, run, 100 + run) for each in (ANN, BOB) for run in range(4) for test in ("t", "u")]
+NO_LEADER = ASSERTION.broken("no leader", 0, 2, term=3, events=[7], place="a.py:1", within=1.5)
 
 
 def begin(store: Store, plan: list[Job] = PLAN, *, suite: str = "s1", seeds: str = "public 100 101 102 103") -> None:
@@ -30,7 +33,9 @@ def begin(store: Store, plan: list[Job] = PLAN, *, suite: str = "s1", seeds: str
 
 def failed(job: Job) -> Outcome:
     report = {"report.txt": f"{job}".encode() * 50, "timeline.html": b"<html>"}
-    return Outcome(job, Status.FAILED, "no leader", "ab", 1.25, 0.5, 1, report)
+    return Outcome(
+        job, Status.FAILED, verdict=NO_LEADER, journal_hash="ab", virtual_s=1.25, cpu_s=0.5, artefacts=report
+    )
 
 
 def test_what_is_put_in_comes_out(tmp_path):
@@ -44,8 +49,8 @@ def test_what_is_put_in_comes_out(tmp_path):
         assert store.submissions() == [ANN, BOB]
         assert store.refusals() == [Refusal("cid", "no files", parts=("2A",))]
         assert store.outcomes(ANN.digest) == [
-            Outcome(PLAN[0], Status.PASSED, "", "cd", 2.5, 0.25),
-            Outcome(PLAN[3], Status.FAILED, "no leader", "ab", 1.25, 0.5),
+            Outcome(PLAN[0], Status.PASSED, journal_hash="cd", virtual_s=2.5, cpu_s=0.25),
+            Outcome(PLAN[3], Status.FAILED, verdict=NO_LEADER, journal_hash="ab", virtual_s=1.25, cpu_s=0.5),
         ]
         assert store.artefacts(PLAN[3]) == failed(PLAN[3]).artefacts
         assert store.artefacts(PLAN[0]) == {}
@@ -84,7 +89,11 @@ def test_what_is_read_does_not_depend_on_the_order_of_the_outcomes(tmp_path):
 def test_what_the_harness_could_not_resolve_is_missing_still(tmp_path):
     with Store(tmp_path) as store:
         begin(store)
-        store.add(Outcome(PLAN[0], Status.HARNESS, "lost", attempts=2, artefacts={"harness.txt": b"x"}))
+        store.add(
+            Outcome(
+                PLAN[0], Status.HARNESS, verdict=ASSERTION.broken("lost"), attempts=2, artefacts={"harness.txt": b"x"}
+            )
+        )
         assert PLAN[0] in store.missing()
         assert store.artefacts(PLAN[0]) == {"harness.txt": b"x"}
         store.add(Outcome(PLAN[0], Status.PASSED))
@@ -157,6 +166,7 @@ def test_what_was_not_run_of_others_is_not_run_with_the_next(tmp_path):
 TRY_TO_OPEN = """
 import sys
 from pathlib import Path
+from labrpc.code_rules import STARTS
 from labrpc.errors import UsageError
 from tester.grade.grades_database import Store
 try:
@@ -245,3 +255,20 @@ def test_a_grading_of_an_earlier_version_goes_on(tmp_path):
     with Store(tmp_path) as store:
         store.begin([Submission("ann", "d", {}, handed_in="x")], [], parts=["2A"], suite="s1", seeds="public 1")
         assert [each.handed_in for each in store.submissions()] == ["x"]
+
+
+def test_outcomes_that_have_only_a_text_keep_their_rule_beside_new_ones(tmp_path):
+    text = "server 0: it did not start: SyntaxError: invalid syntax"
+    with Store(tmp_path) as store:
+        begin(store)
+        store.add(Outcome(PLAN[0], Status.PASSED))
+        store.add(Outcome(PLAN[1], Status.FAILED, verdict=ASSERTION.broken(text)))
+    with contextlib.closing(sqlite3.connect(tmp_path / FILE)) as database:
+        database.execute("ALTER TABLE outcomes DROP COLUMN details")
+
+    with Store(tmp_path) as store:
+        store.add(failed(PLAN[2]))
+        passed, old, new = (outcome.verdict for outcome in store.outcomes(ANN.digest))
+
+    assert (passed, new) == (None, NO_LEADER)
+    assert (old.rule, old.facts["is_import_error"], old.text) == (STARTS.name, True, text)

@@ -5,12 +5,15 @@ from dataclasses import replace
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from labrpc.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
+from msgspec import structs
 
+from labrpc.verdict import ASSERTION
+from tester.attempts.result import Result
 from tester.grade.grades_database import Store
 from tester.grade.needed_runs import NeededRuns
 from tester.grade.run_jobs import do_jobs, needed_jobs
 from tester.grade.scores import score_submission
-from tester.grade.worker_messages import Answer
 from tests.harness.tester.grade.made_up import FAILED, HARNESS, PASSED, a_rule, outcomes, submission
 
 ANN = submission("ann")
@@ -66,18 +69,22 @@ def test_points_are_those_of_all_runs_and_needless_runs_change_nothing(policy, s
 @pytest.mark.parametrize(
     ("verdict", "at", "runs"),
     [
-        ("server 0: it did not start: SyntaxError: invalid syntax", 0.0, 3),
-        ("server 0: it did not start: IndexError: list index out of range", 0.0, 5 * 3),
-        ("server 0: thread MainThread used 1.0 s of CPU without blocking once", 1.0, 5 * 3),
-        ("server 0: it did not start: CodecError: damaged message", 2.5, 5 * 20),
-        ("no leader", 0.1, 5 * 20),
+        pytest.param(STARTS.broken("", is_import_error=True), 0.0, 3, id="no import"),
+        pytest.param(STARTS.broken(""), 0.0, 5 * 3, id="constructor raises"),
+        pytest.param(IS_IMPLEMENTED.broken(""), 0.0, 5 * 3, id="not written"),
+        pytest.param(NO_SPIN.broken("", in_constructor=True), 1.0, 5 * 3, id="constructor spins"),
+        pytest.param(CALLS_RETURN.broken("", in_constructor=True), 60.0, 5 * 3, id="constructor waits"),
+        pytest.param(NO_SPIN.broken(""), 0.1, 5 * 20, id="a thread spins"),
+        pytest.param(STARTS.broken("", is_import_error=True), 2.5, 5 * 20, id="a restart fails"),
+        pytest.param(ASSERTION.broken("it did not start: SyntaxError"), 0.1, 5 * 20, id="words do not count"),
     ],
-    ids=["no import", "constructor raises", "constructor spins", "a restart fails", "it starts"],
 )
 def test_code_that_does_not_start_is_settled_after_a_few_runs(verdict, at, runs):
     rules = [rule_of(f"test_{number}", policy="fraction") for number in range(5)]
     other = rule_of("test_other", "3A", runs=1)
-    possible = [replace(each, virtual_s=at) for rule in rules for each in outcomes("d", rule, [FAILED] * 20, verdict)]
+    possible = [
+        structs.replace(each, virtual_s=at) for rule in rules for each in outcomes("d", rule, [FAILED] * 20, verdict)
+    ]
 
     found = made([*rules, other], [*possible, *outcomes("d", other, [PASSED])])
 
@@ -95,7 +102,7 @@ def test_a_run_that_hangs_is_repeated_before_the_others_of_its_test_are_made(tmp
         def run(self, tasks):
             for task in tasks:
                 asked.append(task.job.run)
-                yield task.job, Answer(verdict="it hangs", depends=True)
+                yield task.job, Result(verdict=ASSERTION.broken("it hangs"), depends=True)
 
     jobs = [outcome.job for outcome in outcomes(ANN.digest, rule, [FAILED] * 20)]
     with Store(tmp_path) as store:

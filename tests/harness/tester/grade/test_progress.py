@@ -7,6 +7,7 @@ import io
 import pytest
 from rich.console import Console
 
+from labrpc.verdict import ASSERTION
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status
 from tester.grade.progress import GradingProgress, RunProgress, announce
 from tester.waiting.line_pace import LinePace
@@ -46,7 +47,7 @@ def test_a_grading_says_how_far_it_is_and_learns(log, tmp_path):
 def test_what_was_lost_tells_nothing(log, tmp_path):
     times = RunTimes(tmp_path / "times.json", "graded", 1)
     with GradingProgress(log, {"d": ["ann"]}, JOBS[:1], times=times) as progress:
-        progress.outcome(Outcome(JOBS[0], Status.HARNESS, "the worker was lost"))
+        progress.outcome(Outcome(JOBS[0], Status.HARNESS, verdict=ASSERTION.broken("the worker was lost")))
     times.save()
     assert not (tmp_path / "times.json").exists()
 

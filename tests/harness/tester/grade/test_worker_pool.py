@@ -12,13 +12,14 @@ from pathlib import Path
 
 import pytest
 
+from labrpc.verdict import ASSERTION
+from tester.attempts.result import Result
 from tester.grade import process_usage
 from tester.grade.grades_database import Store
 from tester.grade.grading_options import graded_here
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status, Submission
 from tester.grade.read_submissions import digest_of
 from tester.grade.run_jobs import do_jobs, outcome_of
-from tester.grade.worker_messages import Answer
 from tester.grade.worker_pool import Limits, LocalPool, Lost, Task, Worker
 from tester.run import Options, Run
 from tests.harness.tester.grade.a_class import ROOT
@@ -66,12 +67,12 @@ def worker(tmp_path) -> Iterator[Worker]:
 
 def test_a_job_is_the_run_that_the_student_has(worker):
     answer = worker.do(task(REFERENCE, seed=7))
-    assert isinstance(answer, Answer)
+    assert isinstance(answer, Result)
     (test,) = (each for each in graded_here("2A") if each.name == "test_initial_election")
     run = Run(7, Options())
     assert test.attempt(run) is None
     run.close()
-    assert (answer.verdict, answer.fault, answer.journal_hash) == ("", "", run.journal_hash)
+    assert (answer.verdict, answer.fault, answer.journal_hash) == (None, "", run.journal_hash)
     assert answer.virtual_s == pytest.approx(sum(cluster.now for cluster in run.clusters))
     assert answer.cpu_s > 0
     assert answer.artefacts == {}
@@ -89,16 +90,17 @@ def test_a_failing_run_is_explained_by_the_students_own_names(tmp_path):
         answer = worker.do(task(broken, seed=3))
         again = worker.do(Task(task(broken, seed=3).job, broken, explain=False))
         worker.end()
-        assert isinstance(answer, Answer)
-        assert isinstance(again, Answer)
+        assert isinstance(answer, Result)
+        assert isinstance(again, Result)
         assert (again.verdict, again.artefacts) == (answer.verdict, {})
         found.append((answer.verdict, answer.artefacts))
     assert found[0] == found[1], "the same bytes, wherever it was run"
     verdict, artefacts = found[0]
-    assert "KeyError" in verdict
-    assert "raft/raft.py:" in verdict
+    assert "KeyError" in verdict.text
+    assert "raft/raft.py:" in verdict.text
     report = artefacts["report.txt"].decode()
-    assert verdict in report
+    assert verdict.text in report
+    assert str(tmp_path) not in repr(verdict)
     assert "tester replay test_initial_election --seed 3\n" in report
     assert "tests/labs/test_2a_election.py:" in report
     assert str(tmp_path) not in report
@@ -108,13 +110,13 @@ def test_a_failing_run_is_explained_by_the_students_own_names(tmp_path):
 @pytest.mark.slow
 def test_what_cannot_be_compiled_fails_and_says_where(worker):
     answer = worker.do(task({**REFERENCE, "raft/raft.py": b"def (:\n"}))
-    assert isinstance(answer, Answer)
+    assert isinstance(answer, Result)
     assert not answer.fault
-    assert "raft/raft.py:1" in answer.verdict
+    assert "raft/raft.py:1" in answer.verdict.text
     deep = b"x = " + b"(" * 150_000 + b")" * 150_000
     answer = worker.do(task({**REFERENCE, "raft/raft.py": deep}))
-    assert isinstance(answer, Answer)
-    assert "raft/raft.py" in answer.verdict
+    assert isinstance(answer, Result)
+    assert "raft/raft.py" in answer.verdict.text
 
 
 @pytest.mark.slow
@@ -129,23 +131,23 @@ def test_nothing_of_a_submission_runs_in_the_worker(worker):
     def other(self)""",
     )
     answer = worker.do(task(spy))
-    assert isinstance(answer, Answer)
+    assert isinstance(answer, Result)
     assert answer.verdict
-    assert f"'{worker.pid} (" not in answer.verdict
+    assert f"'{worker.pid} (" not in answer.verdict.text
     ending = b"raise SystemExit('the worker, too?')\n"
     files = {**REFERENCE, "raft/__init__.py": ending, "raft/sitecustomize.py": ending, "raft/conftest.py": ending}
     pid = worker.pid
     answer = worker.do(task(files))
-    assert isinstance(answer, Answer)
-    assert "SystemExit" in answer.verdict
-    assert isinstance(worker.do(task(REFERENCE)), Answer)
+    assert isinstance(answer, Result)
+    assert "SystemExit" in answer.verdict.text
+    assert isinstance(worker.do(task(REFERENCE)), Result)
     assert worker.pid == pid
 
 
 @pytest.mark.slow
 def test_a_worker_sees_no_more_of_the_environment_than_it_needs(worker, monkeypatch):
     monkeypatch.setenv("RAFTLAB_SECRET", "correct horse battery staple")
-    assert isinstance(worker.do(task(REFERENCE)), Answer)
+    assert isinstance(worker.do(task(REFERENCE)), Result)
     environment = Path(f"/proc/{worker.pid}/environ").read_bytes()
     assert b"RAFTLAB_SECRET" not in environment
     assert b"PATH=" in environment
@@ -153,7 +155,7 @@ def test_a_worker_sees_no_more_of_the_environment_than_it_needs(worker, monkeypa
 
 @pytest.mark.slow
 def test_the_submissions_files_are_where_we_put_them(worker, tmp_path):
-    assert isinstance(worker.do(task(REFERENCE)), Answer)
+    assert isinstance(worker.do(task(REFERENCE)), Result)
     (tree,) = (tmp_path / "worker" / "trees").iterdir()
     assert tree.name == digest_of(REFERENCE)
     answer = worker.do(Task(Job("f" * 64, "2A", "test_initial_election", 0, 1), {"../../evil.py": b""}))
@@ -190,7 +192,7 @@ def test_a_worker_lost_twice_is_the_harness_fault(tmp_path, monkeypatch):
     jobs = [Job(digest_of(REFERENCE), "2A", "test_initial_election", 0, 1)]
     (outcome,), _ = graded(tmp_path, REFERENCE, jobs, Limits())
     assert (outcome.status, outcome.attempts) == (Status.HARNESS, 2)
-    assert outcome.verdict == "the worker that ran it was lost: it ended: exit status 1"
+    assert outcome.verdict.text == "the worker that ran it was lost: it ended: exit status 1"
 
 
 @pytest.mark.skipif(not hasattr(os, "sched_getaffinity"), reason="CPUs cannot be chosen here")
@@ -208,14 +210,14 @@ def test_workers_are_spread_over_the_cpus_also_if_there_are_more_of_them(monkeyp
 @pytest.mark.slow
 def test_a_worker_that_stands_still_is_lost(tmp_path):
     worker = Worker(tmp_path / "worker", limits=Limits())
-    assert isinstance(worker.do(task(REFERENCE)), Answer)
+    assert isinstance(worker.do(task(REFERENCE)), Result)
     stopped = worker.pid
     assert stopped is not None
     assert worker._connection is not None
     worker._connection.settimeout(0.5)  # instead of a minute
     os.kill(stopped, signal.SIGSTOP)
     assert worker.do(task(REFERENCE)) == Lost("it gave no sign of life for 60 s")
-    assert isinstance(worker.do(task(REFERENCE)), Answer)
+    assert isinstance(worker.do(task(REFERENCE)), Result)
     assert worker.pid != stopped
     worker.end()
 
@@ -279,8 +281,8 @@ def test_a_run_that_is_far_too_slow_is_the_submissions_fault_twice_alone(tmp_pat
     outcomes, doubted = graded(tmp_path, slow, jobs, Limits(wall_s=3.0))
     assert sorted(doubted) == jobs
     assert {outcome.status for outcome in outcomes} == {Status.FAILED}, outcomes
-    assert all("more than 3 s of wall time" in outcome.verdict for outcome in outcomes)
-    assert "a server was at raft/raft.py:" in outcomes[0].verdict
+    assert all("more than 3 s of wall time" in outcome.verdict.text for outcome in outcomes)
+    assert "a server was at raft/raft.py:" in outcomes[0].verdict.text
     assert [outcome.attempts for outcome in outcomes] == [2, 1], "the second run's is as the first's"
 
 
@@ -288,13 +290,13 @@ def test_one_worker_repeats_a_doubtful_run_before_it_goes_on(tmp_path):
     """When Gradescope's time is over, what is known by then counts."""
     names = ["test_initial_election", "test_initial_election", "test_re_election"]
     jobs = [Job("d", "2A", name, run, run) for run, name in enumerate(names)]
-    dead = Answer(verdict="server 0: its process died", depends=True)
+    dead = Result(verdict=ASSERTION.broken("server 0: its process died"), depends=True)
     asked: list[Job] = []
 
     class OneWorker:
         size = 1
 
-        def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Answer | Lost]]:
+        def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
             for each in tasks:
                 asked.append(each.job)
                 yield each.job, dead
@@ -312,13 +314,19 @@ def test_one_worker_repeats_a_doubtful_run_before_it_goes_on(tmp_path):
 
 def test_a_run_that_was_kept_waiting_is_not():
     job = Job("d", "2A", "t", 0, 1)
-    slow = Answer(verdict="too slow", depends=True, is_over=True)
+    slow = Result(verdict=ASSERTION.broken("too slow"), depends=True, is_over=True)
     assert outcome_of(job, slow).status is Status.HARNESS
-    assert outcome_of(job, Answer(verdict="too slow", depends=True, is_over=True, busy=0.1)).status is Status.HARNESS
-    assert outcome_of(job, Answer(verdict="too slow", depends=True, is_over=True, busy=0.9)).status is Status.FAILED
-    assert outcome_of(job, Answer(verdict="died", depends=True)).status is Status.FAILED
-    fault = outcome_of(job, Answer(fault="Traceback …\nTypeError: no\n"), attempts=2)
-    assert (fault.status, fault.verdict) == (Status.HARNESS, "the harness failed: TypeError: no")
+    assert (
+        outcome_of(job, Result(verdict=ASSERTION.broken("too slow"), depends=True, is_over=True, busy=0.1)).status
+        is Status.HARNESS
+    )
+    assert (
+        outcome_of(job, Result(verdict=ASSERTION.broken("too slow"), depends=True, is_over=True, busy=0.9)).status
+        is Status.FAILED
+    )
+    assert outcome_of(job, Result(verdict=ASSERTION.broken("died"), depends=True)).status is Status.FAILED
+    fault = outcome_of(job, Result(fault="Traceback …\nTypeError: no\n"), attempts=2)
+    assert (fault.status, fault.verdict.text) == (Status.HARNESS, "the harness failed: TypeError: no")
     assert fault.artefacts == {"harness.txt": b"Traceback \xe2\x80\xa6\nTypeError: no\n"}
 
 
@@ -329,7 +337,7 @@ def test_memory_stays_as_it_is(worker):
     for number in range(8):
         files = {**REFERENCE, "raft/number.py": f"x = {number}\n".encode() * 1000}
         for seed in range(3):
-            assert isinstance(worker.do(task(files, seed=seed)), Answer)
+            assert isinstance(worker.do(task(files, seed=seed)), Result)
         resident = int(Path(f"/proc/{worker.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
         sizes.append(resident)
     assert max(sizes) - sizes[3] < 12 << 20

@@ -9,26 +9,26 @@ from typing import Any
 
 import pytest
 
-from tester.grade.worker_messages import Answer, Ask
-from tester.grade.worker_pool import Task
+from tester.attempts.result import Result
+from tester.grade.worker_messages import Task
 from tester.instructor.matrix import run_missing, worker
 
 
 def run_in_process(monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
     """The commands make their runs in this process, on solutions that are written into `folder`."""
 
-    def answer(task: Task) -> Answer:
+    def answer(task: Task) -> Result:
         solution = folder / task.job.digest
         if not solution.exists():
             for name, content in task.files.items():
                 (solution / name).parent.mkdir(parents=True, exist_ok=True)
                 (solution / name).write_bytes(content)
-        return worker._answer(Ask(task.job, None, explain=False, wall_limit_s=0, schedule=task.schedule), solution)
+        return worker._answer(task, solution)
 
     answer_with(monkeypatch, answer)
 
 
-def answer_with(monkeypatch: pytest.MonkeyPatch, answer: Callable[[Task], Answer]) -> None:
+def answer_with(monkeypatch: pytest.MonkeyPatch, answer: Callable[[Task], Result]) -> None:
     """The commands make no runs, and ask `answer` for the results."""
 
     class Pool:

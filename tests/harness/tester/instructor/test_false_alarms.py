@@ -10,13 +10,15 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from typer.testing import CliRunner, Result
+from typer.testing import CliRunner
+from typer.testing import Result as CommandResult
 
 from labrpc.errors import UsageError
+from labrpc.verdict import ASSERTION
 from tester.attempts import code_fingerprint as fingerprint
 from tester.attempts.graded import graded_tests
+from tester.attempts.result import Result
 from tester.cli import app
-from tester.grade.worker_messages import Answer
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import Variant
 from tester.instructor.matrix import false_alarms, passed_runs_file, run_missing
@@ -26,6 +28,7 @@ from tester.instructor.matrix.planned_runs import WORKER, keys_of_tests
 from tests.harness.conftest import ROOT
 from tests.harness.tester.instructor.matrix_workers import answer_with, run_in_process
 
+NO = ASSERTION.broken("no", 1, term=2, place="test_x.py:3")
 RUNS = Path(".raftlab") / "false-alarms" / "runs.jsonl"
 
 
@@ -43,10 +46,10 @@ def all_pass(monkeypatch) -> None:
         each for each in correct_designs.load_all(ROOT) if each.name in ("reference", "batching", "plain-repair")
     ]
     monkeypatch.setattr(correct_designs, "load_all", lambda root: designs)
-    answer_with(monkeypatch, lambda task: Answer())
+    answer_with(monkeypatch, lambda task: Result())
 
 
-def command_line(*arguments: str) -> Result:
+def command_line(*arguments: str) -> CommandResult:
     return CliRunner().invoke(app, ["false-alarms", *arguments])
 
 
@@ -138,8 +141,8 @@ def test_a_record_is_of_failures_and_of_passes_without_a_gap_on_the_code_as_it_i
     results = Results(tmp_path / "runs.jsonl", {subject: "1", other: "1"})
     for trial in (
         *(Trial("test_gap", seed) for seed in (1, 2, 4)),
-        *(Trial("test_fails", seed, verdict="no" if seed == 2 else "") for seed in (1, 2, 3)),
-        Trial("test_fails_at_once", 1, verdict="no"),
+        *(Trial("test_fails", seed, verdict=NO if seed == 2 else None) for seed in (1, 2, 3)),
+        Trial("test_fails_at_once", 1, verdict=NO),
         Trial("test_skipped", 1, skipped=True),
     ):
         results.add(subject, trial)
@@ -149,11 +152,11 @@ def test_a_record_is_of_failures_and_of_passes_without_a_gap_on_the_code_as_it_i
     changed = Results(tmp_path / "elsewhere.jsonl", {subject: "1", other: "2"})
     passed_runs_file.read(file, {subject: "1", other: "2"}, changed)
     assert {run: trial.verdict for run, trial in changed.known(subject).items()} == {
-        ("test_fails", 1): "",
-        ("test_fails", 2): "no",
-        ("test_fails_at_once", 1): "no",
-        ("test_gap", 1): "",
-        ("test_gap", 2): "",
+        ("test_fails", 1): None,
+        ("test_fails", 2): NO,
+        ("test_fails_at_once", 1): NO,
+        ("test_gap", 1): None,
+        ("test_gap", 2): None,
     }
     assert changed.known(other) == {}, "of older code"
     passed_runs_file.write(file, {subject: "1"}, changed)
@@ -216,7 +219,7 @@ def test_only_passes_of_the_same_test_and_solution_are_carried_over(tmp_path, ke
     record, subject = tmp_path / "passed.json", ("a", "mix")
     before = Results(tmp_path / "before.jsonl", {subject: "old-same"}, tests={"test_a": "same"})
     before.add(subject, Trial("test_a", 1))
-    before.add(subject, Trial("test_a", 2, verdict="no"))
+    before.add(subject, Trial("test_a", 2, verdict=NO))
     passed_runs_file.write(record, before.keys, before)
 
     after = Results(tmp_path / "after.jsonl", {subject: key}, tests={"test_a": test_key})
@@ -286,7 +289,7 @@ def test_a_run_counts_until_its_design_changes(tmp_path):
         (["--part", "2E"], "there is no part 2E; there are 1A, 2A, 2B"),
         (["--out", "no/such/page.md"], "no/such is not a folder"),
         (["--record", "no/such/passed.json"], "no/such is not a folder"),
-        (["--record", f"{ROOT}/README.md"], "README.md is not a record of passed runs"),
+        (["--record", f"{ROOT}/README.md"], "it is not a record of passed runs: remove it"),
         (["--carry-over"], "name one that exists with --record"),
         (["--carry-over", "--record", "missing.json"], "name one that exists with --record"),
     ],

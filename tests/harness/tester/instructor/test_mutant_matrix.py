@@ -14,22 +14,23 @@ from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
-from typer.testing import CliRunner, Result
+from typer.testing import CliRunner
+from typer.testing import Result as CommandResult
 
 from labrpc.disturbance import SCHEDULES
 from labrpc.errors import HarnessError, UsageError
+from labrpc.verdict import ASSERTION
 from tester.attempts import interrupts
 from tester.attempts.first import first
 from tester.attempts.graded import graded_tests
+from tester.attempts.result import Result
 from tester.cli import app
-from tester.grade.worker_messages import Answer
 from tester.instructor import mutants
 from tester.instructor.matrix import kill_matrix
 from tester.instructor.matrix.kept_results import Results, Trial
 from tester.instructor.matrix.mutant_result import Finding
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
 from tester.instructor.matrix.schedule_comparison import compare
-from tester.instructor.matrix.worker import answer_of
 from tester.instructor.planted_changes import CORRECT
 from tester.parts import PARTS
 from tester.run import Options
@@ -39,6 +40,7 @@ from tests.harness.tester.instructor.matrix_workers import answer_with, run_in_p
 
 FOLDER = ROOT / mutants.FOLDER
 MUTANTS = sorted(FOLDER.glob("*.toml"))
+NO = ASSERTION.broken("no", 1, term=2, place="test_x.py:3")
 RUNS = Path(".raftlab") / "mutants" / "runs.jsonl"
 
 EQUIVALENT = """\
@@ -76,7 +78,7 @@ def only(tmp_path: Path, *names: str) -> str:
     return "--folder=few"
 
 
-def command_line(*arguments: str) -> Result:
+def command_line(*arguments: str) -> CommandResult:
     return CliRunner().invoke(app, ["mutants", *arguments])
 
 
@@ -187,10 +189,10 @@ def test_a_test_sharpened_for_a_mistake_catches_it(tmp_path, mutant, test, verdi
     found = first(
         ((test, seed) for seed in range(1, 13)),
         Options(solution=solution),
-        lambda each: answer_of(each).verdict or None,
+        lambda each: Result.of(each).verdict,
     )
     assert found is not None
-    assert verdict in found
+    assert verdict in found.text
 
 
 @pytest.mark.slow
@@ -221,11 +223,11 @@ def test_a_mistake_that_survives_is_named_and_is_exit_code_1(two_tests, tmp_path
 
 @pytest.mark.slow
 def test_runs_end_at_the_first_catch_and_a_fuller_campaign_goes_on_from_there(monkeypatch, tmp_path):
-    answer_with(monkeypatch, lambda task: Answer(verdict="no" if task.job.test == "test_many_elections" else ""))
+    answer_with(monkeypatch, lambda task: Result(verdict=NO if task.job.test == "test_many_elections" else None))
     mutant = only(tmp_path, "double-vote")
     assert command_line(mutant, "--runs", "3").exit_code == 0
     first = kept()
-    assert [bool(line["verdict"]) for line in first] == [False] * (len(first) - 1) + [True]
+    assert ["verdict" in line for line in first] == [False] * (len(first) - 1) + [True]
     assert command_line(mutant, "--runs", "3").exit_code == 0
     assert kept() == first, "all of it was known"
     result = command_line(mutant, "--runs", "3", "--full")
@@ -249,7 +251,7 @@ def test_a_killed_campaign_goes_on_where_it_was(monkeypatch):
     assert 5 <= len(killed) < 36
     with RUNS.open("a") as file:
         file.write('{"solution": "double-vote", "key"')  # as a kill may leave it
-    answer_with(monkeypatch, lambda task: Answer(verdict="no"))
+    answer_with(monkeypatch, lambda task: Result(verdict=NO))
     assert command_line("double-vote", "--runs", "12", "--full").exit_code == 0
     assert kept()[: len(killed)] == killed
     runs = [(line["test"], line["seed"]) for line in kept()]
@@ -290,7 +292,7 @@ def test_schedules_are_compared_on_the_same_mistakes_and_seeds(two_tests, tmp_pa
         firsts = [line for line in kept() if line["schedule"] == row["schedule"]]
         assert row["cpu_s"] == pytest.approx(sum(line["cpu_s"] for line in firsts), abs=0.06)
         assert row["mean_runs"] == len(firsts) / 2
-        assert row["caught"] == sum(bool(line["verdict"]) for line in firsts)
+        assert row["caught"] == sum("verdict" in line for line in firsts)
     page = Path("out.md").read_text()
     assert "## The schedules compared" in page
     assert "`tester mutants --runs 2 --folder few --schedules`" in page
@@ -309,7 +311,9 @@ def test_what_only_one_schedule_finds_and_what_it_finds_much_sooner():
         """Of the first three mistakes, caught under these seeds; 0: not at all."""
         found = []
         for mutant, seed in zip(known, seeds, strict=True):
-            trials = [Trial("x", each, "no" if each == seed else "", cpu_s=0.5) for each in range(1, (seed or 20) + 1)]
+            trials = [
+                Trial("x", each, verdict=NO if each == seed else None, cpu_s=0.5) for each in range(1, (seed or 20) + 1)
+            ]
             found.append(Finding(mutant, 20, False, trials, {}, schedule))
         return found
 
@@ -371,9 +375,9 @@ def test_results_count_as_long_as_neither_the_mistake_nor_the_code_changes(tmp_p
 
     file = tmp_path / "runs.jsonl"
     a, b, a_pct = ("a", "mix"), ("b", "mix"), ("a", "pct")
-    Results(file, {a: "1", b: "1", a_pct: "1"}).add(a, Trial("test_x", 1, verdict="no"))
+    Results(file, {a: "1", b: "1", a_pct: "1"}).add(a, Trial("test_x", 1, verdict=NO))
     assert Results(file, {b: "1"}).known(b) == {}
-    assert Results(file, {a: "1"}).known(a) == {("test_x", 1): Trial("test_x", 1, verdict="no")}
+    assert Results(file, {a: "1"}).known(a) == {("test_x", 1): Trial("test_x", 1, verdict=NO)}
     assert Results(file, {a_pct: "1"}).known(a_pct) == {}, "of another schedule"
     assert Results(file, {a: "2"}).known(a) == {}, "of older code"
     assert file.read_text() == ""
@@ -382,10 +386,10 @@ def test_results_count_as_long_as_neither_the_mistake_nor_the_code_changes(tmp_p
 def test_what_a_known_catch_makes_needless_is_not_run():
     mutant = mutants.load(FOLDER / "double-vote.toml")
     runs = order(["x", "y"], range(1, 4))
-    known = {("x", 1): Trial("x", 1), ("x", 2): Trial("x", 2, verdict="no")}
+    known = {("x", 1): Trial("x", 1), ("x", 2): Trial("x", 2, verdict=NO)}
     assert runs[:3] == [("x", 1), ("y", 1), ("x", 2)]
     assert PlannedRuns(mutant, {"2A": runs}, 3, full=False).missing(known) == [[("y", 1)]]
     assert PlannedRuns(mutant, {"2A": runs}, 3, full=True).missing(known) == [[("y", 1), ("y", 2), ("x", 3), ("y", 3)]]
-    assert PlannedRuns(mutant, {"2A": runs}, 3, full=False).missing(
-        {**known, ("y", 1): Trial("y", 1, verdict="no")}
-    ) == [[]]
+    assert PlannedRuns(mutant, {"2A": runs}, 3, full=False).missing({**known, ("y", 1): Trial("y", 1, verdict=NO)}) == [
+        []
+    ]

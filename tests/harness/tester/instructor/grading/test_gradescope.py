@@ -39,6 +39,7 @@ from pathlib import Path
 import tester
 from tester.instructor.grading import write_results
 from tester.grade.course_rules import load_course
+from labrpc.verdict import ASSERTION
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status, Submission
 
 options = dict(zip(sys.argv[2::2], sys.argv[3::2]))
@@ -60,7 +61,8 @@ class Grades:
             for run in range(3):
                 fails = rule.test == "test_re_election" and run == 1
                 job = Job("d", rule.part, rule.test, run, 70 + run)
-                yield Outcome(job, Status.FAILED if fails else Status.PASSED, "no leader" if fails else "")
+                said = ASSERTION.broken("no leader") if fails else None
+                yield Outcome(job, Status.FAILED if fails else Status.PASSED, verdict=said)
 
 write_results.write(Grades(), course, out)
 """
