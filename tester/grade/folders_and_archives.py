@@ -344,21 +344,16 @@ def _kind_in_tar(info: tarfile.TarInfo) -> Kind:
     return Kind.FILE if info.isreg() and not info.issparse() else Kind.OTHER
 
 
-class _refused_if_damaged:
+@contextlib.contextmanager
+def _refused_if_damaged(archive: str) -> Iterator[None]:
     """Turns any exception that an archive library raises over a damaged archive into `Refused`."""
-
-    def __init__(self, what: str) -> None:
-        self._what = what
-
-    def __enter__(self) -> None:
-        pass
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: Any) -> None:
-        if isinstance(error, Exception) and not isinstance(error, Refused):
-            what = (
-                "it is too large for memory" if isinstance(error, MemoryError) else f"{error or type(error).__name__}"
-            )
-            raise Refused(f"{self._what} is damaged or uses an unsupported format: {what[:200]!a}") from error
+    try:
+        yield
+    except Refused:
+        raise
+    except Exception as error:
+        what = "it is too large for memory" if isinstance(error, MemoryError) else str(error) or type(error).__name__
+        raise Refused(f"{archive} is damaged or uses an unsupported format: {what[:200]!a}") from error
 
 
 class _Unpacked(io.RawIOBase):

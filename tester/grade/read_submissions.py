@@ -296,11 +296,7 @@ def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -
         except Refused as error:
             return {"refused": one_line(str(error))}
 
-    try:
-        said = apart(look)
-    except Overrun as error:
-        yield _refusal(name, str(error))
-        return
+    said = _apart(look)
     if "students" not in said:
         yield _taken(name, said)
         return
@@ -391,10 +387,7 @@ def _take_student(folder: Path, parts: Collection[str]) -> Taken:
             said["archives"] = [os.fsencode(path) for path in archives_below(FolderSource(folder))]
         return said
 
-    try:
-        said = apart(look)
-    except Overrun as error:
-        return _refusal(name, str(error))
+    said = _apart(look)
     if said.get("archives"):
         return _take_inner(name, lambda: FolderSource(folder), said["archives"], parts)
     return _taken(name, said)
@@ -421,10 +414,15 @@ def _take_inner(name: str, source: Callable[[], Source], archives: Sequence[byte
 
 def _take(name: str, make_source: Callable[[], Source], parts: Collection[str]) -> Taken:
     """Reads one submission in its own process."""
+    return _taken(name, _apart(lambda: _said(make_source, parts)))
+
+
+def _apart(look: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+    """What `look` says in a process of its own; a refusal if it exceeds the limits."""
     try:
-        return _taken(name, apart(lambda: _said(make_source, parts)))
+        return dict(apart(look))
     except Overrun as error:
-        return _refusal(name, str(error))
+        return {"refused": str(error)}
 
 
 def _said(make_source: Callable[[], Source], parts: Collection[str]) -> dict[str, Any]:

@@ -11,7 +11,6 @@ from __future__ import annotations
 import contextlib
 import itertools
 import os
-import queue
 import shutil
 import socket
 import subprocess
@@ -20,6 +19,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Protocol, TypeVar
@@ -232,13 +232,6 @@ class _Loss(Exception):
     pass
 
 
-@dataclass(frozen=True)
-class _Raised:
-    """An exception on a worker's thread, on its way to the thread that waits for results."""
-
-    error: BaseException
-
-
 class LocalPool:
     """A number of worker processes on this machine, with their files below `folder`; see `Worker`."""
 
@@ -269,48 +262,29 @@ class LocalPool:
     def each(self, items: Iterable[T], do: Callable[[Worker, T], R]) -> Generator[tuple[T, R]]:
         """Calls `do` with a free worker for each item; yields each item with its result as soon as that is there.
 
-        `do` is called on a thread for each worker. An exception in it ends the iteration. Items are taken from `items`
+        `do` is called on other threads. An exception in it ends the iteration. Items are taken from `items`
         as workers become free. If the iterator is closed early, the workers are killed.
         """
         todo = iter(items)
-        done: queue.Queue[tuple[int, T, R | _Raised]] = queue.Queue()
-        inboxes: list[queue.Queue[tuple[T] | None]] = [queue.Queue() for _ in self._workers]
+        under_way: dict[Future[R], tuple[Worker, T]] = {}
 
-        def serve(number: int) -> None:
-            while (given := inboxes[number].get()) is not None:
-                try:
-                    done.put((number, given[0], do(self._workers[number], given[0])))
-                except BaseException as error:
-                    done.put((number, given[0], _Raised(error)))
+        def give_next(worker: Worker) -> None:
+            for item in itertools.islice(todo, 1):
+                under_way[threads.submit(do, worker, item)] = worker, item
 
-        threads = [threading.Thread(target=serve, args=(number,), daemon=True) for number in range(self.size)]
-        for thread in threads:
-            thread.start()
-        under_way: set[int] = set()
-        is_whole = False
-        try:
-            for number, inbox in enumerate(inboxes):
-                for item in itertools.islice(todo, 1):
-                    inbox.put((item,))
-                    under_way.add(number)
-            while under_way:
-                number, item, result = done.get()
-                under_way.discard(number)
-                if isinstance(result, _Raised):
-                    raise result.error
-                yield item, result
-                for following in itertools.islice(todo, 1):
-                    inboxes[number].put((following,))
-                    under_way.add(number)
-            is_whole = True
-        finally:
-            if not is_whole:
+        with ThreadPoolExecutor(self.size) as threads:
+            try:
                 for worker in self._workers:
-                    worker.stop()
-            for inbox in inboxes:
-                inbox.put(None)
-            for thread in threads:
-                thread.join()
+                    give_next(worker)
+                while under_way:
+                    done = next(as_completed(under_way))
+                    worker, item = under_way.pop(done)
+                    yield item, done.result()
+                    give_next(worker)
+            except BaseException:
+                for worker in self._workers:
+                    worker.stop()  # so that their threads end
+                raise
 
     def close(self) -> None:
         for worker in self._workers:

@@ -11,11 +11,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from msgspec import Struct
-
 from labrpc.errors import UsageError
 from tester.grade.course_rules import packages_of
-from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution
+from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution, Planted
 from tester.parts import ELECTIVE, PARTS
 from tester.stored_files import load
 
@@ -24,7 +22,7 @@ __all__ = ["REFERENCE", "Variant", "load_all"]
 REFERENCE = "reference"
 
 
-class Variant(Struct, frozen=True, forbid_unknown_fields=True):
+class Variant(Planted, frozen=True):
     """One correct solution.
 
     Attributes:
@@ -35,7 +33,6 @@ class Variant(Struct, frozen=True, forbid_unknown_fields=True):
         changes: how it differs from that design.
     """
 
-    name: str
     folder: Path
     title: str
     lacks: tuple[str, ...]
@@ -52,15 +49,7 @@ class Variant(Struct, frozen=True, forbid_unknown_fields=True):
             if any((base / name).is_dir() for name in ([ELECTIVE[part]] if part in ELECTIVE else packages_of(part)))
         ]
 
-    def plant(self, root: Path, destination: Path) -> Path:
-        """Writes a solution into `destination`, with what it lacks taken from `root`; returns `destination`."""
-        return self._solution(root).write(destination)
-
-    def fingerprint(self, root: Path) -> str:
-        """A hash of its code."""
-        return self._solution(root).fingerprint()
-
-    def _solution(self, root: Path) -> ChangedSolution:
+    def solution(self, root: Path) -> ChangedSolution:
         design = "" if self.name == REFERENCE else self.of or str(self.folder.absolute())
         return ChangedSolution(f"design {self.name}", root, design, self.changes)
 

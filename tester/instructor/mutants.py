@@ -11,11 +11,9 @@ from __future__ import annotations
 import difflib
 from pathlib import Path
 
-from msgspec import Struct
-
 from labrpc.errors import UsageError
 from tester import stored_files
-from tester.instructor.planted_changes import Change, ChangedSolution
+from tester.instructor.planted_changes import Change, ChangedSolution, Planted
 from tester.parts import PARTS
 from tester.run import reference_root
 
@@ -25,7 +23,7 @@ FOLDER = Path("tests") / "mutants"
 """The folder of the mutants, below `tester.material.material_root`."""
 
 
-class Mutant(Struct, frozen=True, forbid_unknown_fields=True):
+class Mutant(Planted, frozen=True):
     """One mutant: in `file`, the text `before`, which occurs once, is replaced by `after`.
 
     Attributes:
@@ -39,7 +37,6 @@ class Mutant(Struct, frozen=True, forbid_unknown_fields=True):
         survives: why the tests cannot catch it, if they cannot.
     """
 
-    name: str
     part: str
     title: str
     misconception: str
@@ -55,35 +52,23 @@ class Mutant(Struct, frozen=True, forbid_unknown_fields=True):
     also: tuple[Change, ...] = ()
     of: str = ""
 
-    def plant(self, root: Path, destination: Path) -> Path:
-        """Writes raft/ and kvraft/ with the mistake into `destination`; returns `destination`.
-
-        Raises:
-            UsageError: `before` does not occur exactly once.
-        """
-        return self._solution(root).write(destination)
-
-    def fingerprint(self, root: Path) -> str:
-        """A hash of the code in `root` and of the mistake."""
-        return self._solution(root).fingerprint()
-
     def difference(self, root: Path) -> str:
         """The mistake as a unified diff.
 
         Raises:
-            UsageError: as for `plant`.
+            UsageError: `before` does not occur exactly once.
         """
-        return self._solution(root).difference()
+        return self.solution(root).difference()
 
     def changed_files(self, root: Path) -> dict[str, str]:
         """The text of each file that the mistake changes, by its path in the solution.
 
         Raises:
-            UsageError: as for `plant`.
+            UsageError: `before` does not occur exactly once.
         """
-        return self._solution(root).changed_files()
+        return self.solution(root).changed_files()
 
-    def _solution(self, root: Path) -> ChangedSolution:
+    def solution(self, root: Path) -> ChangedSolution:
         changes = Change(self.file, self.before, self.after), *self.also
         return ChangedSolution(f"mutant {self.name}", root, self.of, changes)
 

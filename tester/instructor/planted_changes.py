@@ -19,7 +19,7 @@ from tester.attempts import code_fingerprint
 from tester.material import place_of
 from tester.parts import ELECTIVE
 
-__all__ = ["CORRECT", "Change", "ChangedSolution"]
+__all__ = ["CORRECT", "Change", "ChangedSolution", "Planted"]
 
 CORRECT = Path("tests") / "correct"
 """The folder of the correct designs. An installed package has those that mutants are made from."""
@@ -111,3 +111,25 @@ class ChangedSolution:
         if folder is None or not (folder / rest).is_file():
             raise UsageError(f"{self.name} changes {file}, which does not exist")
         return (folder / rest).read_text(encoding="utf-8")
+
+
+class Planted(Struct, frozen=True, forbid_unknown_fields=True):
+    """A solution that a file describes: a mutant, or another correct design.
+
+    Attributes:
+        name: unique among the solutions that are run together.
+    """
+
+    name: str
+
+    def solution(self, root: Path) -> ChangedSolution:
+        """The solution, with what it lacks taken from the reference in `root`."""
+        raise NotImplementedError
+
+    def plant(self, root: Path, destination: Path) -> Path:
+        """Writes the solution into `destination`, and returns it; see `ChangedSolution.write`."""
+        return self.solution(root).write(destination)
+
+    def fingerprint(self, root: Path) -> str:
+        """A hash of the solution's code."""
+        return self.solution(root).fingerprint()

@@ -6,6 +6,7 @@ import textwrap
 from collections.abc import Sequence
 
 from tester.instructor.gallery.exhibit import WIDTH, Exhibit
+from tester.instructor.markdown import escaped
 from tester.timeline import terminal
 from tester.timeline.terminal_svg import svg
 
@@ -94,7 +95,7 @@ def pages(exhibit: Exhibit, difference: str) -> dict[str, str]:
         difference=difference,
         test=kept.test,
         seed=kept.seed,
-        verdict=_escaped(exhibit.verdict),
+        verdict=escaped(exhibit.verdict),
         more=_more(exhibit),
         story=_story(exhibit),
         mutant=mutant.name,
@@ -114,7 +115,7 @@ def index(exhibits: Sequence[Exhibit]) -> str:
     rows = ["| | mistake | part | what the tester says |", "|--:|---|---|---|"]
     for number, exhibit in enumerate(exhibits, start=1):
         link = f"[{exhibit.entry.name}]({exhibit.mutant.name}.md)"
-        rows.append(f"| {number} | {link} | {exhibit.mutant.part} | {_escaped(exhibit.verdict)} |")
+        rows.append(f"| {number} | {link} | {exhibit.mutant.part} | {escaped(exhibit.verdict)} |")
     count = len(exhibits)
     return _INDEX.format(count=count, table="\n".join(rows))
 
@@ -124,10 +125,10 @@ def _more(exhibit: Exhibit) -> str:
     parts = []
     if exhibit.symptoms:
         parts.append("Consequences in the same run:")
-        parts.append("\n".join(f"- {_escaped(symptom)}" for symptom in exhibit.symptoms))
+        parts.append("\n".join(f"- {escaped(symptom)}" for symptom in exhibit.symptoms))
     if exhibit.warnings:
         parts.append("The lab also warns:")
-        parts.append("\n".join(f"- {_escaped(warning)}" for warning in exhibit.warnings))
+        parts.append("\n".join(f"- {escaped(warning)}" for warning in exhibit.warnings))
     if exhibit.detail:
         parts.append("The server's threads at that instant:")
         parts.append(f"```text\n{exhibit.detail.rstrip()}\n```")
@@ -144,10 +145,3 @@ def _story(exhibit: Exhibit) -> str:
 def _filled(text: str, heading: str = "") -> str:
     """`text` wrapped to 120 characters; the first line leaves room for `heading`."""
     return textwrap.fill(" ".join(text.split()), 120, initial_indent=heading).removeprefix(heading)
-
-
-def _escaped(text: str) -> str:
-    """`text` escaped, so that Markdown shows it unchanged, even in tables."""
-    for character in "\\`*_[]<>|":
-        text = text.replace(character, f"\\{character}")
-    return text

@@ -25,6 +25,7 @@ from tester.attempts.graded import graded_tests
 from tester.attempts.interrupts import STOPPED
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import REFERENCE, Variant
+from tester.instructor.markdown import markdown_table
 from tester.instructor.matrix import passed_runs_file
 from tester.instructor.matrix.kept_results import Known, Results, Trial
 from tester.instructor.matrix.kill_matrix import check_arguments, command_words
@@ -253,15 +254,6 @@ def _page(designs: Mapping[str, Variant], tallies: Mapping[str, Mapping[str, _Ta
         for name, variant in designs.items()
         for test in variant.lacks
     )
-    return _PAGE.format(
-        verdict=verdict,
-        seeds="\n".join(
-            [
-                f"| solution | design | {' | '.join(PARTS)} | runs |",
-                "|---" * (len(PARTS) + 3) + "|",
-                *(f"| `{name}` | {designs[name].title} | {' | '.join(cells)} |" for name, *cells in _rows(tallies)),
-            ]
-        ),
-        lacks=lacks,
-        measurement=measurement.markdown(),
-    )
+    rows = [[f"`{name}`", designs[name].title, *cells] for name, *cells in _rows(tallies)]
+    seeds = markdown_table(["solution", "design", *PARTS, "runs"], rows)
+    return _PAGE.format(verdict=verdict, seeds=seeds, lacks=lacks, measurement=measurement.markdown())

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from rich.table import Table
 from rich.text import Text
 
+from tester.instructor.markdown import escaped, markdown_table
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.mutant_result import Finding
 from tester.instructor.matrix.schedule_comparison import MUCH_SOONER, Row
@@ -103,14 +104,12 @@ def table(findings: Sequence[Finding]) -> Table:
 def page(findings: Sequence[Finding], measurement: Measurement, comparison: Sequence[Row] = ()) -> str:
     """The whole page, with the comparison of schedules at its end if there is one."""
     seeds, full = findings[0].runs, findings[0].full
-    lines = ["| part | mutants | caught | under seed 1 already |", "|---|---|---|---|"]
-    for name, count, caught, at_once in rates(findings):
-        lines.append(f"| {name} | {count} | {caught} ({_percent(caught, count)}) | {at_once} |")
+    rows = [(name, count, _share(caught, count), at_once) for name, count, caught, at_once in rates(findings)]
     how = (_FULL if full else _FIRST_ONLY).format(seeds=seeds)
     text = _PAGE.format(
         count=len(findings),
         how=how,
-        rates="\n".join(lines),
+        rates=markdown_table(["part", "mutants", "caught", "under seed 1 already"], rows),
         measurement=measurement.markdown(),
         reported=_reported(findings),
     )
@@ -118,53 +117,49 @@ def page(findings: Sequence[Finding], measurement: Measurement, comparison: Sequ
         found = [finding for finding in findings if finding.mutant.part == part]
         if found:
             columns = ["mutant", "misconception", *(["seeds"] if full else []), "caught by", "first"]
-            rows = [f"| {' | '.join(columns)} |", "|---" * len(columns) + "|"]
-            text += "\n".join(["", f"## {part}: {title}", "", *rows, *map(_row, found), ""])
+            text += f"\n## {part}: {title}\n\n{markdown_table(columns, map(_row, found))}\n"
     return text + (_section(comparison) if comparison else "")
 
 
 def _reported(findings: Sequence[Finding]) -> str:
     """The results for the mutants that others have reported as bugs; "" if there are none."""
     found = [finding for finding in findings if finding.mutant.batch]
-    rows = ["| batch | mutants | caught at first | caught in this measurement |", "|---|---|---|---|"]
+    titles, rows = ["batch", "mutants", "caught at first", "caught in this measurement"], []
     for batch in sorted({finding.mutant.batch for finding in found}):
         members = [finding for finding in found if finding.mutant.batch == batch]
         at_first = sum(finding.mutant.caught_at_first for finding in members)
         now = sum(finding.catch is not None for finding in members)
-        shares = (f"{count} ({_percent(count, len(members))})" for count in (at_first, now))
-        rows.append(f"| {batch} | {len(members)} | {' | '.join(shares)} |")
-    return _REPORTED.format(count=len(found), rows="\n".join(rows)) if found else ""
+        rows.append((batch, len(members), _share(at_first, len(members)), _share(now, len(members))))
+    return _REPORTED.format(count=len(found), rows=markdown_table(titles, rows)) if found else ""
 
 
 def _section(comparison: Sequence[Row]) -> str:
     """The section that compares the schedules."""
     head = "schedule", "under seed 1", f"within {comparison[0].runs}", "runs to the catch, mean", "median", "CPU s"
-    lines = [f"| {' | '.join(head)} |", "|---" * len(head) + "|"]
     notes = []
     for row in comparison:
-        cells = [
-            row.schedule, row.at_once, f"{row.caught} of {row.mistakes}", f"{row.mean_runs:.1f}",
-            f"{row.median_runs:g}", f"{row.cpu_s:.0f}",
-        ]  # fmt: skip
-        lines.append(f"| {' | '.join(map(str, cells))} |")
         for names, what in ((row.only, "Only"), (row.sooner, "Much sooner")):
             if names:
                 notes.append(f"- {what} under {row.schedule}: {', '.join(names)}.")
-    return "\n".join(["", _COMPARED.format(sooner=MUCH_SOONER), *lines, "", *notes, ""])
+    figures = markdown_table(head, (row.cells for row in comparison))
+    return "\n".join(["", _COMPARED.format(sooner=MUCH_SOONER), figures, "", *notes, ""])
 
 
-def _row(finding: Finding) -> str:
+def _row(finding: Finding) -> list[str]:
     mutant, catch = finding.mutant, finding.catch
-    cells = [f"`{mutant.name}`: {_cell(mutant.title)} ({_cell(mutant.section)})", f"“{_cell(mutant.misconception)}”"]
+    cells = [
+        f"`{mutant.name}`: {escaped(mutant.title)} ({escaped(mutant.section)})",
+        f"“{escaped(mutant.misconception)}”",
+    ]
     if finding.full:
         cells.append(f"{finding.seeds_caught} of {finding.runs}")
     if catch is None:
-        cells += [f"**{SURVIVES}**", _cell(mutant.survives)]
+        cells += [f"**{SURVIVES}**", escaped(mutant.survives)]
     else:
-        cells += [_tests(finding, code="`"), f"seed {catch.trial.seed}: {_cell(catch.verdict.text)}"]
+        cells += [_tests(finding, code="`"), f"seed {catch.trial.seed}: {escaped(catch.verdict.text)}"]
         if finding.full:
-            cells[-1] = f"seed {catch.trial.seed}, `{catch.trial.test}`: {_cell(catch.verdict.text)}"
-    return f"| {' | '.join(cells)} |"
+            cells[-1] = f"seed {catch.trial.seed}, `{catch.trial.test}`: {escaped(catch.verdict.text)}"
+    return cells
 
 
 def _tests(finding: Finding, code: str = "") -> str:
@@ -180,11 +175,5 @@ def _seed(finding: Finding) -> int:
     return finding.catch.trial.seed if finding.catch else 0
 
 
-def _percent(part: int, whole: int) -> str:
-    return f"{100 * part // whole} %"
-
-
-def _cell(text: str) -> str:
-    for sign in "\\|<>*_`[]":
-        text = text.replace(sign, f"\\{sign}")
-    return text
+def _share(part: int, whole: int) -> str:
+    return f"{part} ({100 * part // whole} %)"

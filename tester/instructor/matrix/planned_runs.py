@@ -5,20 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Generic, Protocol, TypeVar
+from typing import Generic, TypeVar
 
 from tester.attempts import code_fingerprint as fingerprint
 from tester.attempts.graded import graded_parts, graded_tests
 from tester.instructor.matrix.kept_results import Known, Subject, Trial
+from tester.instructor.planted_changes import Planted
 from tester.material import material_root
 from tester.run import Options
 
-__all__ = ["WORKER", "Group", "PlannedRuns", "Planted", "is_same_solution", "key_of", "keys_of_tests", "order"]
+__all__ = ["WORKER", "Group", "PlannedRuns", "is_same_solution", "key_of", "keys_of_tests", "order"]
 
 WORKER = "tester.instructor.matrix.worker"
 """The module that makes the runs."""
 
-P = TypeVar("P", bound="Planted")
+P = TypeVar("P", bound=Planted)
 
 Group = Sequence[tuple[str, int]]
 """The runs of one part in their order, each as (test, seed)."""
@@ -27,20 +28,6 @@ Group = Sequence[tuple[str, int]]
 def order(tests: Sequence[str], seeds: Iterable[int]) -> list[tuple[str, int]]:
     """The runs of a part: all its tests under the first seed, then all under the second, …"""
     return [(test, seed) for seed in seeds for test in tests]
-
-
-class Planted(Protocol):
-    """A solution derived from the reference: a mutant, or another correct design."""
-
-    @property
-    def name(self) -> str:
-        """Unique among the solutions that are run together."""
-
-    def plant(self, root: Path, destination: Path) -> Path:
-        """Writes the solution into `destination`, from the reference in `root`; returns `destination`."""
-
-    def fingerprint(self, root: Path) -> str:
-        """A hash of the solution's code."""
 
 
 def key_of(planted: Planted, root: Path) -> str:

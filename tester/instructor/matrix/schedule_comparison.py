@@ -46,6 +46,12 @@ class Row:
     only: Sequence[str]
     sooner: Sequence[str]
 
+    @property
+    def cells(self) -> list[str]:
+        """Its name and its figures, for a table."""
+        runs = f"{self.mean_runs:.1f}", f"{self.median_runs:g}"
+        return [self.schedule, str(self.at_once), f"{self.caught} of {self.mistakes}", *runs, f"{self.cpu_s:.0f}"]
+
     def as_json(self) -> dict[str, Any]:
         """All of it, for programs."""
         return {**vars(self), "only": list(self.only), "sooner": list(self.sooner)}
@@ -102,8 +108,5 @@ def comparison_table(rows: Sequence[Row]) -> Table:
     for title in titles:
         shown.add_column(title, overflow="fold")
     for row in rows:
-        shown.add_row(
-            row.schedule, str(row.at_once), f"{row.caught} of {row.mistakes}", f"{row.mean_runs:.1f}",
-            f"{row.median_runs:g}", f"{row.cpu_s:.0f}", ", ".join(row.only), ", ".join(row.sooner),
-        )  # fmt: skip
+        shown.add_row(*row.cells, ", ".join(row.only), ", ".join(row.sooner))
     return shown
