@@ -64,7 +64,7 @@ def show_timeline(
         how = "--to T shows the part before T" if reading.left_out else "tester replay with --until T shows any moment"
         err.print(Text(f"{reading.what_is_left_out}; {how}"), soft_wrap=True)
     failure = found.failure
-    verdict = failure.verdict if failure else ""
+    verdict = failure.text if failure else ""
     if html is not None:
         try:
             write_page(reading, html, title=found.title, verdict=verdict or None)
