@@ -35,9 +35,10 @@ from typing import Any
 from unittest import mock
 
 from labrpc.errors import InvariantViolation, UsageError
+from labrpc.verdict import Verdict
 from tester.attempts.attempt import Attempt, attempt
 from tester.attempts.graded import GradedTest, graded_test
-from tester.failures.evidence import Evidence, verdict
+from tester.failures.evidence import Evidence
 from tester.instructor import mutants
 from tester.run import Options, Run
 from tester.shrink.delta_debugging import parse_budget
@@ -160,7 +161,7 @@ def test_of(story: Story) -> GradedTest:
 
 
 def _fails(story: Story, error: Exception | None) -> bool:
-    return isinstance(error, AssertionError) and story.says in verdict(error)
+    return isinstance(error, AssertionError) and story.says in Verdict.of(error).text
 
 
 def told(story: Story) -> dict[str, str]:
@@ -175,7 +176,7 @@ def told(story: Story) -> dict[str, str]:
         with attempt(test, run) as ended:
             error = ended.error
             if error is None or not _fails(story, error):
-                said = "passes" if error is None else f"says: {verdict(error)}"
+                said = "passes" if error is None else f"says: {Verdict.of(error).text}"
                 raise UsageError(
                     f"story {story.name}: {story.test} under seed {story.seed} {said}; "
                     "find another seed with: python docs/stories.py --search"
@@ -192,7 +193,7 @@ def told(story: Story) -> dict[str, str]:
                 made[f"{story.name}/{block.name}"] = text
                 if block.picture:
                     file = f"handouts/{story.name}-{block.name}.svg"
-                    title = f"Timeline of {story.test}, seed {story.seed}: {verdict(error)}"
+                    title = f"Timeline of {story.test}, seed {story.seed}: {Verdict.of(error).text}"
                     made[file] = svg(_rows(reading, error, block), width=WIDTH, title=title)
                     made[f"{story.name}/{block.name}"] = f"![{title}]({Path(file).name})\n"
             return made
@@ -243,7 +244,7 @@ def _rows(reading: Reading, error: Exception, block: Block) -> list[Any]:
         start=None if block.start is None else round(block.start * 1e9),
         end=None if block.end is None else round(block.end * 1e9),
         hosts=block.servers,
-        verdict=verdict(error),
+        verdict=Verdict.of(error).text,
     )
     return list(rows)
 

@@ -8,14 +8,12 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import math
-import re
 import warnings
 
 from labrpc.errors import InvariantViolation, RunLimitExceeded
+from labrpc.verdict import Verdict
 from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt
-from tester.failures.evidence import verdict
-from tester.failures.likeness import likeness
 
 __all__ = ["later_symptoms"]
 
@@ -53,12 +51,7 @@ def later_symptoms(attempt: Attempt, *, within_s: float | None = None) -> list[s
     is_over = isinstance(ended, _Enough) or (plan.longest_s < math.inf and isinstance(ended, RunLimitExceeded))
     if isinstance(ended, AssertionError) and not is_over:
         found.append(ended)
-    texts: dict[str, str] = {_rule(error): ""}
-    for each in found:
-        texts.setdefault(_rule(each), verdict(each))
+    texts = {Verdict.of(error).kind: ""}
+    for verdict in map(Verdict.of, found):
+        texts.setdefault(verdict.kind, verdict.text)
     return list(texts.values())[1 : _MOST + 1]
-
-
-def _rule(error: BaseException) -> str:
-    """Which rule `error` is about, whichever server broke it."""
-    return re.sub(r"\b[A-Z]\b", "#", likeness(error)[1])

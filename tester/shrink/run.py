@@ -2,9 +2,9 @@
 
     the run fails --repeat it, recorded--> its decisions --Shrinker--> the few it needs --repeat--> the shrunk run
 
-A smaller run may replace the failing one only if it fails alike: with the same type of exception and the same words
-(see `tester.failures.likeness`). Its failure must also still be the fault of the code under test. Violations and
-diagnoses always are. But a test's assertion may depend on what the test did before. For example, if the shrunk run
+A smaller run may replace the failing one only if it fails alike: it breaks the same rule at the same place (see
+`likeness`). Its failure must also still be the fault of the code under test. Violations and diagnoses
+always are. But a test's assertion may depend on what the test did before. For example, if the shrunk run
 leaves out the partition, "nothing was applied without a majority" accuses a correct Raft.
 
 So the kind of failure decides what may be left out. Random disturbances are those of messages, threads and disks:
@@ -23,7 +23,7 @@ import math
 import os
 import traceback
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn
@@ -32,14 +32,14 @@ import labrpc
 import tester
 from labrpc.decision_ledger import Decision
 from labrpc.errors import CodeFault, InvariantViolation, RunLimitExceeded
+from labrpc.verdict import Verdict
 from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt
-from tester.failures.likeness import Likeness, likeness
 from tester.run import Options, Plan, reference_root
 from tester.shrink.delta_debugging import Budget, Shrinker
 from tester.timeline.decisions_in_words import COMMANDS, origin_of
 
-__all__ = ["CannotShrink", "Shrunk", "shrink_run"]
+__all__ = ["CannotShrink", "Shrunk", "likeness", "shrink_run"]
 
 Key = tuple[str, int]
 """(stream, decision number)"""
@@ -111,6 +111,15 @@ def shrink_run(
     return Shrunk(
         after, search.before, attempt.run.decisions, shrinker.runs, budget.clock() - began, shrinker.is_complete
     )
+
+
+def likeness(error: BaseException) -> Hashable:
+    """What a smaller run's failure must have in common with `error`.
+
+    Beside the verdict's kind, that is which exception a thread died of, and which call or operation failed.
+    """
+    verdict = Verdict.of(error)
+    return type(error), verdict.kind, verdict.facts.get("type"), verdict.facts.get("call")
 
 
 class _TooSlow(AssertionError):
@@ -204,7 +213,7 @@ class _Search:
         overrides = {key: value for key, value in self._values.items() if key in wanted}
         return Plan(overrides, calm=True, recorded=True, longest_s=self._longest_s)
 
-    def _fails(self, plan: Plan, options: Options) -> Likeness | None:
+    def _fails(self, plan: Plan, options: Options) -> Hashable:
         error = self._again(plan, options)
         return None if error is None else likeness(error)
 

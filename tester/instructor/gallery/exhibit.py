@@ -12,10 +12,11 @@ from pathlib import Path
 from rich.text import Text
 
 from labrpc.errors import CodeFault, UsageError
+from labrpc.verdict import Verdict
 from tester.attempts.attempt import Attempt, attempt
 from tester.attempts.first import first
 from tester.attempts.graded import GradedTest, graded_test
-from tester.failures.evidence import Evidence, verdict
+from tester.failures.evidence import Evidence
 from tester.failures.later_symptoms import later_symptoms
 from tester.instructor.gallery.entries import Entry
 from tester.instructor.mutants import Mutant
@@ -112,7 +113,7 @@ def replay(entry: Entry, mutant: Mutant, solution: Path, kept: ShrunkRun) -> Exh
             mutant=mutant,
             test=test,
             kept=kept,
-            verdict=verdict(error),
+            verdict=Verdict.of(error).text,
             detail=error.detail if isinstance(error, CodeFault) else "",
             symptoms=later_symptoms(made, within_s=_LATER_S),
             warnings=list(run.warnings),

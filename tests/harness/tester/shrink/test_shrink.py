@@ -17,18 +17,19 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from typer.testing import CliRunner
 
+from labrpc.code_rules import CALLS_RETURN, NO_SPIN, THREADS_SURVIVE
 from labrpc.decision_ledger import Decision, Ledger
-from labrpc.errors import InvariantViolation, UsageError
+from labrpc.errors import CodeFault, UsageError
 from labrpc.network import Network
 from labrpc.random_streams import Streams
 from tester.attempts.graded import graded_test
 from tester.attempts.pytest_command import run_pytest
 from tester.cli import app
-from tester.failures.likeness import likeness
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Plan, Run
 from tester.shrink import command as shrink_command
 from tester.shrink.delta_debugging import Budget, Shrinker, parse_budget
+from tester.shrink.run import likeness
 from tester.shrink.shrunk_run_file import ShrunkRun
 from tester.timeline.decisions_in_words import origin_of, tell, tell_how_many
 from tests.harness.conftest import ROOT
@@ -144,23 +145,24 @@ def test_a_budget_that_makes_no_sense_is_refused(text: str) -> None:
 # ------------------------------------------------------------------ the same failure
 
 
+DIED = THREADS_SURVIVE.broken("died", 0, place="raft.py:21", thread="a", type="KeyError")
+HANGS = CALLS_RETURN.broken("hangs", "c0", place="clerk.py:9", call="get")
+
+
 @pytest.mark.parametrize(
     ("one", "other", "alike"),
     [
-        ("server 1 voted for 6 and for 0 in term 2", "server 3 voted for 1 and for 2 in term 9 at 7.1 s", False),
-        ("server 1 voted for 6 and for 0 at 0.8 s", "server 3 voted for 1 and for 2 at 7.1 s", True),
-        ("server 1 voted for 6 and for 0 at 0.8 s", "server 1 voted for 1 and for 0 at 0.8 s", False),
-        ("two lead (§5.2: at most one)", "two lead (§5.3: at most one)", False),
-        ("thread t died at raft/raft.py:21", "thread t died at raft/raft.py:22", False),
-        ("put('k', version 3) returned OK", "put('kk', version 14) returned OK", True),
-        ("no leader among servers 0 and 1 yet", "no leader among servers 0 and 1 and 4 yet", True),
-        ("the history is not linearizable: x", "the history is not linearizable: y", True),
-        ("started 1, applied [1, 2]", "started 2, applied [3]", True),
+        (DIED, THREADS_SURVIVE.broken("other words", 2, place="raft.py:21", thread="b", type="KeyError"), True),
+        (DIED, THREADS_SURVIVE.broken("died", 0, place="raft.py:22", thread="a", type="KeyError"), False),
+        (DIED, THREADS_SURVIVE.broken("died", 0, place="raft.py:21", thread="a", type="IndexError"), False),
+        (DIED, NO_SPIN.broken("died", 0, place="raft.py:21", thread="a", type="KeyError"), False),
+        (HANGS, CALLS_RETURN.broken("hangs", "c1", place="clerk.py:9", call="get"), True),
+        (HANGS, CALLS_RETURN.broken("hangs", "c0", place="clerk.py:9", call="put"), False),
     ],
-)  # fmt: skip
-def test_failures_are_the_same_whatever_the_numbers_and_not_whoever_plays_which_part(one, other, alike):
-    assert (likeness(InvariantViolation(one)) == likeness(InvariantViolation(other))) is alike
-    assert likeness(AssertionError(one)) != likeness(InvariantViolation(one))
+)
+def test_failures_are_the_same_by_rule_and_place_and_not_by_host_or_words(one, other, alike):
+    assert (likeness(one.error(CodeFault)) == likeness(other.error(CodeFault))) is alike
+    assert likeness(one.error()) != likeness(one.error(CodeFault))
 
 
 # ------------------------------------------------------------------ recording, leaving out
