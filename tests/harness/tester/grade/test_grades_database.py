@@ -12,8 +12,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from labrpc.code_rules import STARTS
 
+from labrpc.code_rules import STARTS
 from labrpc.errors import UsageError
 from labrpc.verdict import ASSERTION
 from tester.grade.grades_database import FILE, Store

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from labrpc.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
 from msgspec import structs
 
+from labrpc.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
 from labrpc.verdict import ASSERTION
 from tester.attempts.result import Result
 from tester.grade.grades_database import Store
