@@ -22,6 +22,7 @@ from labrpc.journal import Journal
 from labrpc.network import check_per_thousand
 from labrpc.random_streams import Events, Stream
 from labrpc.shutdown import Shutdown
+from labrpc.verdict import Verdict
 from tester.judge.control_results import checked
 from tester.run import Run
 
@@ -251,7 +252,9 @@ class Cluster:
         """What a failed run tells about the cause. A subclass may override it to give clues of its own."""
         from tester.clues.find_clues import find_clues
 
-        return find_clues(reading, verdict, self.protocol)
+        failure = self.coordinator.failure
+        known = Verdict.of(failure) if failure is not None and str(failure) == verdict else verdict
+        return find_clues(reading, known, self.protocol)
 
     def rpc_count(self, index: int | None = None) -> int:
         """Number of requests that servers have sent to server `index`, or to all servers."""

@@ -8,14 +8,13 @@ from typing import Any
 
 from labrpc.codec import encode
 from labrpc.journal import Sent
+from labrpc.verdict import Fact, Rule
 from tester.cluster import Cluster, Server
-from tester.judge.answers import AnswerRules
-from tester.judge.applied_commands import AppliedLogs
-from tester.judge.durability import DurabilityProbe
-from tester.judge.election_timers import ElectionTimers
-from tester.judge.elections import RaftInvariants
-from tester.judge.raft_log import LogInvariants
+from tester.judge.elections import MAJORITY, ONE_LEADER
+from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
+from tester.judge.raft_judge import RaftJudge
 from tester.run import Run
+from tester.text import listed
 
 __all__ = ["ELECTION_TIMEOUT", "RaftCluster", "RaftServer"]
 
@@ -74,18 +73,12 @@ class RaftCluster(Cluster):
         **options: Any,
     ) -> None:
         super().__init__(run, servers, program=program, **options)
-        self._probe = probe = DurabilityProbe(self.machines, self.coordinator, servers)
-        self.applied = AppliedLogs(self.coordinator, opaque_snapshots=opaque_snapshots)
-        self.rules = RaftInvariants(self.coordinator, probe, servers)
-        self._log_rules = LogInvariants(self.coordinator, probe, servers)
-        self._timers = ElectionTimers(self.coordinator)
-        answers = AnswerRules(self.coordinator, probe)
-        for rules in self.rules, self._log_rules, self._timers, answers, self.applied:
-            self.journal.subscribe(rules.observe, rules.observes)
+        self._judge = RaftJudge(self.coordinator, self.machines, servers, opaque_snapshots=opaque_snapshots)
+        self.applied, self.rules = self._judge.applied, self._judge.elections
         self.start_all()
 
     def close(self) -> None:
-        self._probe.close()
+        self._judge.close()
         super().close()
 
     def one_leader(self) -> int:
@@ -108,17 +101,16 @@ class RaftCluster(Cluster):
                         leaders.setdefault(state[0], []).append(index)
             for term, found in sorted(leaders.items()):
                 if len(found) > 1:
-                    raise AssertionError(
-                        f"servers {_and(found)} both lead term {term} (§5.2: at most one leader a term)"
-                    )
+                    text = f"servers {listed(found)} both lead term {term} (§5.2: at most one leader a term)"
+                    raise ONE_LEADER.broken(text, *found, term=term).error()
             if leaders:
                 return leaders[max(leaders)][0], max(leaders)
         # For a student who has only begun to write Raft, the timeline is still empty: give a hint here.
         silence = (
             "" if self.rpc_count() else "; no server has called another yet (§5.2: a candidate asks all for votes)"
         )
-        raise AssertionError(
-            f"no leader among servers {_and(self._reachable())} within 10 rounds of 0.5 s{silence}{self._overdue()}"
+        raise self._too_late(
+            LEADER_IN_TIME, f"no leader among servers {listed(self._reachable())} within 10 rounds of 0.5 s{silence}"
         )
 
     def next_leader(self, servers: Sequence[int]) -> int:
@@ -136,10 +128,8 @@ class RaftCluster(Cluster):
                 if state is not None and state[1]:
                     return server
             self.sleep(0.02)
-        raise AssertionError(
-            f"none of servers {_and(list(servers))} leads within {5 * ELECTION_TIMEOUT:g} s, though they are a majority"
-            f"{self._overdue()}"
-        )
+        text = f"none of servers {listed(servers)} leads within {5 * ELECTION_TIMEOUT:g} s, though they are a majority"
+        raise self._too_late(LEADER_IN_TIME, text)
 
     def somebody_leads(self, servers: Sequence[int] | None = None) -> bool:
         """Waits for up to 5 s until a server leads, or one of `servers`; returns whether one does."""
@@ -161,11 +151,12 @@ class RaftCluster(Cluster):
             state = self.server(index).get_state()
             if state is not None and state[1]:
                 others = [i for i in self._reachable() if i != index]
-                reached = f"only {_and(others)}" if others else "no other server"
-                raise AssertionError(
+                reached = f"only {listed(others)}" if others else "no other server"
+                text = (
                     f"server {index} leads term {state[0]}, but it reaches {reached} of {self.n} "
                     f"(§5.2: a leader needs the votes of a majority) at {self.now:.3f} s"
                 )
+                raise MAJORITY.broken(text, index, term=state[0]).error()
 
     def agreed_term(self) -> int:
         """The term, on which all reachable servers must agree.
@@ -179,8 +170,8 @@ class RaftCluster(Cluster):
             if state is not None:
                 terms[index] = state[0]
         if len(set(terms.values())) != 1:
-            told = self._timers.who_is_not_told(terms)
-            raise AssertionError(f"servers disagree on the term: {terms}{f'; {told}' if told else ''}")
+            told = self._judge.timers.who_is_not_told(terms)
+            raise SAME_TERM.broken(f"servers disagree on the term: {terms}{told and f'; {told}'}").error()
         return next(iter(terms.values()))
 
     def disconnect(self, *servers: int) -> None:
@@ -246,11 +237,12 @@ class RaftCluster(Cluster):
                 self.sleep(0.02)
             if not retry:
                 break
-        raise AssertionError(
+        text = (
             f"{command if len(str(command)) < 40 else 'the command'} was not applied by {servers} servers "
             f"within {f'{patience:g} s' if retry else '2 s of its first submission'}{self._unrest(first_term)}"
-            f"{self._who_applied(last_index, data)}{self._overdue()}"
         )
+        told, facts = self._who_applied(last_index, data)
+        raise self._too_late(APPLIED_IN_TIME, text + told, last_index or None, facts)
 
     def wait(self, index: int, servers: int, term: int | None = None) -> Any:
         """Waits until `servers` servers have applied `index`, and returns the command at that index.
@@ -274,20 +266,25 @@ class RaftCluster(Cluster):
                         return None
         found = self.applied_by(index)
         if found < servers:
-            raise AssertionError(f"only {found} servers have applied index {index}, {servers} are needed")
+            text = f"only {found} servers have applied index {index}, {servers} are needed"
+            raise APPLIED_IN_TIME.broken(text, index=index).error()
         return self.applied.command(index)
 
-    def _overdue(self) -> str:
-        """For the error message: which servers have not stood for election though there is no leader."""
+    def _too_late(
+        self, rule: Rule, text: str, index: int | None = None, facts: dict[str, Any] | None = None
+    ) -> AssertionError:
+        """The error of a wait in vain. It also says which servers should have started an election."""
         states = {server: self.server(server).get_state() for server in self._reachable()}
         waiting = [server for server, state in states.items() if state is not None and not state[1]]
-        found = self._timers.who_is_overdue(waiting, self._log_rules.best_log(list(states)))
-        return f"; {found}" if found else ""
+        overdue, why = self._judge.timers.who_is_overdue(waiting, self._judge.trace.logs.best_log(list(states)))
+        hosts = overdue or (self._reachable() if index is None else [])
+        text = f"{text}; {why}" if why else text
+        return rule.broken(text, *hosts, index=index, overdue=bool(overdue), **facts or {}).error()
 
-    def _who_applied(self, index: int, command: bytes) -> str:
-        """For the error message: which servers have applied `index`, where `command` was started, or what is there."""
+    def _who_applied(self, index: int, command: bytes) -> tuple[str, dict[str, Fact]]:
+        """For a verdict: which servers have applied `index`, where `command` was started, or why others have not."""
         if not index:
-            return ""
+            return "", {}
         have = [server for server in range(self.n) if self.applied.has(str(server), index)]
         lack = [server for server in self._reachable() if server not in have]
         if not have:
@@ -295,16 +292,25 @@ class RaftCluster(Cluster):
         elif encode(self.applied.command(index)) != command:
             told = f": index {index} holds another command"
         else:
-            told = f": {_and(have)} {'has' if len(have) == 1 else 'have'} applied index {index}"
-            told += f", not {_and(lack)}" if lack else ""
+            told = f": {listed(have)} {'has' if len(have) == 1 else 'have'} applied index {index}"
+            told += f", not {listed(lack)}" if lack else ""
         void = sorted(map(int, self.applied.void))
         if void:
-            return (
-                f"{told}; {'server' if len(void) == 1 else 'servers'} {_and(void)} put ApplyMsgs into apply_ch with "
-                "neither command_valid nor snapshot_valid, which count for nothing"
-            )
-        why = self._log_rules.why_not_applied(index, lack)
-        return f"{told}; {why}" if why else told
+            who = f"{'server' if len(void) == 1 else 'servers'} {listed(void)}"
+            what = "ApplyMsgs into apply_ch with neither command_valid nor snapshot_valid, which count for nothing"
+            return f"{told}; {who} put {what}", {}
+        for server in map(str, lack):
+            if refused := self._judge.following.refused_in_a_row(server):
+                leader, previous, times = refused
+                told += (
+                    f"; server {leader} has sent server {server} what follows index {previous} {times} times in a row, "
+                    "and it was refused each time: does next_index go back? (§5.3)"
+                )
+                return told, {"leader": leader, "follower": server, "refused_after": previous}
+        if len(lack) == self.n and (self.n == 1 or self._judge.trace.logs.committed >= index):
+            who = "the only server is a majority" if self.n == 1 else "a majority has acknowledged it"
+            told += f"; {who}: does the leader raise its commit_index? (§5.3, §5.4.2)"
+        return told, {}
 
     def _unrest(self, since: int) -> str:
         """For the error message: how far the term has risen from `since`, which hints at needless elections.
@@ -317,8 +323,3 @@ class RaftCluster(Cluster):
 
     def _reachable(self) -> list[int]:
         return [index for index in range(self.n) if self.is_reachable(index)]
-
-
-def _and(items: list[int]) -> str:
-    names = [str(item) for item in items]
-    return " and ".join([", ".join(names[:-1]), names[-1]] if len(names) > 1 else names)

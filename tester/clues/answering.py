@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Iterator
 from itertools import pairwise
 
-from tester.clues.clue import Clue, seconds
-from tester.trace.clerk_run import ClerkRun, Exchange
+from labrpc.code_rules import CALLS_RETURN
+from tester.clues.clue import Clue, FailedRun
+from tester.judge.control_results import RESULT_TYPES
+from tester.text import seconds
+from tester.trace.clerk_run import Exchange
 from tester.trace.payload_decoding import member_name
-from tester.trace.raft_run import RaftRun
 
 __all__ = [
     "answered_from_own_state",
@@ -20,25 +21,22 @@ __all__ = [
     "refused_what_it_did",
 ]
 
-_BLAMED = re.compile(r"(?:clerk |client c)(\d+)'s (get|put)\(")
-_WHILE = re.compile(r"called at ([\d.]+), returned at ([\d.]+)")
 _AT_ONCE_NS = 1_000_000
 
 
-def answered_from_own_state(run: RaftRun, clerks: ClerkRun, verdict: str) -> Iterator[Clue]:
+def answered_from_own_state(run: FailedRun) -> Iterator[Clue]:
     """A server that answered the blamed operation though it had done no command since the request came."""
-    if not run.applied or not verdict:
+    if not run.applied:
         return
-    found = _BLAMED.search(verdict)
-    name, kind = (f"c{found[1]}", found[2]) if found else ("", "")
-    called, returned = _span(verdict[found.end() :]) if found else (0.0, math.inf)
-    for exchange in reversed(list(clerks.all())):
+    kind = None if run.verdict.breaks(CALLS_RETURN, RESULT_TYPES) else run.facts.get("call")
+    called, returned = float(run.facts.get("called_ns") or 0), float(run.facts.get("returned_ns") or math.inf)
+    for exchange in reversed(list(run.clerks.all())):
         request, reply = exchange.request, exchange.reply
         if reply is None or exchange.error not in ("OK", "NO_KEY", "VERSION"):
             continue
-        if found and (request.source, request.method) != (name, f"KV.{kind}"):
+        if kind in ("get", "put") and (request.source, request.method) != (run.host, f"KV.{kind}"):
             continue
-        if not called <= request.sent / 1e9 <= returned:
+        if not called <= request.sent <= returned:
             continue
         done = [
             note for note in run.applied.get(reply.source, []) if request.arrival_orders[0] < note.order < reply.order
@@ -53,20 +51,14 @@ def answered_from_own_state(run: RaftRun, clerks: ClerkRun, verdict: str) -> Ite
             return
 
 
-def _span(told: str) -> tuple[float, float]:
-    """When the operation that is told first was called and returned, in seconds; all of the run if that is not told."""
-    found = _WHILE.search(told)
-    return (float(found[1]), float(found[2])) if found else (0.0, math.inf)
-
-
-def refusal_forgotten(clerks: ClerkRun, verdict: str) -> Iterator[Clue]:
+def refusal_forgotten(run: FailedRun) -> Iterator[Clue]:
     """A put that returned VERSION, though an earlier attempt may have taken effect."""
-    if "VERSION" not in verdict:  # a store may remember its clients' requests, and know better
+    if not run.facts.get("is_refused"):  # a store may remember its clients' requests, and know better
         return
-    for call in clerks.reading.calls:
-        if call.name != "put" or member_name(call.result) != "VERSION" or call.host not in clerks.exchanges:
+    for call in run.reading.calls:
+        if call.name != "put" or member_name(call.result) != "VERSION" or call.host not in run.clerks.exchanges:
             continue
-        attempts = list(clerks.during(call))
+        attempts = list(run.clerks.during(call))
         earlier = [each for each in attempts[:-1] if each.error in ("", "WRONG_LEADER")]
         if earlier and call.end is not None:
             how = "answered WRONG_LEADER" if earlier[0].error else "not answered"
@@ -79,11 +71,11 @@ def refusal_forgotten(clerks: ClerkRun, verdict: str) -> Iterator[Clue]:
             return
 
 
-def refused_what_it_did(run: RaftRun, clerks: ClerkRun, verdict: str) -> Iterator[Clue]:
+def refused_what_it_did(run: FailedRun) -> Iterator[Clue]:
     """A server that answered WRONG_LEADER though it led all the time, and did a command meanwhile."""
-    if "had answered WRONG_LEADER" not in verdict:
+    if run.facts.get("sent_again_after") != "WRONG_LEADER":
         return
-    for exchange in clerks.all():
+    for exchange in run.clerks.all():
         reply = exchange.reply
         if reply is None or exchange.error != "WRONG_LEADER":
             continue
@@ -100,9 +92,9 @@ def refused_what_it_did(run: RaftRun, clerks: ClerkRun, verdict: str) -> Iterato
                 return
 
 
-def asked_all_at_once(clerks: ClerkRun) -> Iterator[Clue]:
+def asked_all_at_once(run: FailedRun) -> Iterator[Clue]:
     """A clerk that sends the same put to several servers at the same time."""
-    for exchanges in clerks.exchanges.values():
+    for exchanges in run.clerks.exchanges.values():
         for one, other in pairwise(exchanges):
             same = one.is_put and one.asked == other.asked and one.request.target != other.request.target
             if same and other.request.sent - one.request.sent < _AT_ONCE_NS and one.told > other.request.order:
@@ -115,12 +107,12 @@ def asked_all_at_once(clerks: ClerkRun) -> Iterator[Clue]:
                 return
 
 
-def done_at_the_same_time(run: RaftRun, clerks: ClerkRun) -> Iterator[Clue]:
+def done_at_the_same_time(run: FailedRun) -> Iterator[Clue]:
     """Two puts of one version that the same server accepted, both of which it had at the same time."""
     if run.applied:  # there the log has an order
         return
     accepted: dict[tuple[str, str, int], Exchange] = {}
-    for exchange in sorted(clerks.all(), key=lambda each: each.told):
+    for exchange in sorted(run.clerks.all(), key=lambda each: each.told):
         if not exchange.is_put or exchange.error != "OK":
             continue
         place = exchange.request.target, exchange.key, exchange.version

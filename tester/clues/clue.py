@@ -1,10 +1,17 @@
-"""One clue: a fact of the run, and the events that show it."""
+"""One clue, and what it is found in: a failed run with its verdict."""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from functools import cached_property, wraps
 
-__all__ = ["Clue", "seconds"]
+from labrpc.verdict import Rule, Verdict
+from tester.trace.clerk_run import ClerkRun
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import Reading
+
+__all__ = ["Clue", "FailedRun", "Finder", "about"]
 
 
 @dataclass(frozen=True)
@@ -19,6 +26,23 @@ class Clue:
     orders: tuple[int, ...] = ()
 
 
-def seconds(at: int) -> str:
-    """A time in ns as verdicts write it."""
-    return f"{at / 1e9:.3f} s"
+class FailedRun(RaftRun):
+    """A run and its verdict. `host`, `term`, `index` and `facts` are the verdict's; "" or 0 if it has none."""
+
+    def __init__(self, reading: Reading, verdict: Verdict) -> None:
+        super().__init__(reading)
+        self.verdict, self.facts = verdict, verdict.facts
+        self.host, self.term, self.index = next(iter(verdict.hosts), ""), verdict.term or 0, verdict.index or 0
+
+    @cached_property
+    def clerks(self) -> ClerkRun:
+        """The run as its clerks see it."""
+        return ClerkRun(self.reading)
+
+
+Finder = Callable[[FailedRun], Iterator[Clue]]
+
+
+def about(*rules: Rule) -> Callable[[Finder], Finder]:
+    """Restricts a finder to the runs that break one of `rules`."""
+    return lambda find: wraps(find)(lambda run: find(run) if run.verdict.breaks(*rules) else iter(()))

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
-from tester.clues.clue import Clue, seconds
-from tester.trace.raft_run import RaftRun
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.commitment import ON_A_MAJORITY
+from tester.text import seconds
 
 __all__ = [
     "committed_too_early",
@@ -16,18 +16,17 @@ __all__ = [
     "never_sent",
 ]
 
-_TOO_EARLY = re.compile(r"server (\w+) applied index (\d+), but no majority has acknowledged more than index")
 _LATE_NS = 150_000_000
 _LONG_NS = 300_000_000
 _OFTEN = 5
 
 
-def committed_too_early(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(ON_A_MAJORITY)
+def committed_too_early(run: FailedRun) -> Iterator[Clue]:
     """On what a leader may have relied when it committed an entry that no majority has."""
-    found = _TOO_EARLY.search(verdict)
-    if found is None:
+    if "acknowledged" not in run.facts:
         return
-    server, index = found[1], int(found[2])
+    server, index = run.host, run.index
     term = max((term for name, term in run.reigns if name == server), default=0)
     reign = run.reigns.get((server, term), [])
     candidacies = [vote for vote in run.votes if vote.message.source == server and vote.term > term]
@@ -65,7 +64,7 @@ def committed_too_early(run: RaftRun, verdict: str) -> Iterator[Clue]:
         )
 
 
-def majority_without_effect(run: RaftRun) -> Iterator[Clue]:
+def majority_without_effect(run: FailedRun) -> Iterator[Clue]:
     """A leader that does not commit an entry of its term, though a majority has acknowledged it."""
     majority = len(run.servers) // 2 + 1
     for (leader, term), reign in run.reigns.items():
@@ -97,7 +96,7 @@ def majority_without_effect(run: RaftRun) -> Iterator[Clue]:
                     return
 
 
-def never_sent(run: RaftRun) -> Iterator[Clue]:
+def never_sent(run: FailedRun) -> Iterator[Clue]:
     """A leader that accepts a command and sends nobody its entry."""
     for call, index, term in run.starts:
         reign = run.reigns.get((call.host, term), [])
@@ -113,7 +112,7 @@ def never_sent(run: RaftRun) -> Iterator[Clue]:
             return
 
 
-def entries_nobody_started(run: RaftRun) -> Iterator[Clue]:
+def entries_nobody_started(run: FailedRun) -> Iterator[Clue]:
     """A leader that appends entries for which the test did not call `start`."""
     if not run.is_whole:
         return
@@ -133,7 +132,7 @@ def entries_nobody_started(run: RaftRun) -> Iterator[Clue]:
                 return
 
 
-def knows_and_does_not_apply(run: RaftRun) -> Iterator[Clue]:
+def knows_and_does_not_apply(run: FailedRun) -> Iterator[Clue]:
     """A server that has an entry, knows that it is committed, and does not apply it."""
     known: dict[str, tuple[int, int, int, str]] = {}
     for append in run.appends:

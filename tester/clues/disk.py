@@ -2,27 +2,25 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
-from tester.clues.clue import Clue, seconds
-from tester.trace.raft_run import Append, RaftRun
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.saved_first import ENTRIES_SAVED, OWN_VOTE_SAVED, VOTE_SAVED
+from tester.text import seconds
+from tester.trace.raft_exchanges import Append
+from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import Note
 
 __all__ = ["saved_before_the_answer"]
 
-_TOO_EARLY = re.compile(r"server (\w+) (?:answered before it had saved|leads term \d+ without having saved its vote)")
 
-
-def saved_before_the_answer(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(VOTE_SAVED, OWN_VOTE_SAVED, ENTRIES_SAVED)
+def saved_before_the_answer(run: FailedRun) -> Iterator[Clue]:
     """What the server that the verdict names did to its disk between the request and the answer.
 
     A server that leads without having saved its vote answered nobody: there the time since its last message counts.
     """
-    found = _TOO_EARLY.search(verdict)
-    if found is None:
-        return
-    server = found[1]
+    server = run.host
     sent = [each for each in run.reading.messages.values() if each.source == server]
     last = sent[-1]
     if last.reply_to:
@@ -32,7 +30,7 @@ def saved_before_the_answer(run: RaftRun, verdict: str) -> Iterator[Clue]:
         since, began, until = request.arrival_orders[0], request.arrivals[0], "its answer"
     else:
         candidacy = next(
-            (vote.message for vote in run.votes if vote.message.source == server and vote.term == _term(run)), last
+            (vote.message for vote in run.votes if vote.message.source == server and vote.term == run.term), last
         )
         before = [each for each in sent if each.order < candidacy.order]
         since, began, until = (
@@ -96,7 +94,3 @@ def _is_newest(run: RaftRun, server: str, append: Append) -> bool:
     """Whether `append` is what `server` answered last."""
     replies = [each for each in run.reading.messages.values() if each.source == server and each.reply_to]
     return bool(replies) and append.message.number == replies[-1].reply_to
-
-
-def _term(run: RaftRun) -> int:
-    return run.appends[-1].term if run.appends else 0

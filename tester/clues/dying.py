@@ -2,25 +2,27 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
-from tester.clues.clue import Clue, seconds
-from tester.trace.raft_run import RaftRun, term_of
+from labrpc.code_rules import THREADS_SURVIVE
+from tester.clues.clue import Clue, FailedRun, about
+from tester.text import seconds
+from tester.trace.raft_exchanges import INSTALL, term_of
+from tester.trace.raft_run import RaftRun
+from tester.trace.run_elements import RAFT
 
 __all__ = ["before_the_death"]
 
-_DIED = re.compile(r"server (\w+): thread (.+?) died: ")
 _JUST_NS = 50_000_000
 _LATE_NS = 100_000_000
 
 
-def before_the_death(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(THREADS_SURVIVE)
+def before_the_death(run: FailedRun) -> Iterator[Clue]:
     """What reached the server last, if that is unusual: a message of an older term, a late one, or its restart."""
-    found = _DIED.search(verdict)
-    if found is None:
+    server, thread = run.host, str(run.facts.get("thread"))
+    if server not in run.servers:
         return
-    server, thread = found.groups()
     applied = run.applied.get(server, [])
     if thread == "lab apply" and applied:
         yield Clue(
@@ -31,7 +33,7 @@ def before_the_death(run: RaftRun, verdict: str) -> Iterator[Clue]:
         return
     yield from _older_commit(run, server)
     yield from _unusual_message(run, server)
-    if " at raft/" in verdict:
+    if run.verdict.place.startswith("raft/"):
         yield from _snapshot(run, server, thread)
     life = run.life_at(server, run.reading.events)
     if life is not None and life.incarnation > 1 and run.reading.end - life.start < _JUST_NS:
@@ -62,7 +64,7 @@ def _unusual_message(run: RaftRun, server: str) -> Iterator[Clue]:
     arrived = [
         (order, at, message)
         for message in run.reading.messages.values()
-        if message.target == server and message.arrivals and message.method.startswith("Raft.")
+        if message.target == server and message.arrivals and message.service == RAFT
         for order, at in zip(message.arrival_orders, message.arrivals, strict=True)
     ]
     if not arrived:
@@ -71,7 +73,7 @@ def _unusual_message(run: RaftRun, server: str) -> Iterator[Clue]:
     if run.reading.end - at > _JUST_NS:
         return
     request = run.reading.messages.get(last.reply_to, last)
-    term, now, name = term_of(request), last.receiver_term, request.method.removeprefix("Raft.")
+    term, now, name = term_of(request), last.receiver_term, request.method.partition(".")[2]
     what = f"the answer to its {name}" if last.reply_to else f"the {name} of server {last.source}"
     if 0 < term < now:
         yield Clue(
@@ -86,7 +88,7 @@ def _unusual_message(run: RaftRun, server: str) -> Iterator[Clue]:
 
 
 def _snapshot(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
-    if thread == "Raft.install_snapshot":
+    if thread == INSTALL:
         return
     for append in reversed(run.appends):
         message = append.message

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator
 
-from tester.clues.clue import Clue, seconds
-from tester.trace.raft_run import RaftRun, Vote, term_of
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.election_timers import TIMER_RESET
+from tester.judge.graded_rules import (
+    QUIET_RESTART,
+    STEADY_TERM,
+)
+from tester.judge.progress import APPLIED_IN_TIME
+from tester.text import listed, seconds
+from tester.trace.raft_exchanges import Vote, term_of
 
 __all__ = [
     "gave_up_leading",
@@ -26,11 +32,9 @@ _PATIENT_NS = 60_000_000
 """For how long every candidate surely waits for an answer."""
 _TOGETHER_NS = 3_000_000
 _OFTEN = 4
-_SILENT = re.compile(r"servers? ([\d, and]+) ha(?:s|ve) not stood for election")
-_HEARD = re.compile(r"server (\w+) stood for election in term \d+, [\d.]+ ms after it heard server (\w+), the leader")
 
 
-def late_first_heartbeat(run: RaftRun) -> Iterator[Clue]:
+def late_first_heartbeat(run: FailedRun) -> Iterator[Clue]:
     """A candidate with a majority of the votes that sends no heartbeat for a while."""
     majority = len(run.servers) // 2 + 1
     votes: dict[tuple[str, int], dict[str, tuple[int, int]]] = defaultdict(dict)
@@ -60,7 +64,7 @@ def late_first_heartbeat(run: RaftRun) -> Iterator[Clue]:
         )
 
 
-def not_asked(run: RaftRun) -> Iterator[Clue]:
+def not_asked(run: FailedRun) -> Iterator[Clue]:
     """A candidate that does not ask everybody for a vote."""
     asked: dict[tuple[str, int], dict[str, Vote]] = defaultdict(dict)
     for vote in run.votes:
@@ -92,10 +96,9 @@ def not_asked(run: RaftRun) -> Iterator[Clue]:
         yield Clue(told + why, (last.message.order,))
 
 
-def silent_candidates(run: RaftRun, verdict: str) -> Iterator[Clue]:
+def silent_candidates(run: FailedRun) -> Iterator[Clue]:
     """Servers that save one new state after the other, and send nothing."""
-    found = _SILENT.search(verdict)
-    for server in re.findall(r"\d+", found[1]) if found else ():
+    for server in run.verdict.hosts if run.facts.get("overdue") else ():
         sent = [each for each in run.reading.messages.values() if each.source == server and not each.reply_to]
         last = sent[-1] if sent else None
         saves = [note for note in run.notes(server, "save") if last is None or note.order > last.order]
@@ -113,12 +116,10 @@ def silent_candidates(run: RaftRun, verdict: str) -> Iterator[Clue]:
             return
 
 
-def heard_only_snapshots(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(TIMER_RESET)
+def heard_only_snapshots(run: FailedRun) -> Iterator[Clue]:
     """Whether a server that started an election too soon had heard of its leader through snapshots alone."""
-    found = _HEARD.search(verdict)
-    if found is None:
-        return
-    server, leader = found.groups()
+    server, leader = run.host, run.facts.get("leader")
     came = sorted(
         (order, at, append.is_snapshot)
         for append in run.appends
@@ -134,7 +135,7 @@ def heard_only_snapshots(run: RaftRun, verdict: str) -> Iterator[Clue]:
         )
 
 
-def refused_without_reason(run: RaftRun) -> Iterator[Clue]:
+def refused_without_reason(run: FailedRun) -> Iterator[Clue]:
     """A server that refuses its vote, though it has given it to nobody and has no better log."""
     if not run.is_whole:
         return
@@ -168,7 +169,7 @@ def refused_without_reason(run: RaftRun) -> Iterator[Clue]:
         return
 
 
-def stood_together(run: RaftRun) -> Iterator[Clue]:
+def stood_together(run: FailedRun) -> Iterator[Clue]:
     """Servers that start an election at the same moment, term after term."""
     began: dict[int, dict[str, Vote]] = defaultdict(dict)
     for vote in run.votes:
@@ -183,13 +184,13 @@ def stood_together(run: RaftRun) -> Iterator[Clue]:
         term, servers, first = together[-1]
         yield Clue(
             f"in {len(together)} of {len(began)} terms several servers started an election within "
-            f"{_TOGETHER_NS // 1_000_000} ms of each other, at last servers {', '.join(servers[:-1])} and "
-            f"{servers[-1]} in term {term}: does each draw a new random timeout? (§5.2)",
+            f"{_TOGETHER_NS // 1_000_000} ms of each other, at last servers {listed(servers)} in term {term}: "
+            "does each draw a new random timeout? (§5.2)",
             (first.message.order,),
         )
 
 
-def gave_up_leading(run: RaftRun, verdict: str) -> Iterator[Clue]:
+def gave_up_leading(run: FailedRun) -> Iterator[Clue]:
     """A leader that stops leading, though a majority answers it and it has heard of no newer term."""
     newer: dict[str, list[tuple[int, int]]] = defaultdict(list)
     for message in run.reading.messages.values():
@@ -210,7 +211,7 @@ def gave_up_leading(run: RaftRun, verdict: str) -> Iterator[Clue]:
         }
         if len(answers) >= len(run.servers) // 2 and end - last.sent > 2 * _LATE_NS:
             ended.append((server, term, reign[0].message, last))
-    if len(ended) > 1 or (ended and "was not applied" in verdict):
+    if len(ended) > 1 or (ended and run.verdict.breaks(APPLIED_IN_TIME)):
         server, term, first, last = ended[0]
         times = f"{len(ended)} times a leader" if len(ended) > 1 else "a leader"
         yield Clue(
@@ -220,10 +221,9 @@ def gave_up_leading(run: RaftRun, verdict: str) -> Iterator[Clue]:
         )
 
 
-def silent_after_a_restart(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(QUIET_RESTART)
+def silent_after_a_restart(run: FailedRun) -> Iterator[Clue]:
     """For how long a leader wrote nothing to a follower that had restarted."""
-    if "each time that a follower restarted" not in verdict:
-        return
     for life in run.lives:
         if life.incarnation == 1:
             continue
@@ -248,9 +248,9 @@ def silent_after_a_restart(run: RaftRun, verdict: str) -> Iterator[Clue]:
             return
 
 
-def pause_between_heartbeats(run: RaftRun, verdict: str) -> Iterator[Clue]:
+def pause_between_heartbeats(run: FailedRun) -> Iterator[Clue]:
     """A follower that started an election because its leader was silent towards it, in a run without faults."""
-    if "though nothing failed" not in verdict:
+    if not run.verdict.breaks(STEADY_TERM) and not run.facts.get("nothing_failed"):
         return
     for vote in run.votes:
         server, at = vote.message.source, vote.message.sent

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from itertools import islice
 
+from labrpc.verdict import Verdict
 from tester.clues import (
     answering,
     committing,
@@ -21,81 +22,82 @@ from tester.clues import (
     voting,
     waiting,
 )
-from tester.clues.clue import Clue
-from tester.trace.clerk_run import ClerkRun
-from tester.trace.raft_run import RaftRun
+from tester.clues.clue import Clue, FailedRun, Finder
+from tester.old_verdicts import read_old_verdict
 from tester.trace.run_elements import Reading
 
 __all__ = ["find_clues"]
 
 _MOST = 2
 
+_FINDERS: dict[str, tuple[Finder, ...]] = {
+    "mapreduce": (shared_files.misused_files,),
+    "shards": (sharding.what_it_keeps_asking,),
+    "raft": (
+        disk.saved_before_the_answer,
+        serving.time_of_a_put,
+        serving.mixed_get,
+        locking.mark_of_the_clerk,
+        waiting.start_that_waits,
+        electing.silent_after_a_restart,
+        answering.refused_what_it_did,
+        voting.between_two_votes,
+        voting.answers_to_the_candidate,
+        voting.stood_after_a_refusal,
+        following.fell_back_to_an_old_term,
+        voting.led_without_standing,
+        leading.own_log_overwritten,
+        leading.two_terms_for_an_index,
+        dying.before_the_death,
+        committing.committed_too_early,
+        refusing.conflict_kept,
+        refusing.lost_own_entries,
+        waiting.what_a_submit_waits_for,
+        waiting.what_a_clerk_hears,
+        waiting.equal_results,
+        waiting.whose_result,
+        locking.same_name_in_two_clerks,
+        locking.lock_taken_wrongly,
+        locking.freed_at_another_version,
+        restarting.first_command_after_restart,
+        restarting.save_before_the_crash,
+        following.snapshot_out_of_order,
+        following.command_moved,
+        leading.empty_snapshot,
+        leading.other_snapshot_than_saved,
+        restarting.forgot_what_it_had_applied,
+        restarting.applied_too_early,
+        leading.snapshot_not_sent_again,
+        leading.snapshot_sent_again,
+        refusing.refused_in_a_row,
+        leading.never_sent_to,
+        electing.heard_only_snapshots,
+        electing.silent_candidates,
+        electing.late_first_heartbeat,
+        electing.pause_between_heartbeats,
+        electing.not_asked,
+        electing.refused_without_reason,
+        electing.stood_together,
+        electing.gave_up_leading,
+        answering.asked_all_at_once,
+        answering.done_at_the_same_time,
+        answering.refusal_forgotten,
+        serving.version_went_back,
+        serving.same_command_twice,
+        answering.answered_from_own_state,
+        committing.entries_nobody_started,
+        refusing.skipped_entries,
+        committing.never_sent,
+        committing.majority_without_effect,
+        refusing.accepted_and_refused,
+        committing.knows_and_does_not_apply,
+        leading.acknowledged_sent_again,
+    ),
+}
+"""`Cluster.protocol` -> its finders, those that tell most first."""
 
-def find_clues(reading: Reading, verdict: str, protocol: str = "raft") -> list[Clue]:
-    """The clues that tell most, the most telling one first."""
-    if protocol == "shards":
-        return list(sharding.what_it_keeps_asking(reading, verdict))
-    if protocol != "raft":
-        return list(islice(shared_files.misused_files(reading), 1)) if protocol else []
-    run, clerks = RaftRun(reading), ClerkRun(reading)
-    finders = (
-        disk.saved_before_the_answer(run, verdict),
-        serving.time_of_a_put(run, verdict),
-        serving.mixed_get(run, verdict),
-        locking.mark_of_the_clerk(verdict),
-        waiting.start_that_waits(verdict),
-        electing.silent_after_a_restart(run, verdict),
-        answering.refused_what_it_did(run, clerks, verdict),
-        voting.between_two_votes(run, verdict),
-        voting.answers_to_the_candidate(run, verdict),
-        voting.stood_after_a_refusal(run, verdict),
-        following.fell_back_to_an_old_term(run),
-        voting.led_without_standing(run),
-        leading.own_log_overwritten(run),
-        leading.two_terms_for_an_index(run),
-        dying.before_the_death(run, verdict),
-        committing.committed_too_early(run, verdict),
-        refusing.conflict_kept(run, verdict),
-        refusing.lost_own_entries(run, verdict),
-        waiting.what_a_submit_waits_for(run, verdict),
-        waiting.what_a_clerk_hears(clerks, verdict),
-        waiting.equal_results(run, verdict),
-        waiting.whose_result(run, verdict),
-        locking.same_name_in_two_clerks(clerks, verdict),
-        locking.lock_taken_wrongly(clerks, verdict),
-        locking.freed_at_another_version(clerks, verdict),
-        restarting.first_command_after_restart(run, verdict),
-        restarting.save_before_the_crash(run, verdict),
-        following.snapshot_out_of_order(run, verdict),
-        following.command_moved(run, verdict),
-        leading.empty_snapshot(run),
-        leading.other_snapshot_than_saved(run, verdict),
-        restarting.forgot_what_it_had_applied(run),
-        restarting.applied_too_early(run),
-        leading.snapshot_not_sent_again(run),
-        leading.snapshot_sent_again(run),
-        refusing.refused_in_a_row(run, verdict),
-        leading.never_sent_to(run),
-        electing.heard_only_snapshots(run, verdict),
-        electing.silent_candidates(run, verdict),
-        electing.late_first_heartbeat(run),
-        electing.pause_between_heartbeats(run, verdict),
-        electing.not_asked(run),
-        electing.refused_without_reason(run),
-        electing.stood_together(run),
-        electing.gave_up_leading(run, verdict),
-        answering.asked_all_at_once(clerks),
-        answering.done_at_the_same_time(run, clerks),
-        answering.refusal_forgotten(clerks, verdict),
-        serving.version_went_back(run),
-        serving.same_command_twice(run, verdict),
-        answering.answered_from_own_state(run, clerks, verdict),
-        committing.entries_nobody_started(run),
-        refusing.skipped_entries(run),
-        committing.never_sent(run),
-        committing.majority_without_effect(run),
-        refusing.accepted_and_refused(run),
-        committing.knows_and_does_not_apply(run),
-        leading.acknowledged_sent_again(run, verdict),
-    )
-    return list(islice((clue for finder in finders for clue in islice(finder, 1)), _MOST))
+
+def find_clues(reading: Reading, verdict: Verdict | str, protocol: str) -> list[Clue]:
+    """The first clue of each finder, up to a few. Callers of `Cluster.clues` give the verdict's text."""
+    run = FailedRun(reading, read_old_verdict(verdict) if isinstance(verdict, str) else verdict)
+    return list(islice((clue for find in _FINDERS.get(protocol, ()) for clue in islice(find(run), 1)), _MOST))

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
-from labrpc.codec import Record
-from tester.clues.clue import Clue, seconds
-from tester.trace.raft_run import RaftRun, term_of
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
+from tester.text import seconds, short_repr
+from tester.trace.raft_exchanges import Append, Vote, exchange_of, term_of
 from tester.trace.run_elements import Message
 
 __all__ = [
@@ -16,11 +16,8 @@ __all__ = [
     "snapshot_out_of_order",
 ]
 
-_OUT_OF_ORDER = re.compile(r"server (\w+) applied index (\d+) when index (\d+) was next")
-_DISAGREES = re.compile(r"server (\w+) applied (.+?) at index (\d+), where server")
 
-
-def fell_back_to_an_old_term(run: RaftRun) -> Iterator[Clue]:
+def fell_back_to_an_old_term(run: FailedRun) -> Iterator[Clue]:
     """A server that answers with an older term than it had."""
     highest: dict[str, int] = {}
     requests = run.reading.messages
@@ -38,7 +35,7 @@ def fell_back_to_an_old_term(run: RaftRun) -> Iterator[Clue]:
                 told.add(server)
                 was = f"server {server} was in term {before[0]} at {seconds(before[1])}, and"
                 then = f"went back to term {term} by {seconds(message.sent)}: a server's term never decreases (§5.1)"
-                if _is_refusal(message) and term_of(request) == term:
+                if _is_refusal(exchange_of(request, message)) and term_of(request) == term:
                     then = (
                         f"answered a request of term {term} with term {term} at {seconds(message.sent)}: an answer has "
                         "the server's own term, so that an old leader steps down"
@@ -48,16 +45,14 @@ def fell_back_to_an_old_term(run: RaftRun) -> Iterator[Clue]:
             highest[server] = term
 
 
-def _is_refusal(reply: Message) -> bool:
-    return reply.body.fields.get("success") is False or reply.body.fields.get("vote_granted") is False
+def _is_refusal(exchange: Vote | Append | None) -> bool:
+    return exchange is not None and not (exchange.granted if isinstance(exchange, Vote) else exchange.accepted)
 
 
-def snapshot_out_of_order(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(IN_ORDER)
+def snapshot_out_of_order(run: FailedRun) -> Iterator[Clue]:
     """Whether a command came out of order because of a leader's snapshot."""
-    found = _OUT_OF_ORDER.search(verdict)
-    if found is None:
-        return
-    server, index, expected = found[1], int(found[2]), int(found[3])
+    server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
     notes = run.applied.get(server, [])
     before = next((note for note in reversed(notes) if note.value != index), None)
     if before is not None and before.kind == "snapshot" and before.value == expected - 1 and index < expected:
@@ -84,19 +79,14 @@ def snapshot_out_of_order(run: RaftRun, verdict: str) -> Iterator[Clue]:
         )
 
 
-def command_moved(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(SAME_COMMAND)
+def command_moved(run: FailedRun) -> Iterator[Clue]:
     """Whether a server applied a command at another index than the one at which the leader had sent it."""
-    found = _DISAGREES.search(verdict)
-    if found is None:
-        return
-    server, command, index = found[1], found[2], int(found[3])
-    places = {}
+    server, command, index = run.host, run.facts["command"], run.index
+    places: dict[int, Message] = {}
     for append in run.appends:
-        if append.is_snapshot or append.message.target != server or not append.message.arrivals:
-            continue
-        for place, entry in enumerate(append.message.body.fields["entries"], append.first):
-            if isinstance(entry, Record) and str(entry.fields.get("command")) == command:
-                places[place] = append.message
+        if append.message.target == server and append.message.arrivals:
+            places |= {place: append.message for place, each in append.commands if short_repr(each) == command}
     if places and index not in places:
         place, message = next(iter(places.items()))
         yield Clue(

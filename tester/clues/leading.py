@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator
 
-from tester.clues.clue import Clue, seconds
-from tester.trace.raft_run import METHODS, Append, RaftRun
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.applied_commands import SNAPSHOT_STATE
+from tester.judge.graded_rules import (
+    FEW_RPCS,
+)
+from tester.text import seconds
+from tester.trace.raft_exchanges import METHODS, Append
 
 __all__ = [
     "acknowledged_sent_again",
@@ -26,7 +30,7 @@ _OFTEN = 5
 _LONG_NS = 1_000_000_000
 
 
-def never_sent_to(run: RaftRun) -> Iterator[Clue]:
+def never_sent_to(run: FailedRun) -> Iterator[Clue]:
     """A server that sends to some peers, and to another one nothing."""
     for life in run.lives:
         if life.end - life.start < _LONG_NS:
@@ -49,10 +53,11 @@ def never_sent_to(run: RaftRun) -> Iterator[Clue]:
                 )
 
 
-def other_snapshot_than_saved(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(SNAPSHOT_STATE)
+def other_snapshot_than_saved(run: FailedRun) -> Iterator[Clue]:
     """Whether a leader sent a snapshot of another size than the one that it had saved last."""
     sent = [each for each in run.appends if each.is_snapshot and each.message.arrivals]
-    if not sent or "whose content is not the state at that index" not in verdict:
+    if not sent:
         return
     leader, order = sent[-1].message.source, sent[-1].message.order
     saves = [note for note in run.notes(leader, "save") if note.snapshot_size >= 0 and note.order < order]
@@ -65,7 +70,7 @@ def other_snapshot_than_saved(run: RaftRun, verdict: str) -> Iterator[Clue]:
         )
 
 
-def snapshot_sent_again(run: RaftRun) -> Iterator[Clue]:
+def snapshot_sent_again(run: FailedRun) -> Iterator[Clue]:
     """A leader that sends a snapshot again and again, though the follower has taken it."""
     for (leader, peer, term), appends in run.conversations.items():
         again = 0
@@ -84,7 +89,7 @@ def snapshot_sent_again(run: RaftRun) -> Iterator[Clue]:
                 return
 
 
-def two_terms_for_an_index(run: RaftRun) -> Iterator[Clue]:
+def two_terms_for_an_index(run: FailedRun) -> Iterator[Clue]:
     """A leader whose messages give the same index two terms."""
     for (leader, _), reign in run.reigns.items():
         terms: dict[int, tuple[int, Append]] = {}
@@ -100,7 +105,7 @@ def two_terms_for_an_index(run: RaftRun) -> Iterator[Clue]:
                     return
 
 
-def own_log_overwritten(run: RaftRun) -> Iterator[Clue]:
+def own_log_overwritten(run: FailedRun) -> Iterator[Clue]:
     """A leader that puts new entries where its log had others when it was a candidate."""
     last_indices = {(vote.message.source, vote.term): vote.last_index for vote in run.votes}
     for (leader, term), reign in run.reigns.items():
@@ -115,10 +120,9 @@ def own_log_overwritten(run: RaftRun) -> Iterator[Clue]:
             )
 
 
-def acknowledged_sent_again(run: RaftRun, verdict: str) -> Iterator[Clue]:
-    """A leader that sends entries to who has acknowledged them, time and again: of a verdict about messages."""
-    if not re.search(r"\bRPCs\b", verdict):
-        return
+@about(FEW_RPCS)
+def acknowledged_sent_again(run: FailedRun) -> Iterator[Clue]:
+    """A leader that sends entries to who has acknowledged them, time and again."""
     for (leader, peer, term), appends in run.conversations.items():
         acknowledged, again, with_entries, last = 0, 0, 0, None
         replies = sorted(
@@ -145,7 +149,7 @@ def acknowledged_sent_again(run: RaftRun, verdict: str) -> Iterator[Clue]:
             )
 
 
-def snapshot_not_sent_again(run: RaftRun) -> Iterator[Clue]:
+def snapshot_not_sent_again(run: FailedRun) -> Iterator[Clue]:
     """A leader whose snapshot was lost, and that goes on with the entries after it."""
     for (leader, peer, term), appends in run.conversations.items():
         for place, append in enumerate(appends):
@@ -168,7 +172,7 @@ def snapshot_not_sent_again(run: RaftRun) -> Iterator[Clue]:
                 )
 
 
-def empty_snapshot(run: RaftRun) -> Iterator[Clue]:
+def empty_snapshot(run: FailedRun) -> Iterator[Clue]:
     """A leader that sends a snapshot without content."""
     told = set()
     for append in run.appends:

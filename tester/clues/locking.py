@@ -2,28 +2,27 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
-from tester.clues.clue import Clue, seconds
+from labrpc.code_rules import THREADS_SURVIVE
+from tester.clues.clue import Clue, FailedRun, about
+from tester.text import seconds
 from tester.trace.clerk_run import ClerkRun, Exchange
 from tester.trace.run_elements import Call
 
 __all__ = ["freed_at_another_version", "lock_taken_wrongly", "mark_of_the_clerk", "same_name_in_two_clerks"]
 
 
-def lock_taken_wrongly(run: ClerkRun, verdict: str) -> Iterator[Clue]:
+def lock_taken_wrongly(run: FailedRun) -> Iterator[Clue]:
     """An `acquire` that returned though the clerk's last answer did not say that it has the lock."""
-    if not re.search(r"\block\b", verdict):
-        return
-    for call in _calls(run, "acquire"):
+    for call in _calls(run.clerks, "acquire"):
         if call.end is None:
             continue
-        told = [each for each in run.during(call) if each.told and each.told < call.end_order]
+        told = [each for each in run.clerks.during(call) if each.told and each.told < call.end_order]
         told.sort(key=lambda each: each.told)
         if not told:
             continue
-        last, puts = told[-1], {each.value for each in run.during(call) if each.is_put}
+        last, puts = told[-1], {each.value for each in run.clerks.during(call) if each.is_put}
         name = f"clerk {call.host[1:]}'s acquire returned at {seconds(call.end)}"
         if last.is_put and last.error not in ("OK", ""):
             yield Clue(
@@ -45,21 +44,20 @@ def lock_taken_wrongly(run: ClerkRun, verdict: str) -> Iterator[Clue]:
             return
 
 
-def mark_of_the_clerk(verdict: str) -> Iterator[Clue]:
+@about(THREADS_SURVIVE)
+def mark_of_the_clerk(run: FailedRun) -> Iterator[Clue]:
     """Whether a second Lock object of a clerk took the lock for its own."""
-    if "acquire_with_another died" in verdict:
+    if run.facts.get("thread") == "test calls acquire_with_another":
         yield Clue(
             "the Lock object that fails has not acquired this lock: another object of the same clerk has, so the mark "
             "in the lock must tell objects apart, not clerks"
         )
 
 
-def freed_at_another_version(run: ClerkRun, verdict: str) -> Iterator[Clue]:
+def freed_at_another_version(run: FailedRun) -> Iterator[Clue]:
     """A `release` that puts again, at another version, what was refused."""
-    if not re.search(r"\block\b", verdict):
-        return
-    for call in _calls(run, "release"):
-        puts = [each for each in run.during(call) if each.is_put]
+    for call in _calls(run.clerks, "release"):
+        puts = [each for each in run.clerks.during(call) if each.is_put]
         versions = sorted({each.version for each in puts})
         if len(versions) > 1:
             yield Clue(
@@ -70,13 +68,11 @@ def freed_at_another_version(run: ClerkRun, verdict: str) -> Iterator[Clue]:
             return
 
 
-def same_name_in_two_clerks(run: ClerkRun, verdict: str) -> Iterator[Clue]:
+def same_name_in_two_clerks(run: FailedRun) -> Iterator[Clue]:
     """Two clerks that write the same mark into a lock."""
-    if not re.search(r"\block\b", verdict):
-        return
     marks: dict[tuple[str, str], Exchange] = {}
-    for call in _calls(run, "acquire"):
-        for each in run.during(call):
+    for call in _calls(run.clerks, "acquire"):
+        for each in run.clerks.during(call):
             if not each.is_put or not each.value:
                 continue
             other = marks.setdefault((each.key, each.value), each)

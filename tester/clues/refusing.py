@@ -2,23 +2,20 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
-from tester.clues.clue import Clue, seconds
-from tester.trace.raft_run import Append, RaftRun, span
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
+from tester.judge.progress import APPLIED_IN_TIME
+from tester.text import seconds
+from tester.trace.raft_exchanges import Append
 
 __all__ = ["accepted_and_refused", "conflict_kept", "lost_own_entries", "refused_in_a_row", "skipped_entries"]
 
-_IN_A_ROW = re.compile(r"server (\w+) has sent server (\w+) what follows index (\d+) \d+ times in a row")
-_PROMISED = re.compile(
-    r"server (\w+) rejected entries that follow index (\d+) in term (\d+), though it had acknowledged"
-)
-_LACKS = re.compile(r"server (\w+) refused what follows index \d+, since it lacks index (\d+), which it had sent")
 _OFTEN = 5
 
 
-def accepted_and_refused(run: RaftRun) -> Iterator[Clue]:
+def accepted_and_refused(run: FailedRun) -> Iterator[Clue]:
     """A follower that says yes to a heartbeat, and no to entries that begin no later."""
     accepted: dict[tuple[str, int], Append] = {}
     for append in run.appends:
@@ -47,12 +44,12 @@ def accepted_and_refused(run: RaftRun) -> Iterator[Clue]:
             return
 
 
-def refused_in_a_row(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(APPLIED_IN_TIME)
+def refused_in_a_row(run: FailedRun) -> Iterator[Clue]:
     """Why a leader may send the same again and again to a follower that refuses it."""
-    found = _IN_A_ROW.search(verdict)
-    if found is None:
+    leader, follower, index = run.facts.get("leader"), run.facts.get("follower"), run.facts.get("refused_after")
+    if not isinstance(leader, str) or not isinstance(index, int):
         return
-    leader, follower, index = found[1], found[2], int(found[3])
     term = max((term for name, term in run.reigns if name == leader), default=0)
     reign = run.reigns.get((leader, term), [])
     earlier = [
@@ -90,7 +87,7 @@ def refused_in_a_row(run: RaftRun, verdict: str) -> Iterator[Clue]:
         )
 
 
-def skipped_entries(run: RaftRun) -> Iterator[Clue]:
+def skipped_entries(run: FailedRun) -> Iterator[Clue]:
     """A leader that goes on behind entries which it has never sent to that follower."""
     for (leader, peer, term), appends in run.conversations.items():
         sent, before, refused = -1, -1, 0
@@ -117,12 +114,10 @@ def skipped_entries(run: RaftRun) -> Iterator[Clue]:
                 return
 
 
-def conflict_kept(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(KEEPS_ACKNOWLEDGED)
+def conflict_kept(run: FailedRun) -> Iterator[Clue]:
     """Whether a follower that lacks what it has acknowledged had other entries in its place."""
-    found = _PROMISED.search(verdict)
-    if found is None:
-        return
-    server, term = found[1], int(found[3])
+    server, term = run.host, run.term
     for append in run.appends:
         reply = append.reply
         if not append.accepted or append.is_snapshot or append.message.target != server or append.term != term:
@@ -131,14 +126,14 @@ def conflict_kept(run: RaftRun, verdict: str) -> Iterator[Clue]:
             continue
         if run.has_snapshot(server, reply.order) and append.first <= run.highest_applied(server, reply.order):
             yield Clue(
-                f"server {server} acknowledged {span(append)} at {seconds(reply.sent)}, of "
+                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, of "
                 "which its snapshot may cover the first ones: does it take the entries after those?",
                 (reply.order,),
             )
             return
         if run.replaced_by(append):
             yield Clue(
-                f"server {server} acknowledged {span(append)} at {seconds(reply.sent)}, where "
+                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, where "
                 "it had an entry of another term: entries conflict if their terms differ, and then the old one is "
                 "deleted with all that follow",
                 (reply.order,),
@@ -146,12 +141,10 @@ def conflict_kept(run: RaftRun, verdict: str) -> Iterator[Clue]:
             return
 
 
-def lost_own_entries(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(KEEPS_ITS_LOG)
+def lost_own_entries(run: FailedRun) -> Iterator[Clue]:
     """Whether a server lacks entries that it had as a leader, though nothing has replaced them since."""
-    found = _LACKS.search(verdict)
-    if found is None:
-        return
-    server, index = found[1], int(found[2])
+    server, index = run.host, run.index
     led = [each for each in run.appends if each.message.source == server and each.last >= index]
     if not led:
         return

@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
-from tester.clues.clue import Clue, seconds
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.applied_commands import IN_ORDER
+from tester.judge.saved_first import TERM_SAVED
+from tester.text import seconds
 from tester.trace.raft_run import Life, RaftRun
 from tester.trace.run_elements import Note
 
 __all__ = ["applied_too_early", "first_command_after_restart", "forgot_what_it_had_applied", "save_before_the_crash"]
 
-_OUT_OF_ORDER = re.compile(r"server (\w+) applied index (\d+) when index (\d+) was next")
-_CAME_BACK = re.compile(r"server (\w+) came back from its crash in term")
 _AT_ONCE_NS = 5_000_000
 
 
-def forgot_what_it_had_applied(run: RaftRun) -> Iterator[Clue]:
+def forgot_what_it_had_applied(run: FailedRun) -> Iterator[Clue]:
     """A server that votes, asks for votes or refuses as if its log ended before what it has applied."""
     told = set()
     for vote in run.votes:
@@ -112,13 +112,12 @@ def _short_under_way(saves: list[Note], ended: set[int]) -> str:
     return ""
 
 
-def save_before_the_crash(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(TERM_SAVED)
+def save_before_the_crash(run: FailedRun) -> Iterator[Clue]:
     """The last durable save of a server that came back in an older term."""
-    found = _CAME_BACK.search(verdict)
-    life = run.life_at(found[1], run.reading.events) if found else None
-    if found is None or life is None:
+    server, life = run.host, run.life_at(run.host, run.reading.events)
+    if life is None:
         return
-    server = found[1]
     begun, ended = run.saves_before(life)
     saves = [note for note in begun if note.value in ended]
     short = _short_under_way(begun, ended)
@@ -138,13 +137,13 @@ def save_before_the_crash(run: RaftRun, verdict: str) -> Iterator[Clue]:
     yield Clue(told, (last.order,))
 
 
-def first_command_after_restart(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(IN_ORDER)
+def first_command_after_restart(run: FailedRun) -> Iterator[Clue]:
     """Whether a command that came out of order is the first one since a restart."""
-    found = _OUT_OF_ORDER.search(verdict)
-    life = run.life_at(found[1], run.reading.events) if found else None
-    if found is None or life is None or life.incarnation == 1:
+    server, first, expected = run.host, run.index, int(run.facts["expected"] or 0)
+    life = run.life_at(server, run.reading.events)
+    if life is None or life.incarnation == 1:
         return
-    server, first, expected = found[1], int(found[2]), int(found[3])
     if len([note for note in run.applied.get(server, []) if note.kind == "apply" and note.order > life.order]) > 1:
         return
     began = f"index {first} is the first that server {server} applied since its restart at {seconds(life.start)}; "
@@ -169,7 +168,7 @@ def first_command_after_restart(run: RaftRun, verdict: str) -> Iterator[Clue]:
     yield Clue(began, (life.order,))
 
 
-def applied_too_early(run: RaftRun) -> Iterator[Clue]:
+def applied_too_early(run: FailedRun) -> Iterator[Clue]:
     """A restarted follower that applies what no leader has called committed yet."""
     known: dict[str, int] = {}
     events: list[tuple[int, str, int, int, bool]] = []

@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator
 from statistics import median
 
 from labrpc.codec import Record
-from tester.clues.clue import Clue, seconds
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.graded_rules import (
+    DISTINCT_RESULTS,
+    FAST_PUTS,
+    RIGHT_COUNT,
+)
+from tester.judge.linearizability import LINEARIZABLE
+from tester.text import seconds
 from tester.trace.message_text import words
 from tester.trace.payload_decoding import err_of
-from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import Message
 
 __all__ = ["mixed_get", "same_command_twice", "time_of_a_put", "version_went_back"]
 
 
-def version_went_back(run: RaftRun) -> Iterator[Clue]:
+def version_went_back(run: FailedRun) -> Iterator[Clue]:
     """A put that succeeds on a version which the key had left behind."""
     messages = run.reading.messages
     latest: dict[str, tuple[int, Message]] = {}
@@ -46,10 +51,9 @@ def version_went_back(run: RaftRun) -> Iterator[Clue]:
             latest[key] = version, reply
 
 
-def mixed_get(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(LINEARIZABLE)
+def mixed_get(run: FailedRun) -> Iterator[Clue]:
     """A get whose value and version belong to different puts."""
-    if not verdict.startswith("the history is not linearizable"):
-        return
     messages = run.reading.messages
     values: dict[tuple[str, int], str] = {}
     gets = []
@@ -78,10 +82,9 @@ def mixed_get(run: RaftRun, verdict: str) -> Iterator[Clue]:
         return
 
 
-def same_command_twice(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(RIGHT_COUNT, DISTINCT_RESULTS)
+def same_command_twice(run: FailedRun) -> Iterator[Clue]:
     """A request that stands in the log more than once."""
-    if not re.search(r"increment|counter", verdict):
-        return
     places: dict[str, list[int]] = defaultdict(list)
     for index, command in run.commands.items():
         places[repr(command)].append(index)
@@ -94,10 +97,9 @@ def same_command_twice(run: RaftRun, verdict: str) -> Iterator[Clue]:
         )
 
 
-def time_of_a_put(run: RaftRun, verdict: str) -> Iterator[Clue]:
-    """Where the time of a put goes, for a verdict about speed."""
-    if not re.search(r"\bput took\b", verdict):
-        return
+@about(FAST_PUTS)
+def time_of_a_put(run: FailedRun) -> Iterator[Clue]:
+    """Where the time of a put goes."""
     messages = run.reading.messages
     sends: dict[str, list[int]] = defaultdict(list)
     for append in run.appends:

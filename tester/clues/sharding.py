@@ -2,28 +2,26 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator
 
-from labrpc.host_names import group_of, host_named
-from tester.clues.clue import Clue
+from labrpc.code_rules import CALLS_RETURN
+from labrpc.host_names import group_of, host_title, is_clerk
+from tester.clues.clue import Clue, FailedRun, about
 from tester.trace.message_text import request_text
 from tester.trace.payload_decoding import err_of
-from tester.trace.run_elements import Reading
 
 __all__ = ["what_it_keeps_asking"]
 
-_WAITS = re.compile(r"((?:clerk|controller) \d+) did not answer")
 _LAST_NS = 5_000_000_000
 
 
-def what_it_keeps_asking(reading: Reading, verdict: str) -> Iterator[Clue]:
+@about(CALLS_RETURN)
+def what_it_keeps_asking(run: FailedRun) -> Iterator[Clue]:
     """The request that the host which the verdict names has sent most often in the run's last seconds."""
-    found = _WAITS.match(verdict)
-    if found is None:
+    host, reading = run.host, run.reading
+    if not is_clerk(host):
         return
-    host = host_named(found[1])
     recent = [each for each in reading.messages.values() if each.sent >= reading.end - _LAST_NS]
     sent = {each.number: (group_of(each.target), request_text(each)) for each in recent if each.source == host}
     for (group, text), times in Counter(each for each in sent.values() if each[0]).most_common(1):
@@ -32,7 +30,7 @@ def what_it_keeps_asking(reading: Reading, verdict: str) -> Iterator[Clue]:
         heard = f"was told {err_of(leaders[0].body)}" if leaders else f"no {'leader' if answers else 'server'} answered"
         reads = "" if any(not each[0] for each in sent.values()) else "; it did not read the configuration again"
         yield Clue(
-            f"in the last 5 s {found[1]} sent {text} to group {group} {times} times, and {heard}"
+            f"in the last 5 s {host_title(host)} sent {text} to group {group} {times} times, and {heard}"
             f"{reads if host.startswith('c') else ''}",
             tuple(each.order for each in leaders),
         )

@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from labrpc.host_names import host_title
-from tester.clues.clue import Clue
-from tester.trace.run_elements import Message, Reading
+from tester.clues.clue import Clue, FailedRun
+from tester.trace.run_elements import Message
 
 __all__ = ["misused_files"]
 
 
-def misused_files(reading: Reading) -> Iterator[Clue]:
+def misused_files(run: FailedRun) -> Iterator[Clue]:
     """Follows the storage's answers in order."""
     written: dict[str, tuple[Message, int]] = {}
     """file -> the request that began to write it, and the number of that write."""
     ended: list[object] = []
     renamed: dict[str, Message] = {}
-    for answer in reading.messages.values():
-        request = reading.messages.get(answer.reply_to)
+    for answer in run.reading.messages.values():
+        request = run.reading.messages.get(answer.reply_to)
         if request is None:
             continue
         who, when = host_title(request.source), f"at {answer.sent / 1e9:.3f} s"

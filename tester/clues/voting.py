@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
-from tester.clues.clue import Clue, seconds
-from tester.trace.raft_run import RaftRun, Vote
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.election_timers import NEW_TIMEOUT
+from tester.judge.elections import MAJORITY, ONE_VOTE, TRUE_ROLE
+from tester.text import seconds
+from tester.trace.raft_exchanges import Vote
+from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import Message
 
 __all__ = ["answers_to_the_candidate", "between_two_votes", "led_without_standing", "stood_after_a_refusal"]
 
-_TWO_VOTES = re.compile(r"server (\w+) voted for \w+ and for \w+ in term (\d+)")
-_LEADS = re.compile(r"server (\w+) (?:says that it )?leads term (\d+),? with \d+ of \d+ votes")
-_STOOD_AGAIN = re.compile(r"server (\w+) stood for election in term (\d+), [\d.]+ ms after it stood")
 _RACE_NS = 15_000_000
 
 
-def led_without_standing(run: RaftRun) -> Iterator[Clue]:
+def led_without_standing(run: FailedRun) -> Iterator[Clue]:
     """A server that sends heartbeats or entries in a term in which it asked nobody for a vote since its last start."""
     if not run.is_whole or len(run.servers) < 2 or not run.votes:
         return
@@ -51,12 +51,10 @@ def led_without_standing(run: RaftRun) -> Iterator[Clue]:
             return
 
 
-def between_two_votes(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(ONE_VOTE)
+def between_two_votes(run: FailedRun) -> Iterator[Clue]:
     """What happened to a server between its two votes of one term."""
-    found = _TWO_VOTES.search(verdict)
-    if found is None:
-        return
-    server, term = found[1], int(found[2])
+    server, term = run.host, run.term
     given = [
         (vote.reply.order, vote.reply.sent, vote.message.source)
         for vote in run.votes
@@ -103,12 +101,12 @@ def _heartbeats_between(run: RaftRun, server: str, term: int, first: int, last: 
             return
 
 
-def answers_to_the_candidate(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(MAJORITY, TRUE_ROLE)
+def answers_to_the_candidate(run: FailedRun) -> Iterator[Clue]:
     """Which answers that are no votes had reached a candidate before it led without a majority."""
-    found = _LEADS.search(verdict)
-    if found is None:
+    server, term = run.host, run.term
+    if "votes" not in run.facts:
         return
-    server, term = found[1], int(found[2])
     candidacy = next(
         (vote.message.order for vote in run.votes if (vote.message.source, vote.term) == (server, term)), None
     )
@@ -116,7 +114,7 @@ def answers_to_the_candidate(run: RaftRun, verdict: str) -> Iterator[Clue]:
         led = [
             (each, reign[-1].message) for (name, each), reign in run.reigns.items() if name == server and each < term
         ]
-        if led and "says that it leads" in verdict:
+        if led and run.verdict.breaks(TRUE_ROLE):
             before, message = led[-1]
             yield Clue(
                 f"server {server} has started no election for term {term}; it led term {before}, until "
@@ -166,12 +164,10 @@ def _answers(run: RaftRun, candidate: str, since: int) -> Iterator[tuple[Vote, M
         yield votes[reply.reply_to], reply
 
 
-def stood_after_a_refusal(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(NEW_TIMEOUT)
+def stood_after_a_refusal(run: FailedRun) -> Iterator[Clue]:
     """Whether a refusal had reached a server just before it started another election."""
-    found = _STOOD_AGAIN.search(verdict)
-    if found is None:
-        return
-    server, term = found[1], int(found[2])
+    server, term = run.host, run.term
     candidacy = next((vote.message for vote in run.votes if (vote.message.source, vote.term) == (server, term)), None)
     if candidacy is None:
         return

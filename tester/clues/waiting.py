@@ -2,47 +2,48 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
+from labrpc.code_rules import CALLS_RETURN
 from labrpc.codec import Record
-from tester.clues.clue import Clue, seconds
-from tester.trace.clerk_run import ClerkRun, Exchange
+from tester.clues.clue import Clue, FailedRun, about
+from tester.judge.graded_rules import (
+    DISTINCT_RESULTS,
+    OWN_RESULT,
+)
+from tester.text import seconds
+from tester.trace.clerk_run import Exchange
 from tester.trace.message_text import words
-from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import Call
 
 __all__ = ["equal_results", "start_that_waits", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
 
-_CLERK = re.compile(r"clerk (\d+) did not answer (\w+)\(")
-_SUBMIT = re.compile(r"server (\w+) did not answer submit\(")
-_RESULT = re.compile(r"^submit\('\w+'\) returned \('OK', (.+?)\) on server (\w+)")
 _LATEST = 40
 _LONG_NS = 1_000_000_000
 _RACE_NS = 2_000_000
 
 
-def what_a_clerk_hears(run: ClerkRun, verdict: str) -> Iterator[Clue]:
+@about(CALLS_RETURN)
+def what_a_clerk_hears(run: FailedRun) -> Iterator[Clue]:
     """The latest requests of a clerk that hangs, each kind with its answer."""
-    found = _CLERK.search(verdict)
-    exchanges = run.exchanges[f"c{found[1]}"][-_LATEST:] if found else []
+    exchanges = run.clerks.exchanges.get(run.host, [])[-_LATEST:]
     if not exchanges:
         return
     kinds: Counter[str] = Counter()
-    written = {each.value for each in run.exchanges[exchanges[0].request.source] if each.is_put}
+    written = {each.value for each in run.clerks.exchanges[run.host] if each.is_put}
     for each in exchanges:
         answer = f"answered {each.error}" if each.told else "not answered"
         if each.told and not each.is_put and each.error == "OK":
             own = " that it has put itself" if each.value and each.value in written else ""
             answer = f"answered {each.value!r}{own}"
-        asked = re.sub(r", '.*', version (\d+)\)", r", …, version \1)", each.asked)
+        asked = f"put({each.key!r}, …, version {each.version})" if each.is_put else each.asked
         kinds[f"{asked} to server {each.request.target}, {answer}"] += 1
     told = "; ".join(f"{f'{count} times' if count > 1 else 'once'} {kind}" for kind, count in kinds.most_common(3))
     since = seconds(exchanges[0].request.sent)
     told += _contradiction(exchanges)
-    last, wanted = exchanges[-1], run.calls[exchanges[-1].request.source][-1]
+    last, wanted = exchanges[-1], run.clerks.calls[run.host][-1]
     if not last.told and run.reading.end - last.request.sent > _LONG_NS:
         told += f"; it has waited for that answer since {seconds(last.request.sent)}"
     elif wanted.name == "acquire" and wanted.args and not any(str(wanted.args[0]) in each.key for each in exchanges):
@@ -62,17 +63,13 @@ def _contradiction(exchanges: Sequence[Exchange]) -> str:
     return ""
 
 
-def what_a_submit_waits_for(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(CALLS_RETURN)
+def what_a_submit_waits_for(run: FailedRun) -> Iterator[Clue]:
     """Whether the server of a submit that hangs still leads, and what it has applied since the call."""
-    found = _SUBMIT.search(verdict)
-    open_calls = [
-        call
-        for call in run.reading.calls
-        if found and call.host == found[1] and call.name == "submit" and call.end is None
-    ]
-    if found is None or not open_calls:
+    open_calls = [call for call in run.clerks.calls[run.host] if call.name == "submit" and call.end is None]
+    if run.facts.get("call") != "submit" or not open_calls:
         return
-    server, call = found[1], open_calls[0]
+    server, call = run.host, open_calls[0]
     led = [
         (reign[0].message.order, reign[-1].message.sent, term)
         for (name, term), reign in run.reigns.items()
@@ -113,12 +110,10 @@ def what_a_submit_waits_for(run: RaftRun, verdict: str) -> Iterator[Clue]:
     yield Clue(f"{began}; server {server} has led term {term} all the time, and {done}", (call.order,))
 
 
-def whose_result(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(OWN_RESULT)
+def whose_result(run: FailedRun) -> Iterator[Clue]:
     """Why a submit may have got a result that is not its own: a snapshot, or marks that are not unique."""
-    found = _RESULT.search(verdict)
-    if found is None:
-        return
-    server = found[2]
+    server = run.host
     calls = [
         call for call in run.reading.calls if call.host == server and call.name == "submit" and call.end is not None
     ]
@@ -127,7 +122,7 @@ def whose_result(run: RaftRun, verdict: str) -> Iterator[Clue]:
         for note in run.notes(server, "snapshot")
         if any(abs(note.at - (call.end or 0)) < _RACE_NS for call in calls)
     ]
-    if taken and found[1] == "None":
+    if taken and not run.facts.get("has_value"):
         yield Clue(
             f"submits at server {server} returned just as it took the leader's snapshot of index {taken[-1].value}, at "
             f"{seconds(taken[-1].at)}: what a snapshot covers need not be the request that waited there",
@@ -148,16 +143,16 @@ def whose_result(run: RaftRun, verdict: str) -> Iterator[Clue]:
             return
 
 
-def start_that_waits(verdict: str) -> Iterator[Clue]:
+@about(CALLS_RETURN)
+def start_that_waits(run: FailedRun) -> Iterator[Clue]:
     """For a call of `start` that does not return."""
-    if " did not answer start(" in verdict:
+    if run.facts.get("call") == "start":
         yield Clue("start returns at once: who called it learns of the agreement through apply_ch, or never")
 
 
-def equal_results(run: RaftRun, verdict: str) -> Iterator[Clue]:
+@about(DISTINCT_RESULTS)
+def equal_results(run: FailedRun) -> Iterator[Clue]:
     """Submits that returned the same value at the same moment."""
-    if "returned the same value" not in verdict:
-        return
     results: dict[str, list[Call]] = defaultdict(list)
     for call in run.reading.calls:
         if call.name == "submit" and call.end is not None:

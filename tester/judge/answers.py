@@ -1,165 +1,117 @@
-"""Checks what servers answer: never in an older term than they were asked in, and a vote that was given stays given.
+"""What servers answer: never in an older term than they were asked in, and a vote that was given stays given.
 
 request of term 5 --> an answer of term 4?      asks the disk whether the server is still in term 4
-vote, answer lost --> the same request again --> refused?
-
-The second rule has a known false positive; see `AnswerRules._may_have_left_term`.
+vote, answer lost --> the same request again --> refused?      waits for proof that it is still in that term
 """
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from labrpc.codec import Record
-from labrpc.coordinator import Coordinator
-from labrpc.errors import InvariantViolation
-from labrpc.journal import Delivered, Dropped, Faulted, Sent
-from tester.judge.durability import DurabilityProbe
-from tester.trace.payload_decoding import message_body
+from labrpc.verdict import Rule
+from tester.judge.election_timers import AT_ONCE_NS
+from tester.judge.raft_check import Check, RaftGroup
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE, Append, Exchange, Vote
+from tester.trace.run_elements import Message
 
-__all__ = ["AnswerRules"]
+__all__ = ["NEWER_TERM", "VOTE_STAYS", "Answers"]
 
-_VOTE = "Raft.request_vote"
-_KINDS = {_VOTE: "a vote request", "Raft.append_entries": "an append", "Raft.install_snapshot": "a snapshot"}
-_VOTE_FIELDS = {"term", "candidate_id", "last_log_index", "last_log_term"}
+NEWER_TERM = Rule("newer-term", "A server enters a newer term that it hears of.", "Fig. 2, All Servers")
+VOTE_STAYS = Rule("vote-stays", "A candidate that asks again gets the vote again.", "Fig. 2, RequestVote receiver 2")
+
+_KINDS = {VOTE: "a vote request", APPEND: "an append", INSTALL: "a snapshot"}
 
 _LEASE_NS = 1_000_000_000
 """A server may ignore candidates, and their terms, for an election timeout after it has heard from a leader (§6)."""
 
 
-class _Vote(NamedTuple):
+class _Given(NamedTuple):
     incarnation: int
-    offered: tuple[Any, Any]
+    offered: tuple[int, int]
     """The last entry of the candidate's log, as (term, index)."""
 
 
-class AnswerRules:
-    """Listens to a journal.
+class Answers(Check):
+    """Checks the terms in replies, and repeated votes."""
 
-    Args:
-        coordinator: of the run, which a violation ends.
-        probe: tells which term a server has saved.
-    """
-
-    def __init__(self, coordinator: Coordinator, probe: DurabilityProbe) -> None:
-        self._coordinator = coordinator
-        self._probe = probe
-        self._requests: dict[int, tuple[Record, str]] = {}
-        """Message number of a request -> (the request, its target)."""
+    def __init__(self, group: RaftGroup) -> None:
+        super().__init__(group)
         self._leased: set[int] = set()
         """Message numbers of the vote requests that arrived while their target was allowed to ignore candidates."""
-        self._replies: dict[int, int] = {}
-        """Message number of a reply in flight -> that of its request."""
-        self._led: dict[str, int] = {}
-        """server -> when a leader's message last reached it, or when it last sent one itself. After a pause it may find
-        one that has waited."""
-        self._leaders_term: dict[str, int] = {}
-        """server -> the highest term of the leaders' messages that have reached it. They may have changed its log."""
-        self._votes: dict[tuple[str, str, int], _Vote] = {}
+        self._votes: dict[tuple[str, str, int], _Given] = {}
         """(voter, candidate, term) -> the vote that it gave."""
-        self._in_flight: dict[int, tuple[str, int]] = {}
-        """Message number of a message in flight -> (target, term)."""
-        self._heard: dict[str, int] = {}
-        """server -> the highest term of the messages that it has sent, or that have reached it."""
+        self._voted_at: dict[tuple[str, int], int] = {}
+        """(voter, term) -> when the request arrived for which it first gave its vote, and so reset its timer."""
+        self._taken_back: dict[tuple[str, int], tuple[Message, int]] = {}
+        """(server, incarnation) -> (its refusal of a vote that it had given, the term), while that may be right."""
 
-    observes = Sent, Delivered, Faulted, Dropped
+    def on_vote_arrival(self, vote: Vote) -> None:
+        if self._has_lease(vote.message.target):
+            self._leased.add(vote.message.number)
 
-    def observe(self, event: Any) -> None:
-        """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
-        kind = type(event)
-        if kind is Sent:
-            body = message_body(event.payload) if event.method.startswith("Raft.") else None
-            if body is None or type(body.fields.get("term")) is not int:
-                return
-            self._in_flight[event.message] = event.target, body.term
-            self._hears(event.source, body.term)
-            if event.method not in _KINDS:
-                return
-            if event.reply_to:
-                self._replies[event.message] = event.reply_to
-                request = self._requests.get(event.reply_to)
-                if request is not None:
-                    self._on_reply(event, body, request[0])
-                return
-            if event.method != _VOTE:
-                self._led[event.source] = event.at
-            elif any(body.fields[name] for name in body.fields.keys() - _VOTE_FIELDS):
-                return
-            self._requests[event.message] = body, event.target
-        elif kind is Delivered:
-            if event.message in self._in_flight:
-                self._hears(*self._in_flight.pop(event.message))
-            self._forget(self._replies.pop(event.message, 0))
-            body, target = self._requests.get(event.message, (None, ""))
-            if body is not None and "candidate_id" not in body.fields:
-                self._led[target] = event.at
-                self._leaders_term[target] = max(body.term, self._leaders_term.get(target, 0))
-            elif body is not None and self._has_lease(target, event.at):
-                self._leased.add(event.message)
-        elif kind is Faulted and event.kind == "resume":
-            self._led[event.detail] = event.at
-        elif kind is Dropped:
-            self._forget(event.message)
-            self._replies.pop(event.message, None)
-            self._in_flight.pop(event.message, None)
+    def on_append_reply(self, append: Append, reply: Message) -> None:
+        if self._taken_back:
+            self._check_taken_back(append, reply)
+        if append.reply_term < append.term:
+            self._check_term(append, reply)
 
-    def _hears(self, server: str, term: int) -> None:
-        self._heard[server] = max(term, self._heard.get(server, 0))
-
-    def _forget(self, request: int) -> None:
-        self._requests.pop(request, None)
-        self._leased.discard(request)
-
-    def _has_lease(self, server: str, at: int) -> bool:
-        return at - self._led.get(server, -_LEASE_NS) < _LEASE_NS
-
-    def _on_reply(self, event: Sent, reply: Record, request: Record) -> None:
-        server = event.source
-        if reply.term < request.term:
-            self._check_term(event, reply, request)
-        elif reply.term == request.term and event.method == _VOTE:
-            key = server, event.target, request.term
-            offered = request.fields.get("last_log_term"), request.fields.get("last_log_index")
-            given = self._votes.get(key)
-            if reply.fields.get("vote_granted") is True:
-                self._votes[key] = _Vote(event.incarnation, offered)
-            elif (
-                given is not None
-                and given == (event.incarnation, offered)
-                and self._leaders_term.get(server, 0) < request.term
-                and not self._may_have_left_term(server, request)
-            ):
-                self._violation(
-                    f"server {server} refused server {event.target} the vote that it had given it in term "
-                    f"{request.term}; the first answer may be lost (Fig. 2, RequestVote receiver 2: votedFor is null "
-                    "or candidateId)"
-                )
-
-    def _may_have_left_term(self, server: str, request: Record) -> bool:
-        """Whether `server` may be in a newer term than `request`, although its answer says the request's term.
-
-        A server with several locks may enter a newer term after it has read its term and before it votes. It then
-        rightly refuses, and its reply may still carry the old term.
-
-        Known limit: the judge sees a term only in a message or on a disk. Suppose that such a server gets a vote
-        request again, and its own timer starts a newer term while it handles the request. If it refuses in the old term
-        before it has sent or saved the new one, the judge wrongly reports a vote that was taken back.
-        """
-        term: int = request.term
-        return self._heard.get(server, 0) > term or (self._probe.saved_term(int(server), _VOTE, request) or 0) > term
-
-    def _check_term(self, event: Sent, reply: Record, request: Record) -> None:
-        """A reply may carry an older term than the server's own, which is harmless. So this checks the saved term."""
-        server = event.source
-        # It decided at some time between the request's arrival and now: the answer may have waited for the disk.
-        if event.method == _VOTE and (event.reply_to in self._leased or self._has_lease(server, event.at)):
+    def on_vote_reply(self, vote: Vote, reply: Message) -> None:
+        if vote.says_more:
             return
-        saved = self._probe.saved_term(int(server), event.method, request)
-        if saved is not None and saved < request.term:
-            self._violation(
-                f"server {server} answered {_KINDS[event.method]} of term {request.term} with term {reply.term}, and "
-                f"is still in term {saved} (Fig. 2, All Servers: a server must enter a newer term that it hears of)"
-            )
+        self._check_taken_back(vote, reply)
+        if vote.reply_term == vote.term:
+            self._check_vote(vote, reply)
+        # It decided at some time between the request's arrival and now: the answer may have waited for the disk.
+        elif vote.reply_term < vote.term and reply.reply_to not in self._leased and not self._has_lease(reply.source):
+            self._check_term(vote, reply)
 
-    def _violation(self, text: str) -> None:
-        self._coordinator.fail(InvariantViolation(f"{text} at {self._coordinator.now / 1e9:.3f} s"))
+    def _has_lease(self, server: str) -> bool:
+        since = self.servers[server].knew_a_leader_at
+        return since is not None and self.now - since < _LEASE_NS
+
+    def _check_term(self, request: Exchange, reply: Message) -> None:
+        """A reply may carry an older term than the server's own, which is harmless. So this checks the saved term."""
+        saved = self.probe.saved_term(int(reply.source), reply.method, request.message.body)
+        if saved is not None and saved < request.term:
+            text = (
+                f"server {reply.source} answered {_KINDS[reply.method]} of term {request.term} with term "
+                f"{request.reply_term}, and is still in term {saved} (Fig. 2, All Servers: a server must enter a newer "
+                "term that it hears of)"
+            )
+            self.fail(NEWER_TERM, text, reply.source, term=request.term)
+
+    def _check_vote(self, vote: Vote, reply: Message) -> None:
+        """A server with several locks may enter a newer term after it has read its term and before it votes.
+
+        It then rightly refuses, and its reply may still carry the old term. If its own timer has started that term, no
+        message and no disk may show it yet. So a refusal is a violation at once only if the timer cannot have fired.
+        """
+        name, term, server = reply.source, vote.term, self.servers[reply.source]
+        given = _Given(server.incarnation, (vote.last_term, vote.last_index))
+        if vote.granted:
+            self._votes[name, reply.target, term] = given
+            self._voted_at.setdefault((name, term), min(vote.message.arrivals, default=0))
+            return
+        if self._votes.get((name, reply.target, term)) != given or server.leaders_term >= term or server.heard > term:
+            return
+        if (self.probe.saved_term(int(name), VOTE, vote.message.body) or 0) > term:
+            return
+        if self.now - self._voted_at[name, term] < AT_ONCE_NS and not self.trace.has_own_messages:
+            self._took_back(reply, term)
+        else:
+            self._taken_back.setdefault((name, server.incarnation), (reply, term))
+
+    def _check_taken_back(self, request: Exchange, reply: Message) -> None:
+        """The answer to a request that came after the refusal tells whether the server had left the term by then."""
+        key = reply.source, self.servers[reply.source].incarnation
+        if key in self._taken_back and min(request.message.arrivals, default=0) > self._taken_back[key][0].sent:
+            refusal, term = self._taken_back.pop(key)
+            if request.reply_term == term:
+                self._took_back(refusal, term)
+
+    def _took_back(self, refusal: Message, term: int) -> None:
+        text = (
+            f"server {refusal.source} refused server {refusal.target} the vote that it had given it in term {term}; "
+            "the first answer may be lost (Fig. 2, RequestVote receiver 2: votedFor is null or candidateId)"
+        )
+        self.fail(VOTE_STAYS, text, refusal.source, refusal.target, term=term, earlier=refusal.order)

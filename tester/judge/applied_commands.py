@@ -1,6 +1,6 @@
 """Records what servers apply, and checks it: in log order, without gaps, and the same command on every server.
 
-    Applied events --observe--> per server: index -> command      (tests ask: how many servers have applied index 7?)
+    ApplyMsgs --> per server: index -> command      (tests ask: how many servers have applied index 7?)
 
 After a restart a server applies its log anew, so its record starts anew too. If snapshots are opaque (the service's own
 state, not the list of commands), only their index is checked.
@@ -10,28 +10,36 @@ from __future__ import annotations
 
 from typing import Any
 
-from labrpc.codec import CodecError, Record, decode_record, encode
-from labrpc.coordinator import Coordinator
-from labrpc.errors import InvariantViolation
-from labrpc.journal import Applied, Booted, Stopped
-from tester.trace.payload_decoding import message_body, value_of
+from labrpc.codec import CodecError, decode_record, encode
+from labrpc.journal import Booted, Saved, Saving, Stopped
+from labrpc.verdict import Rule
+from tester.judge.raft_check import Check, RaftGroup
+from tester.text import short_repr
+from tester.trace.payload_decoding import ApplyMsg
 
-__all__ = ["AppliedLogs"]
+__all__ = ["APPLY_MSG", "IN_ORDER", "SAME_COMMAND", "SNAPSHOT_AHEAD", "SNAPSHOT_STATE", "AppliedLogs"]
+
+APPLY_MSG = Rule("apply-msg", "A server puts only an `ApplyMsg` into `apply_ch`, with a command that can be encoded.")
+IN_ORDER = Rule("in-order", "Entries are applied in log order, each once.", "Fig. 2, All Servers")
+"""Facts: `expected`, the index that was next."""
+SAME_COMMAND = Rule("same-command", "All servers apply the same command at an index.", "§5.4.3")
+"""Facts: `command`, as `short_repr` writes it."""
+SNAPSHOT_AHEAD = Rule("snapshot-ahead", "A snapshot does not take the state back.", "§7")
+SNAPSHOT_STATE = Rule("snapshot-state", "A snapshot is the state at its last included index.", "§7")
 
 _SMALL = 256
 """Bytes of a command up to which it is kept decoded too."""
 
 
-class AppliedLogs:
-    """Listens to a journal.
+class AppliedLogs(Check):
+    """What the servers of one Raft have applied.
 
     Args:
-        coordinator: of the run, which a violation ends.
         opaque_snapshots: whether snapshots hold anything other than an encoded (index, commands).
     """
 
-    def __init__(self, coordinator: Coordinator, *, opaque_snapshots: bool = False) -> None:
-        self._coordinator = coordinator
+    def __init__(self, group: RaftGroup, *, opaque_snapshots: bool = False) -> None:
+        super().__init__(group)
         self._opaque = opaque_snapshots
         self._logs: dict[str, set[int]] = {}
         """server -> the indices that it has applied since its last start."""
@@ -68,30 +76,24 @@ class AppliedLogs:
         """The highest index that the server has applied since its last start."""
         return self._last.get(server, 0)
 
-    observes = Applied, Booted, Stopped
+    def on_apply(self, server: str, message: ApplyMsg) -> None:
+        if message.index is not None:
+            (self._on_snapshot if message.is_snapshot else self._on_command)(server, message.index, message.content)
+        elif not message.is_void:
+            text = f"server {server} put {short_repr(message.content)} into apply_ch, not an ApplyMsg"
+            self.fail(APPLY_MSG, text, server)
+        elif server not in self.void:
+            self.void.append(server)
 
-    def observe(self, event: Any) -> None:
-        """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
-        kind = type(event)
-        if kind is Applied:
-            message = message_body(event.payload) or value_of(event.payload)
-            fields = message.fields if isinstance(message, Record) else {}
-            if fields.get("snapshot_valid") and type(fields.get("snapshot_index")) is int:
-                self._on_snapshot(event.host, fields["snapshot_index"], fields.get("snapshot"))
-            elif fields.get("command_valid") and type(fields.get("command_index")) is int:
-                self._on_command(event.host, fields["command_index"], fields.get("command"))
-            elif not fields or fields.get("snapshot_valid") or fields.get("command_valid"):
-                self._violation(f"server {event.host} put {_short(message)} into apply_ch, not an ApplyMsg")
-            elif event.host not in self.void:
-                self.void.append(event.host)
-        elif kind is Booted:
-            self._logs[event.host] = set()
+    def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
+        if type(event) is Booted:
+            self._logs[server] = set()
             if self._opaque and event.snapshot_size:
-                self._last.pop(event.host, None)
+                self._last.pop(server, None)
             else:
-                self._last[event.host] = 0
-        elif kind is Stopped:
-            self._logs.pop(event.host, None)
+                self._last[server] = 0
+        elif type(event) is Stopped:
+            self._logs.pop(server, None)
 
     def _on_command(self, server: str, index: int, command: Any) -> None:
         last = self._last.get(server)
@@ -101,12 +103,13 @@ class AppliedLogs:
         else:
             expected = last + 1
         if index != expected:
-            self._violation(
+            text = (
                 f"server {server} applied index {index} when index {expected} was next "
                 "(Fig. 2: entries are applied in log order, each once)"
             )
+            self.fail(IN_ORDER, text, server, index=index, expected=expected)
         self._agree(server, index, command)
-        self.moments.setdefault(index, self._coordinator.now)
+        self.moments.setdefault(index, self.now)
         self._last[server] = index
         self._highest = max(self._highest, index)
         self._logs.setdefault(server, set()).add(index)
@@ -114,10 +117,11 @@ class AppliedLogs:
     def _on_snapshot(self, server: str, index: int, snapshot: Any) -> None:
         last = self._last.get(server, 0)
         if index < last:
-            self._violation(
+            text = (
                 f"server {server} applied a snapshot of index {index} after it had applied index {last} "
                 "(§7: a snapshot must not take the state back)"
             )
+            self.fail(SNAPSHOT_AHEAD, text, server, index=index)
         if not self._opaque:
             log = self._logs.setdefault(server, set())
             for position, command in enumerate(self._commands(server, index, snapshot), start=1):
@@ -131,10 +135,11 @@ class AppliedLogs:
         except (CodecError, TypeError, ValueError):
             last, commands = -1, []
         if not isinstance(commands, list | tuple) or last != index or len(commands) != index:
-            self._violation(
+            text = (
                 f"server {server} applied a snapshot at index {index} whose content is not the state at that index "
                 "(§7: a snapshot is the state at its last included index)"
             )
+            self.fail(SNAPSHOT_STATE, text, server, index=index)
         return list(commands)
 
     def _agree(self, server: str, index: int, command: Any) -> None:
@@ -143,24 +148,15 @@ class AppliedLogs:
         try:
             data = encode(command)
         except CodecError as error:
-            self._violation(f"server {server} applied a command at index {index} that cannot be encoded: {error}")
+            text = f"server {server} applied a command at index {index} that cannot be encoded: {error}"
+            self.fail(APPLY_MSG, text, server, index=index)
             return
         known, first = self._agreed.setdefault(index, (data, server))
         if known != data:
-            self._violation(
-                f"server {server} applied {_short(command)} at index {index}, where server {first} had applied "
-                f"{_short(decode_record(known))} (§5.4.3, State Machine Safety)"
+            text = (
+                f"server {server} applied {short_repr(command)} at index {index}, where server {first} had applied "
+                f"{short_repr(decode_record(known))} (§5.4.3, State Machine Safety)"
             )
+            self.fail(SAME_COMMAND, text, server, first, index=index, command=short_repr(command))
         elif len(data) <= _SMALL:
             self._checked[index] = command
-
-    def _violation(self, text: str) -> None:
-        self._coordinator.fail(InvariantViolation(f"{text} at {self._coordinator.now / 1e9:.3f} s"))
-
-
-def _short(command: Any) -> str:
-    try:
-        text = repr(command)
-    except RecursionError:
-        text = f"a {type(command).__name__} of many levels"
-    return text if len(text) <= 40 else f"{text[:37]}…"

@@ -19,15 +19,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from labrpc.codec import CodecError, Record, encode
+from labrpc.codec import Record
 from labrpc.coordinator import Coordinator
 from labrpc.virtual.step_machine import StepMachines
 from tester.judge.throwaway_server import ThrowawayServer
+from tester.trace.raft_exchanges import APPEND, VOTE
 
 __all__ = ["DurabilityProbe"]
 
 _LONGEST_LOG = 1 << 31
-_VOTE, _APPEND = "Raft.request_vote", "Raft.append_entries"
 
 
 class DurabilityProbe:
@@ -37,12 +37,12 @@ class DurabilityProbe:
         machines: creates the throwaway servers.
         coordinator: of the run whose servers are probed.
         servers: the cluster's size.
+        prefix: what the names of their hosts begin with.
     """
 
-    def __init__(self, machines: StepMachines, coordinator: Coordinator, servers: int) -> None:
-        self._coordinator = coordinator
+    def __init__(self, machines: StepMachines, coordinator: Coordinator, servers: int, prefix: str = "") -> None:
         self._servers = servers
-        self._throwaway = ThrowawayServer(machines, coordinator, servers)
+        self._throwaway = ThrowawayServer(machines, coordinator, servers, prefix)
         self._asked: dict[tuple[bytes, bytes, int], int | None] = {}
 
     def rival_that_wins(self, voter: int, candidate: int, args: Record) -> int | None:
@@ -53,7 +53,7 @@ class DurabilityProbe:
         """
         if not self.has_saved_any():
             return None
-        durable = self._coordinator.disk(str(voter)).durable
+        durable = self._throwaway.disk(voter).durable
         question = (durable.raft_state, durable.snapshot, args.term)
         # Another server may have had the same bytes, and its rival can be this voter or this candidate.
         if question not in self._asked or self._asked[question] in (voter, candidate):
@@ -64,15 +64,14 @@ class DurabilityProbe:
         others = [server for server in range(self._servers) if server not in (voter, candidate)]
         if not others:
             return None
-        try:
-            rival = _request(args, others[0])
-        except CodecError:
-            return None  # nested too deeply for a server to decode
-        if not self._is_sure(lambda reply: _grants(reply, args.term), voter, _VOTE, rival):
+        rival = _request(args, others[0])
+        if not self._is_sure(lambda reply: _grants(reply, args.term), voter, VOTE, rival):
             return None
         # If it votes twice even without a crash between the two requests, its mistake is not that it did not save.
-        first = _request(args, others[-1] if candidate == voter else candidate)
-        if first != rival and _grants(self._throwaway.ask(voter, _VOTE, [first, rival])[-1], args.term):
+        first = others[-1] if candidate == voter else candidate
+        if first != others[0] and _grants(
+            self._throwaway.ask(voter, VOTE, [_request(args, first), rival])[-1], args.term
+        ):
             return None
         return others[0]
 
@@ -86,18 +85,14 @@ class DurabilityProbe:
         if not self.has_saved_any():
             return False
         last = args.prev_log_index + len(args.entries)
-        if last <= compacted and self._coordinator.disk(str(server)).durable.snapshot:
+        if last <= compacted and self._throwaway.disk(server).durable.snapshot:
             return False
-        fields = {**args.fields, "prev_log_index": last, "entries": []}
-        fields.update(prev_log_term=args.entries[-1].term, leader_commit=0)
-        try:
-            request = encode(Record(args.type_name, fields))
-        except CodecError:
-            return False  # nested too deeply for a server to decode
-        if not self._is_sure(lambda reply: _rejects(reply, args.term), server, _APPEND, request):
+        last_term = args.entries[-1].term
+        request = _changed(args, prev_log_index=last, prev_log_term=last_term, entries=[], leader_commit=0)
+        if not self._is_sure(lambda reply: _rejects(reply, args.term), server, APPEND, request):
             return False
         # If it rejects them right after it has taken them, its mistake is not that it did not save.
-        taken, *again = self._throwaway.ask(server, _APPEND, [encode(Record(args.type_name, args.fields)), request])
+        taken, *again = self._throwaway.ask(server, APPEND, [args, request])
         has_taken = isinstance(taken, Record) and taken.fields.get("success") is True
         return not (has_taken and again and _rejects(again[0], args.term))
 
@@ -108,14 +103,10 @@ class DurabilityProbe:
             args: any append of this run. Its fields that are the student's own are sent along.
             newest_term: no server has heard of a later term.
         """
-        fields = {**args.fields, "term": newest_term + 1, "entries": [], "leader_commit": 0}
-        fields.update(prev_log_index=index, prev_log_term=term, leader_id=(server + 1) % self._servers)
-        try:
-            request = encode(Record(args.type_name, fields))
-        except CodecError:
-            return None  # nested too deeply for a server to decode
-        success = _success(self._throwaway.ask(server, _APPEND, [request])[-1])
-        return success or _success(self._throwaway.ask(server, _APPEND, [request], anew=True)[-1])
+        request = _changed(args, term=newest_term + 1, leader_id=(server + 1) % self._servers, leader_commit=0)
+        request = _changed(request, prev_log_index=index, prev_log_term=term, entries=[])
+        success = _success(self._throwaway.ask(server, APPEND, [request])[-1])
+        return success or _success(self._throwaway.ask(server, APPEND, [request], anew=True)[-1])
 
     def saved_term(self, server: int, method: str, args: Record) -> int | None:
         """The term in which `server` would restart; None if nothing has been saved, or it gives no answer.
@@ -125,34 +116,34 @@ class DurabilityProbe:
         """
         if not self.has_saved_any():
             return None
-        try:
-            request = encode(Record(args.type_name, {**args.fields, "term": 0}))  # too old to have an effect
-        except CodecError:
-            return None  # nested too deeply for a server to decode
+        request = _changed(args, term=0)  # too old to have an effect
         reply = self._throwaway.ask(server, method, [request], anew=True)[-1]
         term = reply.fields.get("term") if isinstance(reply, Record) else None
         return term if type(term) is int else None
 
     def has_saved_any(self) -> bool:
         """Whether any server has ever saved Raft state, even if the save is not durable yet."""
-        disks = [self._coordinator.disk(str(server)) for server in range(self._servers)]
+        disks = [self._throwaway.disk(server) for server in range(self._servers)]
         return any(contents.raft_state for disk in disks for contents in disk.survivors())
 
     def close(self) -> None:
         """Must be called before the run ends."""
         self._throwaway.close()
 
-    def _is_sure(self, accuses: Callable[[Any], bool], server: int, method: str, request: bytes) -> bool:
+    def _is_sure(self, accuses: Callable[[Any], bool], server: int, method: str, request: Record) -> bool:
         """Whether the reply to `request` accuses `server`, also on a new host."""
         return accuses(self._throwaway.ask(server, method, [request])[-1]) and accuses(
             self._throwaway.ask(server, method, [request], anew=True)[-1]
         )
 
 
-def _request(args: Record, candidate: int) -> bytes:
+def _changed(args: Record, **fields: Any) -> Record:
+    return Record(args.type_name, {**args.fields, **fields})
+
+
+def _request(args: Record, candidate: int) -> Record:
     """`args` as `candidate` would send it, with an up-to-date log: only an earlier vote is a reason to refuse."""
-    fields = {**args.fields, "candidate_id": candidate, "last_log_index": _LONGEST_LOG, "last_log_term": args.term}
-    return encode(Record(args.type_name, fields))
+    return _changed(args, candidate_id=candidate, last_log_index=_LONGEST_LOG, last_log_term=args.term)
 
 
 def _success(reply: Any) -> bool | None:

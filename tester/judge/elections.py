@@ -1,91 +1,39 @@
-"""Checks Raft's rules about terms, votes and leaders on the messages of a run, while it runs.
-
-    journal events --observe--> the first violation ends the run, with a sentence that cites the paper's section
-
-No correct Raft can break these rules. If the code under test uses messages other than the paper's, the rules that read
-those messages do not apply to it.
-"""
+"""Election Safety: a server has one vote in a term, and a term has one leader, by the votes of a majority."""
 
 from __future__ import annotations
 
-from typing import Any
+from labrpc.verdict import Rule
+from tester.judge.raft_check import Check, RaftGroup
+from tester.trace.raft_exchanges import Append, Vote
+from tester.trace.run_elements import Message
 
-from labrpc.codec import Record
-from labrpc.coordinator import Coordinator
-from labrpc.errors import InvariantViolation
-from labrpc.journal import Delivered, Dropped, Sent
-from tester.judge.durability import DurabilityProbe
-from tester.trace.payload_decoding import message_body
+__all__ = ["MAJORITY", "NEW_INDEX", "ONE_LEADER", "ONE_VOTE", "TRUE_ROLE", "Elections"]
 
-__all__ = ["RaftInvariants"]
-
-_VOTE = "Raft.request_vote"
-_JUDGED = {_VOTE, "Raft.append_entries", "Raft.install_snapshot"}
-_VOTE_FIELDS = {"term", "candidate_id", "last_log_index", "last_log_term"}
+ONE_VOTE = Rule("one-vote", "A server votes for at most one candidate in a term.", "§5.2")
+ONE_LEADER = Rule("one-leader", "At most one server leads a term.", "§5.2")
+MAJORITY = Rule("majority", "A candidate leads only with the votes of a majority.", "§5.2")
+"""Facts: `votes`, if they have been counted."""
+TRUE_ROLE = Rule("true-role", "`get_state` and `start` say that a server leads a term only if it does.", "§5.2, §5.3")
+"""Facts: `votes`, if it has too few."""
+NEW_INDEX = Rule("new-index", "`start` gives each command of a term an index of its own.", "Fig. 2, Leaders")
 
 
-class RaftInvariants:
-    """Listens to a journal.
+class Elections(Check):
+    """Checks votes and leaders, also by what servers tell the test."""
 
-    Args:
-        coordinator: of the run, which a violation ends.
-        probe: tells whether a vote was saved before it was sent.
-        servers: the cluster's size.
-    """
-
-    def __init__(self, coordinator: Coordinator, probe: DurabilityProbe, servers: int) -> None:
-        self._coordinator = coordinator
-        self._probe = probe
-        self._servers = servers
-        self._votes: dict[tuple[str, int], int] = {}
-        """(server, term) -> the candidate it sent its vote to."""
-        self._stood: dict[tuple[str, int], int] = {}
+    def __init__(self, group: RaftGroup) -> None:
+        super().__init__(group)
+        self._votes: dict[tuple[str, int], tuple[int, int]] = {}
+        """(server, term) -> (the candidate it sent its vote to, the event)."""
+        self._candidacies: dict[tuple[str, int], int] = {}
         """(server, term) -> the last incarnation in which it was a candidate. It then had voted for itself, but may not
         have saved that vote."""
         self._leaders: dict[int, str] = {}
         """term -> its leader."""
         self._started: set[tuple[int, int]] = set()
         """(term, index) of each command that a leader has taken."""
-        self._terms: dict[str, tuple[int, int, int]] = {}
-        """server -> (incarnation, the highest term it had to remember, the same for all earlier incarnations)."""
-        self._vote_requests: dict[int, Record] = {}
-        """Message number -> vote request, until the candidate has a reply. If the network duplicates a request, the
-        voter answers it twice, and the two answers may differ."""
-        self._replies: dict[int, int] = {}
-        """Message number of a reply in flight -> that of the vote request that it answers."""
-        self._candidacies: dict[str, Record] = {}
-        """Each server's latest vote request."""
-        self._votes_sent: dict[int, tuple[str, int, str]] = {}
-        """Message number of a vote in flight -> (candidate, term, voter)."""
-        self._votes_won: dict[tuple[str, int], set[str]] = {}
-        """(candidate, term) -> the servers whose votes it has received."""
-        self._votes_granted: dict[tuple[str, int], set[str]] = {}
-        """(candidate, term) -> the servers that have sent it their votes, received or not."""
-        self._knows_all_votes = True
-        """False once a server has used messages other than the paper's: they may carry votes too."""
-
-    observes = Sent, Delivered, Dropped
-
-    def observe(self, event: Any) -> None:
-        """Checks one event of the journal. A violation is raised in the test, by the coordinator."""
-        kind = type(event)
-        if kind is Sent:
-            if event.method.startswith("Raft.") and event.method not in _JUDGED:
-                self._knows_all_votes = False
-            elif event.method in _JUDGED:
-                body = message_body(event.payload)
-                if body is not None and type(body.fields.get("term")) is int:
-                    self._on_message(event, body)
-        elif kind is Delivered:
-            self._vote_requests.pop(self._replies.pop(event.message, 0), None)
-            vote = self._votes_sent.pop(event.message, None)
-            if vote is not None:
-                candidate, term, voter = vote
-                self._votes_won.setdefault((candidate, term), set()).add(voter)
-        elif kind is Dropped:
-            self._replies.pop(event.message, None)
-            self._vote_requests.pop(event.message, None)
-            self._votes_sent.pop(event.message, None)
+        self._reads_all_votes = True
+        """False once a vote request or its reply has had other fields than the paper's."""
 
     def on_start(self, server: str, term: int, index: int) -> None:
         """Checks a command that `server` has accepted as the leader of `term`, for `index` of its log.
@@ -97,15 +45,17 @@ class RaftInvariants:
         if leader is None:
             return
         if leader != server:
-            self._violation(
+            text = (
                 f"server {server} took a command as the leader of term {term}, which server {leader} leads "
                 "(§5.3: a leader appends only in its own term; does start check the role and append under one lock?)"
             )
+            self.fail(TRUE_ROLE, text, server, leader, term=term)
         if (term, index) in self._started:
-            self._violation(
+            text = (
                 f"server {server} gave two commands the same index: start returned index {index} of term {term} twice "
                 "(Fig. 2, Leaders: a leader appends each command to its log)"
             )
+            self.fail(NEW_INDEX, text, server, term=term, index=index)
         self._started.add((term, index))
 
     def on_state(self, server: str, term: int) -> None:
@@ -114,118 +64,59 @@ class RaftInvariants:
         Raises:
             InvariantViolation: another server leads that term, or this one has too few votes for it.
         """
+        says = f"server {server} says that it leads term {term}"
         hint = "does get_state read term and role under one lock?"
         leader = self._leaders.get(term, server)
         if leader != server:
-            self._violation(f"server {server} says that it leads term {term}, which server {leader} leads ({hint})")
-        votes = len(self._votes_granted.get((server, term), set()) | {server})
-        if self._knows_all_votes and votes <= self._servers // 2:
-            self._violation(
-                f"server {server} says that it leads term {term}, with {votes} of {self._servers} votes ({hint})"
-            )
+            self.fail(TRUE_ROLE, f"{says}, which server {leader} leads ({hint})", server, leader, term=term)
+        if votes := self._too_few_votes(server, term):
+            self.fail(TRUE_ROLE, f"{says}, with {votes} of {self.size} votes ({hint})", server, term=term, votes=votes)
 
-    def _on_message(self, event: Sent, body: Record) -> None:
-        term = body.term
-        method = event.method
-        # A candidate may ask for votes while its new term is still being saved, so a vote request does not count.
-        self._check_term(event.source, event.incarnation, term, binds=bool(event.reply_to) or method != _VOTE)
-        if event.reply_to:
-            request = self._vote_requests.get(event.reply_to)
-            if request is None:
-                return
-            self._replies[event.message] = event.reply_to
-            if "vote_granted" not in body.fields:
-                self._knows_all_votes = False
-            if body.fields.get("vote_granted") is True:
-                self._votes_granted.setdefault((event.target, request.term), set()).add(event.source)
-                self._votes_sent[event.message] = (event.target, request.term, event.source)
-                self._check_vote(event.source, event.incarnation, request.term, request.candidate_id)
-                self._check_vote_saved(event.source, request)
-        elif method == _VOTE:
-            understood = body.fields.keys() >= _VOTE_FIELDS and type(body.candidate_id) is int
-            if not understood or "pre_vote" in body.fields:
-                self._knows_all_votes = False
-            if understood and not body.fields.get("pre_vote"):
-                self._vote_requests[event.message] = body
-                # A candidate votes for itself before it asks others (§5.2).
-                self._check_candidacy(event.source, event.incarnation, term)
-                self._candidacies[event.source] = body
-        elif method in ("Raft.append_entries", "Raft.install_snapshot"):
-            self._check_leader(event.source, term)
+    def on_vote(self, vote: Vote) -> None:
+        if not vote.is_whole or vote.knows_pre_votes:
+            self._reads_all_votes = False
+        if vote.is_whole and not vote.is_pre_vote:  # a candidate votes for itself before it asks others (§5.2)
+            server = vote.message.source
+            self._candidacies[server, vote.term] = self.servers[server].incarnation
+            earlier, event = self._votes.get((server, vote.term), (int(server), 0))
+            if earlier != int(server):
+                self._two_votes(server, vote.term, earlier, int(server), event)
 
-    def _check_term(self, server: str, incarnation: int, term: int, *, binds: bool) -> None:
-        known, highest, floor = self._terms.get(server, (incarnation, 0, 0))
-        if incarnation > known:
-            known, floor, highest = incarnation, max(floor, highest), 0
-        if incarnation == known:
-            self._terms[server] = (known, max(highest, term) if binds else highest, floor)
-            if term < floor:
-                self._violation(
-                    f"server {server} came back from its crash in term {term}, but had sent term {floor} before it "
-                    "(Fig. 2: current_term is on stable storage before a server answers or leads in it)"
-                )
-
-    def _check_candidacy(self, server: str, incarnation: int, term: int) -> None:
-        self._stood[server, term] = incarnation
-        earlier = self._votes.get((server, term), int(server))
-        if earlier != int(server):
-            self._two_votes(server, term, earlier, int(server))
-
-    def _check_vote(self, server: str, incarnation: int, term: int, candidate: int) -> None:
-        earlier = self._votes.setdefault((server, term), candidate)
-        if earlier != candidate:
-            self._two_votes(server, term, earlier, candidate)
+    def on_vote_reply(self, vote: Vote, reply: Message) -> None:
+        if not vote.has_whole_reply:
+            self._reads_all_votes = False
+        if not vote.granted or not vote.is_whole or vote.is_pre_vote:
+            return
+        server, term = reply.source, vote.term
+        earlier, event = self._votes.setdefault((server, term), (vote.candidate, reply.order))
+        if earlier != vote.candidate:
+            self._two_votes(server, term, earlier, vote.candidate, event)
         # A crash may have lost the server's vote for itself. That is harmless unless the vote made it the leader.
-        stood = self._stood.get((server, term))
-        if candidate != int(server) and (
-            stood == incarnation or (stood is not None and self._leaders.get(term) == server)
-        ):
-            self._two_votes(server, term, int(server), candidate)
+        incarnation = self._candidacies.get((server, term))
+        is_bound = incarnation == self.servers[server].incarnation or self._leaders.get(term) == server
+        if incarnation is not None and is_bound and vote.candidate != int(server):
+            self._two_votes(server, term, int(server), vote.candidate, 0)
 
-    def _two_votes(self, server: str, term: int, first: int, second: int) -> None:
-        self._violation(
-            f"server {server} voted for {first} and for {second} in term {term} (§5.2: at most one vote per term)"
-        )
-
-    def _check_vote_saved(self, server: str, request: Record) -> None:
-        rival = self._probe.rival_that_wins(int(server), request.candidate_id, request)
-        if rival is not None:
-            self._violation(
-                f"server {server} answered before it had saved: it granted {request.candidate_id} its vote in term "
-                f"{request.term}, and restarted from what is durable it would vote for {rival} too "
-                "(Fig. 2: persistent state is updated on stable storage before responding to RPCs)"
-            )
-
-    def _check_leader(self, server: str, term: int) -> None:
+    def on_append(self, append: Append) -> None:
+        server, term = append.message.source, append.term
         leader = self._leaders.get(term)
         if leader is None:
             self._leaders[term] = server
-            self._check_majority(server, term)
-            self._check_leader_saved(server, term)
+            if votes := self._too_few_votes(server, term):
+                text = (
+                    f"server {server} leads term {term} with {votes} of {self.size} votes "
+                    "(§5.2: a candidate becomes leader by the votes of a majority)"
+                )
+                self.fail(MAJORITY, text, server, term=term, votes=votes)
         elif leader != server:
-            self._violation(f"servers {leader} and {server} both lead term {term} (§5.2: at most one leader per term)")
+            text = f"servers {leader} and {server} both lead term {term} (§5.2: at most one leader per term)"
+            self.fail(ONE_LEADER, text, server, leader, term=term)
 
-    def _check_majority(self, server: str, term: int) -> None:
-        votes = len(self._votes_granted.get((server, term), set()) | {server})
-        if self._knows_all_votes and votes <= self._servers // 2:
-            self._violation(
-                f"server {server} leads term {term} with {votes} of {self._servers} votes "
-                "(§5.2: a candidate becomes leader by the votes of a majority)"
-            )
+    def _two_votes(self, server: str, term: int, first: int, second: int, event: int) -> None:
+        text = f"server {server} voted for {first} and for {second} in term {term} (§5.2: at most one vote per term)"
+        self.fail(ONE_VOTE, text, server, term=term, earlier=event)
 
-    def _check_leader_saved(self, server: str, term: int) -> None:
-        """A leader that won by its own vote must have saved that vote, or after a crash it could vote for another."""
-        request = self._candidacies.get(server)
-        if request is None or request.term != term:
-            return
-        if len(self._votes_won.get((server, term), ())) > self._servers // 2:
-            return  # the others' votes were enough
-        rival = self._probe.rival_that_wins(int(server), int(server), request)
-        if rival is not None:
-            self._violation(
-                f"server {server} leads term {term} without having saved its vote for itself: restarted from what is "
-                f"durable it would vote for {rival} in that term too (§5.2, Fig. 2: current_term and voted_for persist)"
-            )
-
-    def _violation(self, text: str) -> None:
-        self._coordinator.fail(InvariantViolation(f"{text} at {self._coordinator.now / 1e9:.3f} s"))
+    def _too_few_votes(self, server: str, term: int) -> int:
+        """The votes of `server` in `term`, with its own, if they are known and no majority; else 0."""
+        votes = len(self.trace.granted[server, term] | {server})
+        return votes if self._reads_all_votes and not self.trace.has_own_messages and votes <= self.size // 2 else 0

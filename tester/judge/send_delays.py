@@ -8,27 +8,26 @@ sent for the time at which the server decided to send it.
 
 from __future__ import annotations
 
-from typing import Any
-
 from msgspec import Struct
 
-from labrpc.journal import Booted, Delivered, Saved, Saving, Sent
+from labrpc.journal import Booted, Saved, Saving, Stopped
+from tester.trace.raft_exchanges import Exchange
+from tester.trace.run_elements import Message
 
 __all__ = ["SendDelays"]
 
 
-class _Stretch(Struct, gc=False):
-    """A time in which a disk, or a link, was busy without a break. Times are in ns."""
+class _Saves(Struct, gc=False):
+    """A time in which a disk was busy without a break. Times are in ns."""
 
     began: int
-    awaited: int = 0
-    """The number of the last save, or of the last request and then of its reply."""
+    last_save: int
     ended: int | None = None
-    """None until that save is durable, or that reply has arrived. The journal does not say when a caller gives up."""
+    """None until that save is durable."""
 
 
 class SendDelays:
-    """Tracks when each server's disk and links were busy, from the events that `observe` is given.
+    """Tracks since when each server's disk and links have been busy.
 
     Args:
         shortest_break_ns: a server that was idle for less than this may still have been catching up.
@@ -36,44 +35,36 @@ class SendDelays:
 
     def __init__(self, shortest_break_ns: int) -> None:
         self._shortest_break_ns = shortest_break_ns
-        self._disks: dict[str, _Stretch] = {}
-        self._links: dict[tuple[str, str], _Stretch] = {}
-        """(caller, target) -> its latest calls."""
-        self._replies: dict[int, _Stretch] = {}
-        """Message number of a reply in flight that a link awaits -> that link."""
+        self._disks: dict[str, _Saves] = {}
+        self._links: dict[tuple[str, str], tuple[int, Exchange]] = {}
+        """(caller, target) -> (since when it has called without a break, its latest call)."""
 
-    def observe(self, event: Any) -> None:
-        """Takes note of one event. Messages that are left out count as never sent."""
-        kind = type(event)
-        if kind is Sent and not event.reply_to:
-            before = self._links.get((event.source, event.target))
-            if before is not None:
-                self._replies.pop(before.awaited, None)
-            self._links[event.source, event.target] = _Stretch(self._busy_since(before, event.at), event.message)
-        elif kind is Sent:
-            link = self._links.get((event.target, event.source))
-            if link is not None and link.awaited == event.reply_to:
-                link.awaited = event.message
-                self._replies[event.message] = link
-        elif kind is Delivered:
-            link = self._replies.pop(event.message, None)
-            if link is not None:
-                link.ended = event.at
-        elif kind is Saving:
-            self._disks[event.host] = _Stretch(self._busy_since(self._disks.get(event.host), event.at), event.number)
-        elif kind is Saved:
-            disk = self._disks.get(event.host)
-            if disk is not None and event.number >= disk.awaited:
-                disk.ended = event.at
-        elif kind is Booted:
-            self._disks.pop(event.host, None)
+    def on_request(self, exchange: Exchange) -> None:
+        """Takes note of a request. The journal does not say when a caller gives up, so only a reply ends a call."""
+        request = exchange.message
+        link, began = (request.source, request.target), request.sent
+        if link in self._links:
+            since, last = self._links[link]
+            ended = last.reply.arrivals[0] if last.reply is not None and last.reply.arrivals else None
+            began = self._busy_since(since, ended, request.sent)
+        self._links[link] = began, exchange
 
-    def waiting_since(self, request: Sent) -> int:
-        """The earliest time, in ns, since which `request` may have waited. Call it right after `observe(request)`."""
-        link = self._links[request.source, request.target]
-        return min(link.began, self._busy_since(self._disks.get(request.source), request.at))
+    def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
+        """Takes note of a start or a save."""
+        if type(event) is Saving:
+            self._disks[server] = _Saves(self._disk_busy_since(server, event.at), event.number)
+        elif type(event) is Saved and server in self._disks and event.number >= self._disks[server].last_save:
+            self._disks[server].ended = event.at
+        elif type(event) is Booted:
+            self._disks.pop(server, None)
 
-    def _busy_since(self, stretch: _Stretch | None, now: int) -> int:
-        if stretch is None or (stretch.ended is not None and now - stretch.ended >= self._shortest_break_ns):
-            return now
-        return stretch.began
+    def waiting_since(self, request: Message) -> int:
+        """The earliest time, in ns, since which `request` may have waited. Call it right after `on_request`."""
+        return min(self._links[request.source, request.target][0], self._disk_busy_since(request.source, request.sent))
+
+    def _disk_busy_since(self, server: str, now: int) -> int:
+        saves = self._disks.get(server)
+        return now if saves is None else self._busy_since(saves.began, saves.ended, now)
+
+    def _busy_since(self, began: int, ended: int | None, now: int) -> int:
+        return now if ended is not None and now - ended >= self._shortest_break_ns else began

@@ -11,8 +11,9 @@ from __future__ import annotations
 from typing import Any
 
 from labrpc import frames
-from labrpc.codec import encode
+from labrpc.codec import CodecError, Record, encode
 from labrpc.coordinator import Coordinator
+from labrpc.persister import MemoryPersister
 from labrpc.virtual.step_machine import QUANTUM_NS, StepMachine, StepMachines
 from tester.trace.payload_decoding import message_body
 
@@ -32,9 +33,11 @@ class ThrowawayServer:
         machines: creates the hosts.
         coordinator: of the run whose servers are asked.
         servers: the cluster's size.
+        prefix: what the names of their hosts begin with.
     """
 
-    def __init__(self, machines: StepMachines, coordinator: Coordinator, servers: int) -> None:
+    def __init__(self, machines: StepMachines, coordinator: Coordinator, servers: int, prefix: str) -> None:
+        self._prefix = prefix
         self._machines = machines
         self._coordinator = coordinator
         self._servers = servers
@@ -42,22 +45,30 @@ class ThrowawayServer:
         self._now = 0
         """The time of the machine."""
 
-    def ask(self, server: int, method: str, requests: list[bytes], *, anew: bool = False) -> list[Any]:
-        """Boots a server from `server`'s durable bytes and sends it `requests` one after the other.
+    def disk(self, server: int) -> MemoryPersister:
+        """The disk of the real server."""
+        return self._coordinator.disk(f"{self._prefix}{server}")
+
+    def ask(self, server: int, method: str, asked: list[Record], *, anew: bool = False) -> list[Any]:
+        """Boots a server from `server`'s durable bytes and sends it the requests `asked`, one after the other.
 
         Returns its replies; [None] if one is missing.
 
         Args:
             anew: whether to take a new host, on which no code has run yet. A violation must be confirmed on one.
         """
+        try:
+            requests = [encode(each) for each in asked]
+        except CodecError:
+            return [None]  # nested too deeply for a server to decode
         if anew:
             self.close()
         if self._machine is None:
-            settings = self._coordinator.settings(str(server), 0)
+            settings = self._coordinator.settings(f"{self._prefix}{server}", 0)
             settings.mean_gap_steps = settings.stretch_steps = settings.locks_between_stalls = 0
             settings.longest_sync_save_ns = 0
             self._machine, self._now = self._machines.create(settings), 0
-        durable = self._coordinator.disk(str(server)).durable
+        durable = self.disk(server).durable
         config = encode({"me": server, "servers": self._servers})
         ends = [str(peer) for peer in range(self._servers)]
         inbox: list[frames.InboxItem] = [

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from tester.trace.raft_run import METHODS, RaftRun, term_of
+from tester.trace.raft_exchanges import METHODS, VOTE, term_of
+from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import Message
 
 __all__ = ["who_led_instead"]
-
-_VOTE = METHODS[0]
 
 _STILL_LEADS_NS = 200_000_000
 """How long after its last message a server surely leads, if no election starts: it need send only heartbeats."""
@@ -22,7 +21,7 @@ def who_led_instead(run: RaftRun, server: str, at: int) -> str:
         term = term_of(message)
         if message.reply_to or message.method not in METHODS or term < 0:
             continue
-        if message.method != _VOTE:
+        if message.method != VOTE:
             reign = sent.setdefault(term, [])
             if not reign or reign[0].source == message.source:
                 reign.append(message)

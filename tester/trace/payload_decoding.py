@@ -5,9 +5,11 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Any
 
+from msgspec import Struct
+
 from labrpc.codec import CodecError, EnumRecord, Record, decode_record, decode_shared_record
 
-__all__ = ["err_of", "member_name", "message_body", "value_of"]
+__all__ = ["ApplyMsg", "apply_msg", "err_of", "member_name", "message_body", "value_of"]
 
 
 _LARGE = 4096
@@ -17,7 +19,7 @@ _LARGE = 4096
 def message_body(payload: bytes) -> Record | None:
     """A message's fields, which the caller must not change; None if `payload` is no message.
 
-    The results are cached, since heartbeats repeat, and each rule decodes the message that it looks at.
+    The results are cached, since heartbeats repeat.
     """
     return (_decoded if len(payload) < _LARGE else _decoded_large)(payload)
 
@@ -40,6 +42,33 @@ def value_of(payload: bytes) -> Any:
         return decode_record(payload)
     except CodecError:
         return None
+
+
+class ApplyMsg(Struct, gc=False):
+    """What a server has put into apply_ch.
+
+    Attributes:
+        index: that of its command or snapshot; None if it has neither.
+        content: the command or the snapshot; without an index, the whole value.
+        is_void: whether it is a message, but says that neither its command nor its snapshot is valid.
+    """
+
+    index: int | None
+    content: Any
+    is_snapshot: bool = False
+    is_void: bool = False
+
+
+def apply_msg(payload: bytes) -> ApplyMsg:
+    """Reads the payload of an `Applied` event."""
+    message = message_body(payload) or value_of(payload)
+    fields = message.fields if isinstance(message, Record) else {}
+    has_snapshot, has_command = fields.get("snapshot_valid"), fields.get("command_valid")
+    if has_snapshot and type(fields.get("snapshot_index")) is int:
+        return ApplyMsg(fields["snapshot_index"], fields.get("snapshot"), is_snapshot=True)
+    if has_command and type(fields.get("command_index")) is int:
+        return ApplyMsg(fields["command_index"], fields.get("command"))
+    return ApplyMsg(None, message, is_void=bool(fields) and not has_snapshot and not has_command)
 
 
 def member_name(value: Any) -> str:

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from labrpc.codec import Record
 from labrpc.host_names import group_of
 from labrpc.journal import Applied, Booted, Sent, Stopped
+from tester.trace.raft_exchanges import Append, Vote, exchange_of, term_of
 from tester.trace.run_elements import Message, Progress, Reading, RoleSpan
 
 __all__ = ["RaftRoles"]
@@ -72,8 +72,7 @@ class RaftRoles:
         """`message` of Raft arrives. It is not yet among its `arrivals`."""
         if not message.arrivals and message.target in self._servers:
             message.receiver_term = self._servers[message.target].term
-        if isinstance(message.body, Record):
-            self._saw_term(at, message.target, message.body.fields.get("term"))
+        self._saw_term(at, message.target, term_of(message))
 
     def finish(self) -> list[str]:
         """Ends the last role of each server, and returns the servers."""
@@ -90,55 +89,40 @@ class RaftRoles:
         return list(self._servers)
 
     def sent(self, event: Sent, body: Any) -> None:
-        """A message of Raft is sent."""
-        if not isinstance(body, Record):
-            return
-        fields = body.fields
-        server = self._saw_term(event.at, event.source, fields.get("term"))
+        """A message of Raft is sent. The reading has it already."""
+        messages, at, name = self._reading.messages, event.at, event.source
+        message = messages[event.message]
+        term = term_of(message)
+        server = self._saw_term(at, name, term)
         if server is None:
             return
+        exchange = exchange_of(messages.get(event.reply_to), message) if event.reply_to else exchange_of(message)
         if event.reply_to:
-            self._replied(event, server, fields)
-        elif fields["term"] == server.term:
-            if event.method == "Raft.request_vote":
-                if server.role == "L" or server.followed == server.term:
-                    return  # a late request of an election that is over
-                self._turn(event.at, event.source, server, "C", server.term)
-                self._has_log(event.at, event.source, server, fields.get("last_log_index"), fields.get("last_log_term"))
-            elif event.method in ("Raft.append_entries", "Raft.install_snapshot"):
-                self._turn(event.at, event.source, server, "L", server.term)
-                self._led(event, server, fields)
+            if isinstance(exchange, Append) and exchange.accepted and not exchange.is_snapshot:
+                server.followed = term
+                if server.role == "C" and term == server.term:
+                    self._turn(at, name, server, "F", term)
+                if exchange.entries or exchange.last > server.last_index:
+                    self._has_log(at, name, server, exchange.last, exchange.last_term)
+                self._committed(at, name, server, min(exchange.commit, exchange.last))
+        elif isinstance(exchange, Append) and term == server.term:
+            self._turn(at, name, server, "L", term)
+            if exchange.last >= server.last_index:
+                self._has_log(at, name, server, exchange.last, exchange.last_term)
+            self._committed(at, name, server, 0 if exchange.is_snapshot else exchange.commit)
+        # A request for a vote may be a late one, of an election that is over.
+        elif isinstance(exchange, Vote) and server.followed != term == server.term and server.role != "L":
+            self._turn(at, name, server, "C", term)
+            if exchange.offers_log:
+                self._has_log(at, name, server, exchange.last_index, exchange.last_term)
 
-    def _led(self, event: Sent, server: _Server, fields: dict[str, Any]) -> None:
-        index, term = _end_of(fields)
-        if index >= server.last_index:
-            self._has_log(event.at, event.source, server, index, term)
-        self._committed(event.at, event.source, server, fields.get("leader_commit"))
-
-    def _replied(self, event: Sent, server: _Server, fields: dict[str, Any]) -> None:
-        request = self._reading.messages.get(event.reply_to)
-        if request is None or not isinstance(request.body, Record):
-            return
-        asked = request.body.fields
-        if event.method == "Raft.append_entries" and fields.get("success") is True:
-            server.followed = fields["term"]
-            if server.role == "C" and fields.get("term") == server.term:
-                self._turn(event.at, event.source, server, "F", server.term)
-            index, term = _end_of(asked)
-            entries = asked.get("entries")
-            if entries or index > server.last_index:
-                self._has_log(event.at, event.source, server, index, term)
-            commit = asked.get("leader_commit")
-            if type(commit) is int:
-                self._committed(event.at, event.source, server, min(commit, index))
-
-    def _has_log(self, at: int, name: str, server: _Server, index: Any, term: Any) -> None:
-        if type(index) is int and (index, term) != (server.last_index, server.last_term):
-            server.last_index, server.last_term = index, term if type(term) is int else 0
+    def _has_log(self, at: int, name: str, server: _Server, index: int, term: int) -> None:
+        if (index, term) != (server.last_index, server.last_term):
+            server.last_index, server.last_term = index, term
             self._progress(at, name, server)
 
-    def _committed(self, at: int, name: str, server: _Server, index: Any) -> None:
-        if type(index) is int and index > server.commit_index:
+    def _committed(self, at: int, name: str, server: _Server, index: int) -> None:
+        if index > server.commit_index:
             server.commit_index = index
             self._progress(at, name, server)
 
@@ -153,10 +137,10 @@ class RaftRoles:
         if at > server.since or is_last:
             self._reading.roles.append(RoleSpan(name, server.since, at, server.role, server.term, server.order))
 
-    def _saw_term(self, at: int, name: str, term: Any) -> _Server | None:
+    def _saw_term(self, at: int, name: str, term: int) -> _Server | None:
         """Server `name` has sent or received a message of `term`. If the term is higher than its own, it follows."""
         server = self._servers.get(name)
-        if server is None or server.role == "-" or type(term) is not int:
+        if server is None or server.role == "-" or term < 0:
             return None
         if term > server.term:
             self._turn(at, name, server, "F", term)
@@ -174,19 +158,3 @@ class RaftRoles:
                 self._reading.events,
             )
         )
-
-
-def _end_of(fields: dict[str, Any]) -> tuple[int, int]:
-    """(index, term) of the last entry in the receiver's log after it has accepted this append or snapshot."""
-    if "last_included_index" in fields:
-        return _int(fields.get("last_included_index")), _int(fields.get("last_included_term"))
-    entries = fields.get("entries")
-    if not isinstance(entries, list | tuple):
-        entries = ()
-    index = _int(fields.get("prev_log_index")) + len(entries)
-    last = entries[-1] if entries else None
-    return index, _int(last.fields.get("term") if isinstance(last, Record) else fields.get("prev_log_term"))
-
-
-def _int(value: Any) -> int:
-    return value if type(value) is int else 0

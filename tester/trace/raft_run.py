@@ -1,7 +1,6 @@
-"""A run as Raft sees it: requests with their answers, the lives of servers, and what they applied.
+"""A finished run as Raft sees it: requests with their answers, the lives of servers, and what they applied.
 
-It reads the paper's fields only. A field of another type counts as missing, and a message without its fields is left
-out.
+A request that lacks the paper's fields is left out.
 """
 
 from __future__ import annotations
@@ -14,68 +13,10 @@ from functools import cached_property
 from itertools import pairwise
 from typing import Any
 
-from labrpc.codec import Record
+from tester.trace.raft_exchanges import Append, Vote, exchange_of, term_of
 from tester.trace.run_elements import Call, Message, Note, Reading
 
-__all__ = ["METHODS", "Append", "Life", "RaftRun", "Vote", "span", "term_of"]
-
-_VOTE, _APPEND, _INSTALL = METHODS = "Raft.request_vote", "Raft.append_entries", "Raft.install_snapshot"
-"""The paper's requests."""
-
-
-@dataclass(frozen=True, slots=True)
-class Append:
-    """A leader's message with entries, with a snapshot, or with neither.
-
-    Attributes:
-        first, last: the indices of its entries; `last` is the one before `first` if it has none. Of a snapshot, `last`
-            is its index, and `first` is 0.
-        commit: its leader_commit.
-        own_from: the first index whose entry is of the leader's own term; 0: there is none.
-        size: the bytes of its snapshot; -1: it has none.
-        reply: the answer, if there was one.
-        reply_term: the term in the answer.
-        accepted: whether the answer is a success.
-    """
-
-    message: Message
-    term: int
-    first: int
-    last: int
-    commit: int
-    own_from: int = 0
-    size: int = -1
-    reply: Message | None = None
-    reply_term: int = 0
-    accepted: bool = False
-
-    @property
-    def is_snapshot(self) -> bool:
-        """Whether it carries a snapshot."""
-        return self.size >= 0
-
-    @property
-    def terms(self) -> Iterator[tuple[int, int]]:
-        """(index, term) of each entry that the message names."""
-        fields = self.message.body.fields
-        if self.is_snapshot:
-            yield self.last, _int(fields.get("last_included_term"))
-            return
-        yield self.first - 1, _int(fields.get("prev_log_term"))
-        yield from ((index, _int(_term_of(entry))) for index, entry in enumerate(fields["entries"], self.first))
-
-
-@dataclass(frozen=True, slots=True)
-class Vote:
-    """A request for a vote, with its answer if there was one."""
-
-    message: Message
-    term: int
-    last_index: int
-    last_term: int
-    reply: Message | None = None
-    reply_term: int = 0
-    granted: bool = False
+__all__ = ["Life", "RaftRun"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,12 +65,12 @@ class RaftRun:
     @cached_property
     def appends(self) -> list[Append]:
         """All AppendEntries and InstallSnapshot requests."""
-        return [each for message in self._requests(_APPEND, _INSTALL) if (each := self._append(message)) is not None]
+        return [each for each in self._exchanges if isinstance(each, Append) and each.is_snapshot == (each.size >= 0)]
 
     @cached_property
     def votes(self) -> list[Vote]:
         """All RequestVote requests."""
-        return [each for message in self._requests(_VOTE) if (each := self._vote(message)) is not None]
+        return [each for each in self._exchanges if isinstance(each, Vote)]
 
     @cached_property
     def reigns(self) -> dict[tuple[str, int], list[Append]]:
@@ -215,13 +156,9 @@ class RaftRun:
 
     def grants(self) -> set[tuple[str, int]]:
         """(server, term) if it gave its vote to somebody else in that term."""
-        found = set()
-        for reply in self.reading.messages.values():
-            if reply.reply_to and reply.method == _VOTE and isinstance(reply.body, Record):
-                request = self.reading.messages.get(reply.reply_to)
-                if reply.body.fields.get("vote_granted") is True and request is not None:
-                    found.add((reply.source, term_of(request)))
-        return found
+        replies = (each for each in self.reading.messages.values() if each.reply_to)
+        votes = (exchange_of(self.reading.messages.get(reply.reply_to), reply) for reply in replies)
+        return {(vote.message.target, vote.term) for vote in votes if isinstance(vote, Vote) and vote.granted}
 
     def best_log(self, server: str, order: int) -> tuple[int, int]:
         """(term, index) of the most up-to-date last entry that `server` is known to have had before event `order`."""
@@ -275,11 +212,9 @@ class RaftRun:
         """index -> the command that the latest leader has there."""
         newest: dict[int, tuple[int, Any]] = {}
         for append in self.appends:
-            if append.is_snapshot:
-                continue
-            for index, entry in enumerate(append.message.body.fields["entries"], append.first):
-                if isinstance(entry, Record) and append.term >= newest.get(index, (0, None))[0]:
-                    newest[index] = append.term, entry.fields.get("command")
+            for index, command in append.commands:
+                if append.term >= newest.get(index, (0, None))[0]:
+                    newest[index] = append.term, command
         return {index: command for index, (_, command) in sorted(newest.items())}
 
     def shrunk_without_snapshot(self, server: str) -> Note | None:
@@ -329,73 +264,15 @@ class RaftRun:
                 highest.append(max(note.value, highest[-1] if highest else 0))
         return found
 
-    def _requests(self, *methods: str) -> Iterator[Message]:
-        for message in self.reading.messages.values():
-            if not message.reply_to and message.method in methods and isinstance(message.body, Record):
-                yield message
-
-    def _append(self, message: Message) -> Append | None:
-        fields = message.body.fields
-        term, commit = fields.get("term"), _int(fields.get("leader_commit"))
-        reply, reply_term, answer = self._answer(message)
-        if type(term) is not int:
-            return None
-        if message.method == _INSTALL:
-            data = [value for value in fields.values() if isinstance(value, bytes)]
-            index = fields.get("last_included_index")
-            if type(index) is not int or not data:
-                return None
-            accepted = reply is not None and reply_term == term
-            return Append(message, term, 0, index, index, 0, max(map(len, data)), reply, reply_term, accepted)
-        before, entries = fields.get("prev_log_index"), fields.get("entries")
-        if type(before) is not int or not isinstance(entries, list | tuple):
-            return None
-        accepted = answer.get("success") is True
-        own = next((place for place, entry in enumerate(entries) if _term_of(entry) == term), None)
-        own_from = 0 if own is None else before + 1 + own
-        return Append(
-            message, term, before + 1, before + len(entries), commit, own_from, -1, reply, reply_term, accepted
-        )
-
-    def _vote(self, message: Message) -> Vote | None:
-        fields = message.body.fields
-        term, last = fields.get("term"), fields.get("last_log_index")
-        reply, reply_term, answer = self._answer(message)
-        if type(term) is not int or type(last) is not int:
-            return None
-        return Vote(
-            message,
-            term,
-            last,
-            _int(fields.get("last_log_term")),
-            reply,
-            reply_term,
-            answer.get("vote_granted") is True,
-        )
-
-    def _answer(self, request: Message) -> tuple[Message | None, int, dict[str, Any]]:
-        reply = self._replies.get(request.number)
-        fields = reply.body.fields if reply is not None and isinstance(reply.body, Record) else {}
-        return reply, _int(fields.get("term")), fields
-
-
-def term_of(message: Message) -> int:
-    """The term in a message; -1 if it has none."""
-    term = message.body.fields.get("term") if isinstance(message.body, Record) else None
-    return term if type(term) is int else -1
-
-
-def span(append: Append) -> str:
-    """The indices of the entries in `append`, in words."""
-    return f"index {append.first}" if append.first == append.last else f"index {append.first} to {append.last}"
+    @cached_property
+    def _exchanges(self) -> list[Vote | Append]:
+        """Each with its first reply."""
+        found = (exchange_of(each, self._replies.get(each.number)) for each in self.reading.messages.values())
+        return [each for each in found if each is not None and each.is_whole]
 
 
 def _life(start: Note, end: int, end_order: int) -> Life:
     return Life(start.host, _int(start.value), start.at, start.order, end, end_order)
-
-
-def _term_of(entry: Any) -> Any:
-    return entry.fields.get("term") if isinstance(entry, Record) else None
 
 
 def _int(value: Any) -> int:

@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
-import importlib
-import pkgutil
-import re
-
 import pytest
 
-import tester.clues
 from tester.attempts.attempt import attempt
 from tester.attempts.graded import graded_test
 from tester.clues.find_clues import find_clues
 from tester.failures.evidence import Evidence
 from tester.instructor import correct_designs, mutants
+from tester.judge.clerk_rules import ONE_HOLDER
+from tester.judge.progress import LEADER_IN_TIME
 from tester.run import Options, Run
-from tester.timeline import named_events
 from tests.harness.conftest import ROOT
 
 TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
@@ -121,7 +117,7 @@ def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
     """No graded test fails for that alone."""
     planted = mutants.find(ROOT / mutants.FOLDER, "steps-down-after-one-silence").plant(ROOT, tmp_path)
     with attempt(graded_test("test_deaf_leader"), Run(9, Options(solution=planted))) as made:
-        clues = find_clues(Evidence(made.run, None, made.test.name).reading, "none of servers 0, 1 and 3 leads")
+        clues = find_clues(Evidence(made.run, None, made.test.name).reading, LEADER_IN_TIME.broken(""), "raft")
     assert any("times a leader stopped sending" in clue.text for clue in clues), clues
 
 
@@ -132,18 +128,4 @@ def test_runs_of_correct_solutions_have_no_clue(design, test, tmp_path):
     found = next(each for each in correct_designs.load_all(ROOT) if each.name == design)
     with attempt(graded_test(test), Run(1, Options(solution=found.plant(ROOT, tmp_path)))) as made:
         assert made.error is None
-        assert find_clues(Evidence(made.run, None, test).reading, "about a lock") == []
-
-
-def test_each_pattern_by_which_clues_read_verdicts_fits_one():
-    """verdicts.txt has verdicts of real runs on mutants. For a new pattern, add one that `tester mutants` printed."""
-    verdicts = (ROOT / "tests/harness/tester/clues/verdicts.txt").read_text(encoding="utf-8").splitlines()
-    modules = [
-        importlib.import_module(f"{tester.clues.__name__}.{module.name}")
-        for module in pkgutil.iter_modules(tester.clues.__path__)
-    ]
-    patterns = {
-        value for module in [*modules, named_events] for value in vars(module).values() if type(value) is re.Pattern
-    }
-    assert len(patterns) > 20
-    assert [each.pattern for each in patterns if not any(map(each.search, verdicts))] == []
+        assert find_clues(Evidence(made.run, None, test).reading, ONE_HOLDER.broken(""), "raft") == []

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from labrpc.codec import Record, encode
-from labrpc.journal import Applied
-from tester.judge.raft_log import LogInvariants
+from labrpc.codec import Record
+from tester.judge.commitment import Commitment
+from tester.judge.following import Following
+from tester.judge.log_matching import LogMatching
+from tester.judge.saved_first import EntriesSaved
+from tester.judge.up_to_date import UpToDate
 from tests.harness.tester.judge.wire import RaftWire
 
 
@@ -14,7 +17,7 @@ class LogWire(RaftWire):
     """Passes hand-made messages to the rules, and answers for the servers' disks."""
 
     def __init__(self, servers: int = 5, *, saved: bool = True, has_disks: bool = True) -> None:
-        super().__init__()
+        super().__init__(servers)
         self.saved = saved
         """Whether servers have saved the entries that they acknowledge."""
         self.has_disks = has_disks
@@ -24,8 +27,8 @@ class LogWire(RaftWire):
         """The servers that have every entry on their disks."""
         self.asked_for = 0, 0
         """The (index, term) of the last entry that a disk was asked for."""
-        self.warnings: list[str] = []
-        self.rules = LogInvariants(self, self, servers)  # type: ignore[arg-type]
+        self.following = self.judge(UpToDate, LogMatching, EntriesSaved, Commitment, Following)
+        self.logs = self.group.trace.logs
 
     def forgets_entries(self, server: int, args: Record, compacted: int) -> bool:
         self.probed += 1
@@ -64,9 +67,7 @@ class LogWire(RaftWire):
             self.accept(self.append(leader, term, prev, *entries, target=follower), follower, term)
 
     def apply(self, server: int, index: int, command: Any = "x") -> None:
-        body = Record("ApplyMsg", {"command_valid": True, "command": command, "command_index": index})
-        self.rules.observe(Applied(self.now, str(server), encode(body)))
+        self.applies(server, command_valid=True, command=command, command_index=index)
 
     def apply_snapshot(self, server: int, index: int) -> None:
-        body = Record("ApplyMsg", {"snapshot_valid": True, "snapshot": b"", "snapshot_index": index})
-        self.rules.observe(Applied(self.now, str(server), encode(body)))
+        self.applies(server, snapshot_valid=True, snapshot=b"", snapshot_index=index)

@@ -5,21 +5,19 @@ from __future__ import annotations
 import pytest
 
 from labrpc.codec import Record
-from labrpc.errors import InvariantViolation
 from labrpc.journal import Dropped, Faulted
-from tester.judge.answers import AnswerRules
+from tester.judge.answers import NEWER_TERM, VOTE_STAYS, Answers
 from tests.harness.tester.judge.wire import MS, RaftWire
+from tests.harness.verdicts import breaks
 
 
 class Wire(RaftWire):
     """Passes hand-made messages to the rules, and answers for the disks: each server has saved the term `saved`."""
 
-    rules: AnswerRules
-
     def __init__(self, saved: int | None = 5) -> None:
         super().__init__()
         self.saved = saved
-        self.rules = AnswerRules(self, self)  # type: ignore[arg-type]
+        self.judge(Answers)
 
     def saved_term(self, server: int, method: str, args: Record) -> int | None:
         return self.saved
@@ -45,23 +43,17 @@ def snapshot(wire: Wire) -> None:
     wire.send(1, 0, "install_snapshot", request, term=5)
 
 
-@pytest.mark.parametrize(
-    ("request_of", "kind"), [(append, "an append"), (vote_request, "a vote request"), (snapshot, "a snapshot")]
-)
-def test_who_hears_of_a_newer_term_and_stays_in_its_own_is_named(request_of, kind):
-    with pytest.raises(InvariantViolation) as caught:
+@pytest.mark.parametrize("request_of", [append, vote_request, snapshot])
+def test_who_hears_of_a_newer_term_and_stays_in_its_own_is_named(request_of):
+    with breaks(NEWER_TERM, 1, term=6):
         request_of(Wire())
-    assert str(caught.value) == (
-        f"server 1 answered {kind} of term 6 with term 5, and is still in term 5 (Fig. 2, All Servers: a server must "
-        "enter a newer term that it hears of) at 3.214 s"
-    )
 
 
 def test_only_a_short_time_after_a_leaders_message_may_a_server_ignore_a_candidates_term():
     wire = Wire()
     wire.deliver(wire.heartbeat(2, 1, 5))
     wire.now += 2_000 * MS
-    with pytest.raises(InvariantViolation, match="server 1 answered a vote request of term 6 with term 5"):
+    with breaks(NEWER_TERM, 1, term=6):
         vote_request(wire)
 
 
@@ -95,7 +87,7 @@ def leads_and_disregards_candidates(wire: Wire) -> None:
 def finds_its_leaders_message_after_a_pause(wire: Wire) -> None:
     wire.deliver(wire.heartbeat(2, 1, 5))
     wire.now += 3_000 * MS
-    wire.rules.observe(Faulted(wire.now, "resume", "1"))
+    wire.observe(Faulted(wire.now, "resume", "1"))
     wire.now += 10 * MS
     vote_request(wire)
 
@@ -119,20 +111,16 @@ def refuses_a_pre_vote(wire: Wire) -> None:
 def test_a_vote_that_is_taken_back_is_named():
     wire = Wire()
     wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6)
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(VOTE_STAYS, 1, 0, term=6):
         wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6, granted=False)
-    assert str(caught.value) == (
-        "server 1 refused server 0 the vote that it had given it in term 6; the first answer may be lost (Fig. 2, "
-        "RequestVote receiver 2: votedFor is null or candidateId) at 3.214 s"
-    )
 
 
 def test_a_vote_that_is_taken_back_when_the_request_arrives_twice_is_named():
     wire = Wire()
     request = wire.asked(0, 1, 6)
-    wire.rules.observe(Dropped(wire.now, wire.answer_vote(request, 1, 0, 6), "lost"))
+    wire.observe(Dropped(wire.now, wire.answer_vote(request, 1, 0, 6), "lost"))
     wire.deliver(request)
-    with pytest.raises(InvariantViolation, match="server 1 refused server 0 the vote that it had given it in term 6"):
+    with breaks(VOTE_STAYS, 1, 0, term=6):
         wire.answer_vote(request, 1, 0, 6, granted=False)
 
 
@@ -179,8 +167,34 @@ def test_a_newer_term_that_has_not_arrived_is_no_reason_to_take_a_vote_back():
     wire = Wire()
     wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6)
     wire.ask_vote(2, 1, 7)
-    with pytest.raises(InvariantViolation, match="server 1 refused server 0 the vote that it had given it in term 6"):
+    with breaks(VOTE_STAYS, 1, 0, term=6):
         wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6, granted=False)
+
+
+def refuses_its_vote_much_later() -> Wire:
+    """By then its own timer may have started a newer term, which no message and no disk shows yet."""
+    wire = Wire()
+    wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6)
+    wire.now += 300 * MS
+    wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6, granted=False)
+    wire.now += MS
+    return wire
+
+
+def test_a_server_whose_timer_fires_while_it_answers_may_refuse_in_the_old_term():
+    wire = refuses_its_vote_much_later()
+    wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 7, success=False)
+
+
+def test_a_late_refusal_is_named_when_the_server_turns_out_to_be_in_the_old_term_still():
+    wire = refuses_its_vote_much_later()
+    with breaks(VOTE_STAYS, 1, 0, term=6):
+        wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 6)
+
+
+def test_a_crash_may_have_lost_the_term_in_which_a_server_refused():
+    wire = refuses_its_vote_much_later()
+    wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 6, incarnation=2)
 
 
 def gives_its_vote_again(wire: Wire) -> None:

@@ -6,36 +6,31 @@ from typing import Any
 
 import pytest
 
-from labrpc.codec import Record, encode
-from labrpc.errors import InvariantViolation
-from labrpc.journal import Applied, Booted
-from tester.judge.applied_commands import AppliedLogs
+from labrpc.codec import encode
+from labrpc.journal import Booted
+from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE, AppliedLogs
+from tests.harness.tester.judge.wire import RaftWire
+from tests.harness.verdicts import breaks
 
 
-class Applies:
+class Applies(RaftWire):
     """Passes hand-made applied commands to the rules about applying."""
 
-    now = 1_000_000_000
-
     def __init__(self, *, opaque_snapshots: bool = False) -> None:
-        self.logs = AppliedLogs(self, opaque_snapshots=opaque_snapshots)  # type: ignore[arg-type]
-
-    def fail(self, error: BaseException) -> None:
-        raise error
+        super().__init__()
+        self.logs = self.judge(AppliedLogs, opaque_snapshots=opaque_snapshots)
 
     def command(self, server: str, index: int, command: Any) -> None:
-        fields = {"command_valid": True, "command": command, "command_index": index}
-        self.logs.observe(Applied(self.now, server, encode(Record("ApplyMsg", fields))))
+        self.applies(server, command_valid=True, command=command, command_index=index)
 
     def snapshot(self, server: str, index: int, content: Any) -> None:
-        fields = {"snapshot_valid": True, "snapshot": encode(content), "snapshot_index": index}
-        self.logs.observe(Applied(self.now, server, encode(Record("ApplyMsg", fields))))
+        self.applies(server, snapshot_valid=True, snapshot=encode(content), snapshot_index=index)
 
 
 def test_different_commands_at_one_index_are_named():
     applies = Applies()
     applies.command("0", 1, "a")
-    with pytest.raises(InvariantViolation, match=r"server 1 applied 'b' at index 1, where server 0 had applied 'a'"):
+    with breaks(SAME_COMMAND, 1, 0, index=1):
         applies.command("1", 1, "b")
 
 
@@ -43,7 +38,7 @@ def test_different_commands_at_one_index_are_named():
 def test_applying_out_of_order_is_named(index):
     applies = Applies()
     applies.command("0", 1, "a")
-    with pytest.raises(InvariantViolation, match=f"server 0 applied index {index} when index 2 was next"):
+    with breaks(IN_ORDER, 0):
         applies.command("0", index, "a")
 
 
@@ -51,12 +46,12 @@ def test_a_snapshot_that_takes_the_state_back_is_named():
     applies = Applies()
     for index in (1, 2, 3):
         applies.command("0", index, index)
-    with pytest.raises(InvariantViolation, match="snapshot of index 2 after it had applied index 3"):
+    with breaks(SNAPSHOT_AHEAD, 0, index=2):
         applies.snapshot("0", 2, (2, [1, 2]))
 
 
 def test_a_snapshot_whose_content_is_another_index_is_named():
-    with pytest.raises(InvariantViolation, match="whose content is not the state at that index"):
+    with breaks(SNAPSHOT_STATE, 0, index=3):
         Applies().snapshot("0", 3, (2, [1, 2]))
 
 
@@ -79,32 +74,32 @@ def opaque_applies() -> Applies:
 def test_an_opaque_snapshot_has_its_place_in_the_order():
     applies = opaque_applies()
     applies.snapshot("1", 3, "the service's own state")
-    with pytest.raises(InvariantViolation, match="server 1 applied index 5 when index 4 was next"):
+    with breaks(IN_ORDER, 1, index=5):
         applies.command("1", 5, "e")
 
 
 def test_an_opaque_snapshot_does_not_take_the_state_back():
-    with pytest.raises(InvariantViolation, match="snapshot of index 2 after it had applied index 3"):
+    with breaks(SNAPSHOT_AHEAD, 0, index=2):
         opaque_applies().snapshot("0", 2, "the service's own state")
 
 
 def test_after_a_restart_from_an_opaque_snapshot_the_first_index_is_the_servers_to_say():
     applies = opaque_applies()
-    applies.logs.observe(Booted(applies.now, "0", 2, 100, snapshot_size=50))
+    applies.observe(Booted(applies.now, "0", 2, 100, snapshot_size=50))
     applies.command("0", 3, 3)
-    with pytest.raises(InvariantViolation, match="server 0 applied index 5 when index 4 was next"):
+    with breaks(IN_ORDER, 0, index=5):
         applies.command("0", 5, "e")
 
 
 def test_after_a_restart_from_an_opaque_snapshot_it_cannot_be_ahead_of_all():
     applies = opaque_applies()
-    applies.logs.observe(Booted(applies.now, "0", 2, 100, snapshot_size=50))
-    with pytest.raises(InvariantViolation, match="server 0 applied index 5 when index 4 was next"):
+    applies.observe(Booted(applies.now, "0", 2, 100, snapshot_size=50))
+    with breaks(IN_ORDER, 0, index=5):
         applies.command("0", 5, "e")
 
 
 def test_after_a_restart_without_a_snapshot_the_first_index_is_1():
     applies = opaque_applies()
-    applies.logs.observe(Booted(applies.now, "0", 2, 100, snapshot_size=0))
-    with pytest.raises(InvariantViolation, match="server 0 applied index 3 when index 1 was next"):
+    applies.observe(Booted(applies.now, "0", 2, 100, snapshot_size=0))
+    with breaks(IN_ORDER, 0, index=3):
         applies.command("0", 3, 3)

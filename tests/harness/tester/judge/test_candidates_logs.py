@@ -6,8 +6,10 @@ from typing import Any
 
 import pytest
 
-from labrpc.errors import InvariantViolation
+from tester.judge.log_matching import TERMS_RISE
+from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 from tests.harness.tester.judge.log_wire import LogWire as Wire
+from tests.harness.verdicts import breaks
 
 
 def voted(wire: Wire, *, term: int, last: tuple[int, int], incarnation: int = 1, **more: Any) -> None:
@@ -20,18 +22,14 @@ def voted(wire: Wire, *, term: int, last: tuple[int, int], incarnation: int = 1,
 def test_a_vote_for_a_log_that_is_behind_what_the_voter_acknowledged_is_named(last):
     wire = Wire()
     wire.replicate(0, 3, (4, 2), (3, "a"), to=[1])
-    expected = (
-        rf"server 1 voted in term 4 for 2, whose log ends with index {last[0]} of term {last[1]}, though its own has "
-        r"index 5 of term 3 \(§5.4.1"
-    )
-    with pytest.raises(InvariantViolation, match=expected):
+    with breaks(UP_TO_DATE, 1, term=4, index=5):
         voted(wire, term=4, last=last)
 
 
 def test_a_leader_has_what_it_has_sent_when_it_is_asked_for_its_vote():
     wire = Wire()
     wire.append(1, 3, (0, 0), (3, "a"), (3, "b"), target=0)
-    with pytest.raises(InvariantViolation, match="though its own has index 2 of term 3"):
+    with breaks(UP_TO_DATE, 1, term=4, index=2):
         voted(wire, term=4, last=(1, 3))
 
 
@@ -61,37 +59,24 @@ def stands(wire: Wire, server: int, term: int, last: tuple[int, int], **more: An
 def test_a_candidate_that_offers_less_than_it_has_is_named(last):
     wire = Wire()
     wire.replicate(0, 3, (3, 2), (3, "a"), (3, "b"), to=[1])
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(OFFERS_ITS_LOG, 1, term=4, index=5):
         stands(wire, 1, 4, last)
-    assert str(caught.value) == (
-        f"server 1 asked for votes in term 4 with index {last[0]} of term {last[1]} as its last entry, though its log "
-        "has index 5 of term 3 (§5.4.1; Fig. 2, RequestVote arguments) at 3.214 s"
-    )
 
 
 def test_a_candidate_that_kept_old_entries_behind_newer_ones_is_named():
     """It replaced the entry that conflicted, and kept those behind it."""
     wire = Wire()
     wire.replicate(0, 3, (3, 2), (3, "a"), to=[1])
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(TERMS_RISE, 1, term=2, index=9):
         stands(wire, 1, 4, (9, 2))
-    assert str(caught.value) == (
-        "server 1 has an entry of term 2 at index 9, behind one of term 3 at index 4, but terms never fall along a log "
-        "(Fig. 2, AppendEntries receiver 3: an entry that conflicts is deleted with all that follow it) at 3.214 s"
-    )
 
 
 @pytest.mark.parametrize(
     ("before", "entries"), [((4, 3), [(2, "a")]), ((4, 2), [(3, "a"), (2, "b")])], ids=["the first", "a later one"]
 )
 def test_a_leader_whose_terms_fall_along_its_log_is_named(before, entries):
-    index = before[0] + len(entries)
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(TERMS_RISE, 0, term=2, index=before[0] + len(entries)):
         Wire().append(0, 4, before, *entries)
-    assert str(caught.value) == (
-        f"server 0 sent an entry of term 2 at index {index}, behind one of term 3, but terms never fall along a log "
-        "(Fig. 2, AppendEntries receiver 3: an entry that conflicts is deleted with all that follow it) at 3.214 s"
-    )
 
 
 def offers_all_it_has(wire: Wire) -> None:

@@ -4,33 +4,31 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.errors import InvariantViolation
 from labrpc.journal import Booted, Dropped, Faulted, Saved, Saving
-from tester.judge.election_timers import ElectionTimers
+from tester.judge.election_timers import NEW_TIMEOUT, STARTS_AS_FOLLOWER, TIMER_RESET, ElectionTimers
 from tests.harness.tester.judge.wire import MS, RaftWire
+from tests.harness.verdicts import breaks, golden
 
 
 class Wire(RaftWire):
     """Passes hand-made messages to the rules. Time passes only in `wait`."""
 
-    rules: ElectionTimers
-
     def __init__(self) -> None:
         super().__init__()
         self.now = 1_000 * MS
-        self.rules = ElectionTimers(self)  # type: ignore[arg-type]
+        self.rules = self.judge(ElectionTimers)
 
     def wait(self, milliseconds: int) -> None:
         self.now += milliseconds * MS
 
     def boot(self, server: int, incarnation: int = 1) -> None:
-        self.rules.observe(Booted(self.now, str(server), incarnation, 0, 0))
+        self.observe(Booted(self.now, str(server), incarnation, 0, 0))
 
     def begin_save(self, server: int, number: int) -> None:
-        self.rules.observe(Saving(self.now, str(server), number, 10, -1, 0))
+        self.observe(Saving(self.now, str(server), number, 10, -1, 0))
 
     def end_save(self, server: int, number: int) -> None:
-        self.rules.observe(Saved(self.now, str(server), number))
+        self.observe(Saved(self.now, str(server), number))
 
     def is_refused(self, candidate: int, voter: int, term: int) -> None:
         """`candidate` asks for a vote, and has the refusal."""
@@ -53,36 +51,24 @@ def test_who_stands_at_once_after_it_heard_its_leader_is_named():
     wire = Wire()
     wire.hear(1, 0, 5)
     wire.wait(3)
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(TIMER_RESET, 1, term=6):
         wire.ask_vote(1, 2, 6)
-    assert str(caught.value) == (
-        "server 1 stood for election in term 6, 3.0 ms after it heard server 0, the leader of term 5: does that reset "
-        "its timer, and does it look at the deadline again once it has the lock? (§5.2) at 1.003 s"
-    )
 
 
 def test_who_stands_at_once_after_it_voted_is_named():
     wire = Wire()
     wire.vote(1, 0, 5)
     wire.wait(20)
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(TIMER_RESET, 1, term=6):
         wire.ask_vote(1, 2, 6)
-    assert str(caught.value) == (
-        "server 1 stood for election in term 6, 20.0 ms after it voted for server 0 in term 5: does that reset its "
-        "timer, and does it look at the deadline again once it has the lock? (§5.2) at 1.020 s"
-    )
 
 
 def test_a_candidate_that_stands_again_at_once_is_named():
     wire = Wire()
     wire.ask_vote(1, 2, 6)
     wire.wait(5)
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(NEW_TIMEOUT, 1, term=7):
         wire.ask_vote(1, 2, 7)
-    assert str(caught.value) == (
-        "server 1 stood for election in term 7, 5.0 ms after it stood in term 6; a candidate waits for a new, random "
-        "timeout (§5.2) at 1.005 s"
-    )
 
 
 def saved_long_ago(wire: Wire) -> None:
@@ -119,7 +105,7 @@ def test_what_cannot_have_delayed_its_requests_does_not_excuse_a_candidate(befor
     for voter in (0, 2):
         wire.is_refused(1, voter, 6)
     wire.wait(5)
-    with pytest.raises(InvariantViolation, match=r"in term 7, 5\.0 ms after it stood in term 6"):
+    with breaks(NEW_TIMEOUT, 1, term=7):
         wire.ask_vote(1, 2, 7)
 
 
@@ -127,11 +113,8 @@ def test_who_stands_as_soon_as_it_has_restarted_is_named():
     wire = Wire()
     wire.boot(1, incarnation=2)
     wire.wait(1)
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(STARTS_AS_FOLLOWER, 1, term=7):
         wire.ask_vote(1, 2, 7, incarnation=2)
-    assert str(caught.value) == (
-        "server 1 stood for election in term 7, 1.0 ms after it restarted; servers start as followers (§5.2) at 1.001 s"
-    )
 
 
 def waits_for_its_timeout(wire: Wire) -> None:
@@ -209,9 +192,9 @@ def sends_the_requests_of_an_old_candidacy_late(wire: Wire) -> None:
 
 def was_paused_while_it_stood(wire: Wire) -> None:
     """It had not sent its requests yet. When it goes on it sends them, and its next timeout is over as well."""
-    wire.rules.observe(Faulted(wire.now, "pause", "1"))
+    wire.observe(Faulted(wire.now, "pause", "1"))
     wire.wait(1_000)
-    wire.rules.observe(Faulted(wire.now, "resume", "1"))
+    wire.observe(Faulted(wire.now, "resume", "1"))
     wire.wait(2)  # its threads need a moment to run again
     wire.ask_vote(1, 2, 6)
     wire.ask_vote(1, 2, 7)
@@ -254,7 +237,7 @@ def waits_for_a_late_reply(wire: Wire) -> None:
 
 def waits_for_a_lost_call(wire: Wire) -> None:
     """As above, but the call ends without a reply."""
-    wire.rules.observe(Dropped(wire.now, wire.ask_vote(1, 2, 5), "disconnected"))
+    wire.observe(Dropped(wire.now, wire.ask_vote(1, 2, 5), "disconnected"))
     wire.wait(590)
     wire.is_refused(1, 2, 6)
     wire.wait(10)
@@ -287,7 +270,7 @@ def asks_for_pre_votes(wire: Wire) -> None:
 def sends_messages_of_another_shape(wire: Wire) -> None:
     request = wire.deliver(wire.send(0, 1, "append_entries", round=5))
     wire.send(1, 0, "append_entries", request, term=5, success=True)
-    wire.rules.observe(Dropped(wire.now, wire.heartbeat(0, 1, 5), "lost"))
+    wire.observe(Dropped(wire.now, wire.heartbeat(0, 1, 5), "lost"))
     wire.ask_vote(1, 2, 6)
 
 
@@ -323,14 +306,18 @@ def test_what_a_correct_raft_may_do_breaks_no_rule(behaviour):
 # ------------------------------------------------------------------ who should have stood
 
 
+def overdue(wire, servers, best=None):
+    found, sentence = wire.rules.who_is_overdue(servers, best)
+    golden(sentence)
+    return found
+
+
 def test_servers_that_never_stand_are_named():
     wire = Wire()
     for server in range(3):
         wire.boot(server)
     wire.wait(4_000)
-    assert wire.rules.who_is_overdue([0, 1, 2]) == (
-        "servers 0, 1 and 2 have not stood for election for 4.0 s; a server that hears no leader must stand (§5.2)"
-    )
+    assert overdue(wire, [0, 1, 2]) == [0, 1, 2]
 
 
 def test_only_servers_that_were_silent_for_long_are_named():
@@ -339,57 +326,41 @@ def test_only_servers_that_were_silent_for_long_are_named():
     wire.ask_vote(0, 1, 5)
     wire.hear(2, 0, 5)
     wire.wait(1_000)
-    assert wire.rules.who_is_overdue([0, 2]) == ""
-    assert wire.rules.who_is_overdue([0, 1, 2]).startswith("server 1 has not stood for election for 6.0 s; a server")
+    assert wire.rules.who_is_overdue([0, 2]) == ([], "")
+    assert overdue(wire, [0, 1, 2]) == [1]
 
 
 def test_a_deposed_leader_without_a_timer_is_named():
     wire = Wire()
     wire.heartbeat(1, 0, 5)
     wire.wait(3_000)
-    assert wire.rules.who_is_overdue([1]) == (
-        "server 1 has not stood for election for 3.0 s, since it led term 5; a server that hears no leader must stand "
-        "(§5.2)"
-    )
+    assert overdue(wire, [1]) == [1]
 
 
 def test_of_silent_servers_the_one_with_the_best_log_is_named():
     wire = Wire()
     wire.wait(3_000)
-    assert wire.rules.who_is_overdue([0, 1, 2], best=2) == (
-        "server 2 has not stood for election for 4.0 s, though it has the most up-to-date log; a server that hears no "
-        "leader must stand (§5.2)"
-    )
+    assert overdue(wire, [0, 1, 2], best=2) == [2]
 
 
-@pytest.mark.parametrize(
-    ("servers", "expected"),
-    [
-        ([1], "server 1 has not stood for election for 4.0 s: does it reset its timer for messages of server 0, "),
-        ([1, 2], "servers 1 and 2 have not stood for election for 4.0 s: do they reset their timers for messages of "),
-    ],
-)
-def test_who_is_kept_quiet_by_an_old_leader_is_asked_why(servers, expected):
+@pytest.mark.parametrize("servers", [[1], [1, 2]], ids=["one", "two"])
+def test_who_is_kept_quiet_by_an_old_leader_is_asked_why(servers):
     wire = Wire()
     wire.wait(3_000)
     for server in servers:
         wire.answer_append(wire.deliver(wire.heartbeat(0, server, 4)), server, 0, 5, success=False)
-    told = wire.rules.who_is_overdue(servers)
-    assert told.startswith(expected)
-    assert told.endswith("server 0, the leader of an older term? (§5.2)")
+    assert overdue(wire, servers) == servers
 
 
 def test_nobody_is_overdue_where_messages_may_say_when_to_stand():
     wire = Wire()
     wire.send(0, 1, "sleep_on", term=5)
     wire.wait(4_000)
-    assert wire.rules.who_is_overdue([0, 1, 2]) == ""
+    assert wire.rules.who_is_overdue([0, 1, 2]) == ([], "")
 
 
 def test_who_never_hears_its_leader_is_named():
     wire = Wire()
     wire.hear(1, 0, 5)
     assert wire.rules.who_is_not_told([0, 1]) == ""
-    assert wire.rules.who_is_not_told([0, 1, 2]) == (
-        "server 0 leads term 5, but has never sent anything to server 2 in that term"
-    )
+    golden(wire.rules.who_is_not_told([0, 1, 2]))

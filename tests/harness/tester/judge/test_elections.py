@@ -9,20 +9,24 @@ import pytest
 from labrpc.codec import Record
 from labrpc.errors import InvariantViolation
 from labrpc.journal import Dropped, Sent
-from tester.judge.elections import RaftInvariants
+from labrpc.verdict import Verdict
+from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_LEADER, ONE_VOTE, TRUE_ROLE, Elections
+from tester.judge.progress import LEADER_IN_TIME
+from tester.judge.saved_first import OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED, TermsSaved, VotesSaved
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
 from tests.harness.tester.judge.wire import RaftWire
+from tests.harness.verdicts import breaks
 
 
 class Wire(RaftWire):
     """Passes hand-made messages to the rules. With `saved` False, the probe finds that nothing is durable."""
 
     def __init__(self, servers: int = 5, *, saved: bool = True, paper_only: bool = False) -> None:
-        super().__init__()
+        super().__init__(servers)
         self.saved = saved
-        self.rules = RaftInvariants(self, self, servers)  # type: ignore[arg-type]
+        self.rules = self.judge(TermsSaved, VotesSaved, Elections)
         if not paper_only:  # most tests have leaders without the votes that they need
             self.send(0, 1, "vote_in_another_way", term=1)
 
@@ -34,46 +38,51 @@ def test_two_votes_in_one_term_are_named_with_time_and_section():
     wire = Wire()
     first, second = wire.ask_vote(0, 2, 7), wire.ask_vote(4, 2, 7)
     wire.answer_vote(first, 2, 0, 7)
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(ONE_VOTE, 2, term=7):
         wire.answer_vote(second, 2, 4, 7)
-    assert str(caught.value) == "server 2 voted for 0 and for 4 in term 7 (§5.2: at most one vote per term) at 3.214 s"
 
 
 def test_a_candidate_that_votes_for_another_has_voted_twice():
     wire = Wire()
     wire.ask_vote(2, 1, 7)
     request = wire.ask_vote(0, 2, 7)
-    with pytest.raises(InvariantViolation, match="server 2 voted for 2 and for 0 in term 7"):
+    with breaks(ONE_VOTE, 2, term=7):
         wire.answer_vote(request, 2, 0, 7)
+
+
+def test_a_verdict_in_a_group_names_its_hosts_and_events():
+    wire = RaftWire(3, group="2")
+    wire.judge(Elections)
+    wire.answer_vote(wire.ask_vote(0, 1, 7), 1, 0, 7)
+    with breaks(ONE_VOTE, "2.1", term=7, group="2", events=(2, 4)):
+        wire.answer_vote(wire.ask_vote(2, 1, 7), 1, 2, 7)
 
 
 def test_two_leaders_of_one_term_are_named():
     wire = Wire()
     wire.heartbeat(0, 1, 3)
-    with pytest.raises(
-        InvariantViolation, match=r"servers 0 and 4 both lead term 3 \(§5.2: at most one leader per term\)"
-    ):
+    with breaks(ONE_LEADER, 4, 0, term=3):
         wire.heartbeat(4, 1, 3)
 
 
 def test_a_restarted_server_below_a_term_it_had_sent_is_named():
     wire = Wire()
     wire.heartbeat(1, 0, 5, incarnation=1)
-    with pytest.raises(InvariantViolation, match="server 1 came back from its crash in term 4, but had sent term 5"):
+    with breaks(TERM_SAVED, 1, term=5):
         wire.heartbeat(1, 0, 4, incarnation=2)
 
 
 def test_a_vote_that_is_not_durable_when_answered_is_named():
     wire = Wire(saved=False)
     request = wire.ask_vote(0, 2, 7)
-    with pytest.raises(InvariantViolation, match="server 2 answered before it had saved"):
+    with breaks(VOTE_SAVED, 2, term=7):
         wire.answer_vote(request, 2, 0, 7)
 
 
 def test_a_leader_that_has_not_saved_its_own_vote_is_named():
     wire = Wire(saved=False)
     wire.ask_vote(0, 1, 7)
-    with pytest.raises(InvariantViolation, match="server 0 leads term 7 without having saved its vote for itself"):
+    with breaks(OWN_VOTE_SAVED, 0, term=7):
         wire.heartbeat(0, 1, 7)
 
 
@@ -81,12 +90,12 @@ def test_a_leader_without_a_majority_is_named():
     wire = Wire(paper_only=True)
     wire.answer_vote(wire.ask_vote(0, 1, 7), 1, 0, 7)
     wire.answer_vote(wire.ask_vote(0, 2, 7), 2, 0, 7, granted=False)
-    with pytest.raises(InvariantViolation, match=r"server 0 leads term 7 with 2 of 5 votes \(§5\.2"):
+    with breaks(MAJORITY, 0, term=7):
         wire.heartbeat(0, 1, 7)
 
 
 def test_a_leader_that_asked_nobody_is_named():
-    with pytest.raises(InvariantViolation, match=r"server 0 leads term 7 with 1 of 3 votes"):
+    with breaks(MAJORITY, 0, term=7):
         Wire(3, paper_only=True).heartbeat(0, 1, 7)
 
 
@@ -111,7 +120,7 @@ def test_a_vote_that_came_after_a_denial_of_the_same_request_does_not_count():
     request = wire.ask_vote(0, 1, 7)
     wire.deliver(wire.answer_vote(request, 1, 0, 7, granted=False))
     wire.answer_vote(request, 1, 0, 7)
-    with pytest.raises(InvariantViolation, match="server 0 leads term 7 with 1 of 3 votes"):
+    with breaks(MAJORITY, 0, term=7):
         wire.heartbeat(0, 1, 7)
 
 
@@ -121,12 +130,8 @@ def test_a_vote_that_came_after_a_denial_of_the_same_request_does_not_count():
 def test_who_says_that_it_leads_anothers_term_is_named():
     wire = Wire()
     wire.heartbeat(0, 1, 3)
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(TRUE_ROLE, 1, 0, term=3):
         wire.rules.on_state("1", 3)
-    assert str(caught.value) == (
-        "server 1 says that it leads term 3, which server 0 leads (does get_state read term and role under one lock?) "
-        "at 3.214 s"
-    )
 
 
 def test_who_says_that_it_leads_without_a_majority_is_named():
@@ -135,12 +140,8 @@ def test_who_says_that_it_leads_without_a_majority_is_named():
     for voter in (1, 2):
         wire.answer_vote(wire.ask_vote(0, voter, 7), voter, 0, 7)
     wire.heartbeat(0, 1, 7)
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(TRUE_ROLE, 0, term=8):
         wire.rules.on_state("0", 8)
-    assert str(caught.value) == (
-        "server 0 says that it leads term 8, with 1 of 5 votes (does get_state read term and role under one lock?) "
-        "at 3.214 s"
-    )
 
 
 def says_that_it_leads_before_it_sends_anything(wire: Wire) -> None:
@@ -222,13 +223,13 @@ def messages_of_another_shape(wire: Wire) -> None:
     wire.send(0, 1, "request_vote", round=3)
     wire.send(0, 1, "append_entries", term="seven")
     wire.send(0, 1, "request_vote", term=3, candidate="zero")
-    wire.rules.observe(Sent(0, 900, 0, "0", 1, "1", "Raft.append_entries", b"\xc1"))
-    wire.rules.observe(Sent(0, 901, 0, "0", 1, "1", "KV.get", b""))
+    wire.observe(Sent(0, 900, 0, "0", 1, "1", "Raft.append_entries", b"\xc1"))
+    wire.observe(Sent(0, 901, 0, "0", 1, "1", "KV.get", b""))
 
 
 def lost_and_late_votes(wire: Wire) -> None:
     lost = wire.ask_vote(0, 2, 7)
-    wire.rules.observe(Dropped(0, lost, "lost"))
+    wire.observe(Dropped(0, lost, "lost"))
     vote = wire.answer_vote(wire.ask_vote(0, 3, 7), 3, 0, 7)
     wire.deliver(vote)
 
@@ -283,10 +284,10 @@ def elect(solution: Path | None, seed: int, servers: str = "threads") -> None:
 @pytest.mark.slow
 def test_a_raft_that_calls_nobody_is_told_what_comes_next(tmp_path):
     silent = changed_reference(tmp_path / "silent", 'self._spawn("election timer", self._election_timer)', "pass")
-    with pytest.raises(AssertionError, match=r"no leader among servers 0, 1, 2, 3 and 4 .*; no server has called"):
+    with breaks(LEADER_IN_TIME, overdue=True):
         elect(silent, 1)
     deaf = changed_reference(tmp_path / "deaf", "reply.vote_granted", "False and reply.vote_granted")
-    with pytest.raises(AssertionError, match=r"no leader among servers 0, 1, 2, 3 and 4 within 10 rounds of 0.5 s$"):
+    with breaks(LEADER_IN_TIME, overdue=False):
         elect(deaf, 1)
 
 
@@ -305,9 +306,9 @@ def test_answering_while_the_disk_still_writes_is_caught(tmp_path):
         try:
             elect(solution, seed)
         except InvariantViolation as violation:
-            caught.append(str(violation))
+            caught.append(Verdict.of(violation))
     assert len(caught) >= 3, "two of three seeds have a disk that takes time"
-    assert [verdict for verdict in caught if "saved" not in verdict] == []
+    assert [verdict for verdict in caught if not verdict.breaks(TERM_SAVED, VOTE_SAVED, OWN_VOTE_SAVED)] == []
 
 
 @pytest.mark.slow
@@ -325,10 +326,10 @@ def test_a_raft_that_never_saves_is_good_enough_until_part_2c(tmp_path, seed):
 @pytest.mark.parametrize(
     ("mutant", "expected"),
     [
-        ("double-vote", "at most one vote per term"),
-        ("vote-not-saved", "answered before it had saved"),
-        ("candidacy-not-saved", "without having saved its vote for itself"),
-        ("leader-by-plurality", "by the votes of a majority"),
+        ("double-vote", ONE_VOTE),
+        ("vote-not-saved", VOTE_SAVED),
+        ("candidacy-not-saved", OWN_VOTE_SAVED),
+        ("leader-by-plurality", MAJORITY),
     ],
 )
 def test_mutants_are_caught_by_name(tmp_path, world, mutant, expected):
@@ -347,10 +348,10 @@ def test_mutants_are_caught_by_name(tmp_path, world, mutant, expected):
                     cluster.network.connect(server)
                 cluster.one_leader()
         except AssertionError as error:
-            verdicts.add(str(error))
+            verdicts.add(Verdict.of(error).rule)
         finally:
             run.close()
-    assert any(expected in verdict for verdict in verdicts), verdicts
+    assert expected.name in verdicts
 
 
 def test_probing_leaves_no_trace_in_the_run(monkeypatch):
@@ -387,7 +388,7 @@ def test_a_leader_that_comes_back_and_votes_for_another_in_its_term_has_voted_tw
     wire.ask_vote(2, 1, 7)
     wire.heartbeat(2, 1, 7)
     request = wire.ask_vote(0, 2, 7)
-    with pytest.raises(InvariantViolation, match="server 2 voted for 2 and for 0 in term 7"):
+    with breaks(ONE_VOTE, 2, term=7):
         wire.answer_vote(request, 2, 0, 7, incarnation=2)
 
 
@@ -395,7 +396,7 @@ def test_who_has_voted_for_another_does_not_stand_in_that_term_after_a_crash():
     wire = Wire()
     request = wire.ask_vote(0, 2, 7)
     wire.answer_vote(request, 2, 0, 7)
-    with pytest.raises(InvariantViolation, match="server 2 voted for 0 and for 2 in term 7"):
+    with breaks(ONE_VOTE, 2, term=7):
         wire.ask_vote(2, 1, 7, incarnation=2)
 
 
@@ -403,7 +404,7 @@ def test_a_server_that_asks_for_votes_in_a_term_below_the_one_it_answered_in_has
     wire = Wire()
     request = wire.ask_vote(0, 2, 7)
     wire.answer_vote(request, 2, 0, 7)
-    with pytest.raises(InvariantViolation, match="server 2 came back from its crash in term 6, but had sent term 7"):
+    with breaks(TERM_SAVED, 2, term=7):
         wire.ask_vote(2, 1, 6, incarnation=2)
 
 
@@ -413,5 +414,5 @@ def test_a_leader_gives_each_command_an_index_of_its_own():
     wire.heartbeat(1, 0, 4)
     for term, index in ((3, 7), (3, 8), (4, 8)):
         wire.rules.on_start("1", term, index)
-    with pytest.raises(InvariantViolation, match=r"server 1 gave two commands .* index 8 of term 4 twice"):
+    with breaks(NEW_INDEX, 1, term=4, index=8):
         wire.rules.on_start("1", 4, 8)

@@ -7,24 +7,23 @@ from typing import Any
 import pytest
 
 from kvraft import GetArgs, PutArgs
-from labrpc.codec import Record, encode
-from labrpc.journal import Applied
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.log_place import log_place
 from tester.porcupine import KvInput, KvOutput, Operation
+from tests.harness.tester.judge.wire import RaftWire
 
 PUT = Operation("c0", KvInput("put", "x", "b", 1), 20, KvOutput("OK"), 30)
 GET = Operation("c0", KvInput("get", "x"), 20, KvOutput("OK", "b", 2), 30)
 
 
-class Applies:
-    """Applies commands at given times, and is the coordinator that tells the time."""
+class Applies(RaftWire):
+    """Applies commands at given times."""
 
     def __init__(self, *commands: tuple[int, Any]) -> None:
-        self.logs = AppliedLogs(self)  # type: ignore[arg-type]
+        super().__init__()
+        self.logs = self.judge(AppliedLogs)
         for index, (self.now, command) in enumerate(commands, start=1):
-            fields = {"command_valid": True, "command": command, "command_index": index}
-            self.logs.observe(Applied(self.now, "0", encode(Record("ApplyMsg", fields))))
+            self.applies(0, command_valid=True, command=command, command_index=index)
 
 
 @pytest.mark.parametrize(

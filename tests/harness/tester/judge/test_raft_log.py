@@ -7,16 +7,18 @@ from typing import Any
 import pytest
 
 from labrpc.codec import Record
-from labrpc.errors import InvariantViolation
+from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
+from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM
+from tester.judge.log_matching import ONE_ENTRY, SAME_PREFIX
+from tester.judge.saved_first import ENTRIES_SAVED
 from tests.harness.tester.judge.log_wire import LogWire as Wire
+from tests.harness.verdicts import breaks
 
 
 def test_two_entries_at_one_index_of_one_term_are_named():
     wire = Wire()
     wire.append(0, 3, (0, 0), (3, "a"))
-    with pytest.raises(
-        InvariantViolation, match=r"servers 0 and 1 sent different entries for index 1 of term 3 \(§5.3"
-    ):
+    with breaks(ONE_ENTRY, 1, 0, term=3, index=1):
         wire.append(1, 4, (0, 0), (3, "b"), (4, "c"))
 
 
@@ -34,10 +36,7 @@ def rejected(wire: Wire, *, delivered: bool = True, term: int = 3) -> None:
 
 
 def test_a_follower_that_has_lost_what_it_acknowledged_is_named():
-    expected = (
-        r"server 1 rejected entries that follow index 5 in term 3, though .* up to index 5 in that term \(Fig\. 2"
-    )
-    with pytest.raises(InvariantViolation, match=expected):
+    with breaks(KEEPS_ACKNOWLEDGED, 1, term=3, index=5):
         rejected(Wire())
 
 
@@ -45,7 +44,7 @@ def test_a_server_that_rejects_the_leader_of_its_own_term_is_named():
     """§5.2: a candidate that hears from the leader of its term returns to follower state."""
     wire = Wire()
     heartbeat = wire.append(0, 3, (0, 0), target=1)
-    with pytest.raises(InvariantViolation, match=r"server 1 rejected what follows index 0, .* term 3.*\(§5\.2"):
+    with breaks(FOLLOWS, 1, term=3):
         wire.send(1, 0, "append_entries", heartbeat, term=3, success=False)
 
 
@@ -79,9 +78,7 @@ def test_a_follower_may_reject_what_follows_an_entry_that_it_may_have_compacted(
 def test_logs_that_agree_at_an_entry_but_not_before_it_are_named():
     wire = Wire()
     wire.append(0, 3, (4, 2), (3, "a"))
-    with pytest.raises(
-        InvariantViolation, match="sent the entry at index 5 of term 3, but with terms 2 and 1 for the entry before it"
-    ):
+    with breaks(SAME_PREFIX, 1, 0, term=3, index=5):
         wire.append(1, 4, (4, 1), (3, "a"))
 
 
@@ -92,26 +89,22 @@ def test_an_entry_that_its_leader_changed_is_named_among_those_it_sends_again(ch
     wire.append(0, 3, (4, 2), *entries)
     wire.append(0, 3, (4, 2), *entries, target=8)
     entries[changed] = (3, "z")
-    with pytest.raises(InvariantViolation, match=f"different entries for index {5 + changed} of term 3"):
+    with breaks(ONE_ENTRY, 0, term=3):
         wire.append(0, 3, (4, 2), *entries, (3, "d"))
 
 
 def test_entries_sent_again_after_another_entry_are_named():
     wire = Wire()
     wire.append(0, 3, (4, 2), (3, "a"), (3, "b"))
-    with pytest.raises(
-        InvariantViolation, match="server 0 twice sent the entry at index 5 of term 3, but with terms 2 and 1"
-    ):
+    with breaks(SAME_PREFIX, 0, term=3, index=5):
         wire.append(0, 3, (4, 1), (3, "a"), (3, "b"))
 
 
 def test_applying_what_no_majority_has_is_named_with_time():
     wire = Wire()
     wire.replicate(0, 1, (0, 0), (1, "a"), to=[1])
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(ON_A_MAJORITY, 0, index=1):
         wire.apply(0, 1)
-    assert "server 0 applied index 1, but no majority has acknowledged more than index 0" in str(caught.value)
-    assert str(caught.value).endswith("at 3.214 s")
 
 
 def test_of_two_answers_to_a_duplicated_append_only_the_first_to_arrive_counts():
@@ -122,7 +115,7 @@ def test_of_two_answers_to_a_duplicated_append_only_the_first_to_arrive_counts()
     rejection = wire.send(1, 0, "append_entries", request, term=1, success=False)
     wire.deliver(rejection)
     wire.accept(request, 1, 1)
-    with pytest.raises(InvariantViolation, match="applied index 2, but no majority has acknowledged more than index 1"):
+    with breaks(ON_A_MAJORITY, 0, index=2):
         wire.apply(0, 2)
 
 
@@ -130,7 +123,7 @@ def test_figure_8_an_older_entry_committed_by_counting_is_named():
     wire = Wire()
     wire.replicate(0, 2, (1, 1), (2, "b"), to=[1])  # (a): index 2, term 2, on servers 0 and 1
     wire.replicate(0, 4, (1, 1), (2, "b"), to=[1, 2])  # (c): server 0 leads term 4 and brings it to a majority
-    with pytest.raises(InvariantViolation, match=r"on a majority, but under no leader .* \(§5\.4\.2, Figure 8"):
+    with breaks(OWN_TERM, 0, index=2):
         wire.apply(0, 2)
 
 
@@ -145,9 +138,7 @@ def test_figure_8_with_an_entry_of_its_own_term_it_may_be_applied():
 
 def test_acknowledged_entries_that_are_not_durable_are_named():
     wire = Wire(saved=False)
-    with pytest.raises(
-        InvariantViolation, match="server 1 answered before it had saved all: it acknowledged entries up to"
-    ):
+    with breaks(ENTRIES_SAVED, 1, term=1, index=1):
         wire.replicate(0, 1, (0, 0), (1, "a"), to=[1])
 
 
@@ -257,7 +248,7 @@ def test_a_server_may_keep_entries_that_it_has_refused():
 def test_refused_entries_that_no_disk_shows_do_not_count(has_disks):
     wire = refused_by_one_of_a_majority(Wire(has_disks=has_disks))
     wire.holders = {0, 2}
-    with pytest.raises(InvariantViolation, match="applied index 2, but no majority has acknowledged"):
+    with breaks(ON_A_MAJORITY, 0, index=2):
         wire.apply(0, 2)
 
 
@@ -265,7 +256,7 @@ def test_refused_entries_do_not_count_if_a_later_leader_may_have_brought_them():
     wire = refused_by_one_of_a_majority(Wire())
     wire.deliver(wire.append(2, 3, (1, 1), (1, "b"), target=1))
     wire.holders = {0, 1, 2}
-    with pytest.raises(InvariantViolation, match="applied index 2, but no majority has acknowledged"):
+    with breaks(ON_A_MAJORITY, 2, index=2):
         wire.apply(2, 2)
 
 
@@ -275,7 +266,7 @@ def test_without_disks_a_raft_with_fields_of_its_own_is_judged_by_what_has_reach
         wire.accept(wire.append(0, 1, (0, 0), (1, "a"), target=follower), follower, 1, answers=70 + follower)
     wire.apply(0, 1)
     wire.accept(wire.append(0, 1, (1, 1), (1, "b"), target=1), 1, 1, answers=73)
-    with pytest.raises(InvariantViolation, match="applied index 2, but no leader has brought it to a majority"):
+    with breaks(ON_A_MAJORITY, 0, index=2):
         wire.apply(0, 2)
 
 
@@ -286,7 +277,7 @@ def test_a_number_in_a_reply_is_no_acknowledgement():
     for follower, number in ((1, 72), (2, 73)):
         wire.accept(wire.append(0, 4, (1, 1), (2, "b"), target=follower), follower, 4, answers=number)
     wire.holders = {0, 1, 2}
-    with pytest.raises(InvariantViolation, match=r"on a majority, but under no leader .* \(§5\.4\.2, Figure 8"):
+    with breaks(OWN_TERM, 0, index=2):
         wire.apply(0, 2)
 
 
@@ -302,7 +293,7 @@ def test_what_a_leader_has_sent_stays_known_while_it_repairs_another_log():
 def test_a_server_that_hides_its_newer_term_is_named():
     wire = Wire()
     wire.accept(wire.deliver(wire.append(2, 2, (0, 0), target=1)), 1, 2)
-    with pytest.raises(InvariantViolation, match="said that it is in that term, but it is in term 2"):
+    with breaks(TELLS_ITS_TERM, 1, term=1):
         wire.refuse(wire.append(0, 1, (0, 0), target=1), 1, 1)
 
 
@@ -325,7 +316,7 @@ def test_who_applies_what_few_disks_have_is_named():
     arrives(wire, [1, 2], (1, "a"))
     wire.accept(wire.append(0, 1, (0, 0), (1, "a"), target=1), 1, 1, answers=71)
     wire.holders = {0, 1}
-    with pytest.raises(InvariantViolation, match="index 1, but of 5 servers only the disks of servers 0, 1 have it"):
+    with breaks(ON_A_MAJORITY, 0, index=1):
         wire.apply(0, 1)
 
 
@@ -351,7 +342,7 @@ def test_entries_may_be_a_tuple():
     wire = Wire()
     entry = Record("LogEntry", {"term": 1, "command": "a"})
     wire.send(0, 1, "append_entries", term=1, prev_log_index=0, prev_log_term=0, entries=(entry,))
-    with pytest.raises(InvariantViolation, match="applied index 1, but no majority"):
+    with breaks(ON_A_MAJORITY, 0, index=1):
         wire.apply(0, 1)
 
 
@@ -404,12 +395,12 @@ def test_a_single_server_is_not_judged_by_acknowledgements():
 
 def test_the_best_log_is_the_one_with_the_newest_last_entry():
     wire = Wire()
-    assert wire.rules.best_log([0, 1, 2]) is None
+    assert wire.logs.best_log([0, 1, 2]) is None
     wire.replicate(0, 3, (0, 0), (1, "a"), (1, "b"), (3, "c"), to=[1])
-    assert wire.rules.best_log([1, 2]) == 1
-    assert wire.rules.best_log([0, 1, 2]) is None, "0 and 1 have the same log"
+    assert wire.logs.best_log([1, 2]) == 1
+    assert wire.logs.best_log([0, 1, 2]) is None, "0 and 1 have the same log"
     wire.replicate(2, 4, (1, 1), (4, "d"), to=[3])
-    assert wire.rules.best_log([0, 1, 2]) == 2, "a newer entry beats a longer log (§5.4.1)"
+    assert wire.logs.best_log([0, 1, 2]) == 2, "a newer entry beats a longer log (§5.4.1)"
 
 
 @pytest.mark.parametrize("nothing", [0, -1, None, [], ""])
@@ -427,19 +418,16 @@ def test_a_leader_that_does_not_learn_from_refusals_is_named():
     wire = Wire()
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])
     for _ in range(10):
-        assert wire.rules.why_not_applied(3, [2]) == ""
+        assert wire.following.refused_in_a_row("2") is None
         wire.refuse(wire.append(0, 1, (3, 1), target=2), 2, 1)
-    assert wire.rules.why_not_applied(3, [2]) == (
-        "server 0 has sent server 2 what follows index 3 10 times in a row, and it was refused each time: does "
-        "next_index go back? (§5.3)"
-    )
+    assert wire.following.refused_in_a_row("2") == ("0", 3, 10)
+    wire.replicate(0, 1, (0, 0), (1, 0), to=[2])
+    assert wire.following.refused_in_a_row("2") is None
 
 
-def test_a_majority_that_nobody_hears_of_is_told():
-    wire = Wire()
-    wire.replicate(0, 1, (0, 0), (1, "a"), to=[1, 2])
-    assert wire.rules.why_not_applied(1, [0, 1, 2, 3, 4]) == (
-        "a majority has acknowledged it: does the leader raise its commit_index? (§5.3, §5.4.2)"
-    )
-    assert wire.rules.why_not_applied(1, [3, 4]) == ""
-    assert wire.rules.why_not_applied(2, [0, 1, 2, 3, 4]) == ""
+def test_a_refused_append_that_arrives_again_may_have_been_taken():
+    wire = Wire(3, has_disks=False)
+    request = wire.append(0, 1, (0, 0), (1, "a"), target=1)
+    wire.deliver(wire.answer_append(wire.deliver(request), 1, 0, 2, success=False))
+    wire.deliver(request)
+    wire.apply(0, 1, "a")

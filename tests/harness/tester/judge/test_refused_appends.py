@@ -4,27 +4,24 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.errors import InvariantViolation
+from tester.judge.commitment import COMMIT_AFTER_CHECK
+from tester.judge.following import CONSISTENCY_CHECK, KEEPS_ITS_LOG
 from tests.harness.tester.judge.log_wire import LogWire as Wire
+from tests.harness.verdicts import breaks
 
 
 def test_who_cuts_its_log_when_it_refuses_an_append_is_named():
     """It has indices 1 to 3. A new leader, whose log is longer, begins with what follows index 5."""
     wire = Wire()
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(KEEPS_ITS_LOG, 1, index=3):
         wire.refuse(wire.append(2, 2, (5, 1), target=1), 1, 2)
-    assert str(caught.value) == (
-        "server 1 refused what follows index 5, since it lacks index 3, which it had sent or acknowledged before: does "
-        "it take all entries of a message, and cut its log only where an entry conflicts? (Fig. 2, AppendEntries "
-        "receiver 3 and 4) at 3.214 s"
-    )
 
 
 def test_who_cuts_more_than_the_entry_that_conflicts_is_named():
     wire = Wire()
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])
-    with pytest.raises(InvariantViolation, match="refused what follows index 3, since it lacks index 2"):
+    with breaks(KEEPS_ITS_LOG, 1, index=2):
         wire.refuse(wire.append(2, 4, (3, 3), target=1), 1, 4)
 
 
@@ -124,12 +121,8 @@ def test_who_accepts_what_does_not_follow_its_log_is_named():
     """Its index 3 is of term 1, and the new leader's is of term 2."""
     wire = Wire()
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])
-    with pytest.raises(InvariantViolation) as caught:
+    with breaks(CONSISTENCY_CHECK, 1, term=3, index=3):
         wire.accept(wire.append(2, 3, (3, 2), target=1), 1, 3)
-    assert str(caught.value) == (
-        "server 1 accepted an append from the leader of term 3 that follows index 3 of term 2, though its own index 3 "
-        "is of term 1 (Fig. 2, AppendEntries receiver 2) at 3.214 s"
-    )
 
 
 def test_who_answers_the_message_with_the_entry_later_is_not_accused():
@@ -145,9 +138,7 @@ def test_who_believes_such_an_append_and_applies_its_own_entry_is_named():
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])
     fields = {"term": 3, "prev_log_index": 3, "prev_log_term": 2, "entries": [], "leader_commit": 3}
     wire.deliver(wire.send(2, 1, "append_entries", **fields))
-    with pytest.raises(
-        InvariantViolation, match="server 1 applied index 3 because of leader_commit in an append of term 3 that it"
-    ):
+    with breaks(COMMIT_AFTER_CHECK, 1, term=3, index=3):
         wire.apply(1, 3)
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from labrpc.codec import Record, encode
-from labrpc.journal import Delivered, Sent
+from labrpc.journal import Applied, Delivered, Journal, Sent
+from tester.judge.raft_check import RaftGroup
 
 __all__ = ["MS", "RaftWire"]
 
@@ -14,16 +15,27 @@ MS = 1_000_000
 
 
 class RaftWire:
-    """Passes messages to `rules`, and is the coordinator that they report a violation to.
+    """Passes messages to the checks that `judge` is given. It stands in for the coordinator and for the probe.
 
     Each message is sent at the time `now`, in ns. Its number is the result of the method that sends it.
     """
 
-    rules: Any
-
-    def __init__(self) -> None:
+    def __init__(self, servers: int = 5, group: str = "") -> None:
         self.now = 3_214_000_000
         self.count = 0
+        self.warnings: list[str] = []
+        self.journal = Journal()
+        self.observe = self.journal.append
+        self.group = RaftGroup(self, self, servers, group)  # type: ignore[arg-type]
+
+    def judge(self, *kinds: Any, **options: Any) -> Any:
+        """Makes a check of each kind listen; returns the last."""
+        checks = [kind(self.group, **options) for kind in kinds]
+        self.group.trace.listen(checks)
+        return checks[-1]
+
+    def applies(self, server: int | str, **fields: Any) -> None:
+        self.observe(Applied(self.now, str(server), encode(Record("ApplyMsg", fields))))
 
     def fail(self, error: BaseException) -> None:
         raise error
@@ -32,15 +44,16 @@ class RaftWire:
         self, source: int, target: int, method: str, reply_to: int = 0, incarnation: int = 1, **fields: Any
     ) -> int:
         self.count += 1
+        source_name, target_name = (f"{self.group.prefix}{each}" for each in (source, target))
         payload = encode(Record("Message", fields))
-        self.rules.observe(
-            Sent(self.now, self.count, reply_to, str(source), incarnation, str(target), f"Raft.{method}", payload)
+        self.observe(
+            Sent(self.now, self.count, reply_to, source_name, incarnation, target_name, f"Raft.{method}", payload)
         )
         return self.count
 
     def deliver(self, message: int) -> int:
         """`message` arrives."""
-        self.rules.observe(Delivered(self.now, message))
+        self.observe(Delivered(self.now, message))
         return message
 
     def ask_vote(self, source: int, target: int, term: int, incarnation: int = 1, **more: Any) -> int:

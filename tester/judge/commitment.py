@@ -1,0 +1,127 @@
+"""A server applies only committed entries: a majority has them, or a later entry, from the leader that made it.
+
+Commitment is judged by what servers apply, because the commit index in a message may rightly be old. The rule does not
+wait for the replies, because a correct Raft need not: in a cluster of three, a follower and its leader are a majority.
+So a leader that commits without any reply is caught only in runs where it applies the entry before a majority has it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import islice
+
+from labrpc.verdict import Rule
+from tester.judge.raft_check import Check
+from tester.trace.payload_decoding import ApplyMsg
+
+__all__ = ["COMMIT_AFTER_CHECK", "ON_A_MAJORITY", "OWN_TERM", "Commitment"]
+
+ON_A_MAJORITY = Rule("on-a-majority", "An entry is applied only when a majority has it.", "§5.3")
+"""Facts: `acknowledged`, the highest index on a majority, if the replies tell it."""
+OWN_TERM = Rule("own-term", "Entries of older terms are not committed by counting replicas.", "§5.4.2, Figure 8")
+COMMIT_AFTER_CHECK = Rule(
+    "commit-after-check", "A refused append commits nothing.", "Fig. 2, AppendEntries receiver 2 and 5"
+)
+
+
+class Commitment(Check):
+    """Checks what servers apply. Where the paper's fields leave a doubt, it asks the disks who has the entry."""
+
+    reads_logs = True
+
+    def on_apply(self, server: str, message: ApplyMsg) -> None:
+        index, logs = message.index, self.logs
+        if index is None or not logs.terms:
+            return
+        if not message.is_snapshot:
+            self._check_why_applied(server, index)
+        if index <= logs.committed or self._is_committed(index):
+            return
+        applied = f"server {server} applied index {index}"
+        when = "(§5.3: an entry is committed once a majority has it)"
+        if logs.has_own_fields and not self.probe.has_saved_any():
+            text = (
+                f"{applied}, but no leader has brought it to a majority together with an entry of its own term "
+                "(§5.3, §5.4.2: only then is an entry committed)"
+            )
+            self.fail(ON_A_MAJORITY, text, server, index=index)
+            return
+        holders = self._holders_of(index) if logs.has_own_fields else []
+        if index <= logs.on_majority or len(holders) > self.size // 2:
+            text = (
+                f"{applied}, which is on a majority, but under no leader that has an entry of its own term there "
+                "(§5.4.2, Figure 8: entries of older terms are not committed by counting)"
+            )
+            self.fail(OWN_TERM, text, server, index=index)
+        elif logs.has_own_fields:
+            having = f"only the disks of servers {', '.join(holders)} have it" if holders else "no disk has it"
+            self.fail(ON_A_MAJORITY, f"{applied}, but of {self.size} servers {having} {when}", server, index=index)
+        else:
+            text = f"{applied}, but no majority has acknowledged more than index {logs.on_majority} {when}"
+            self.fail(ON_A_MAJORITY, text, server, index=index, acknowledged=logs.on_majority)
+
+    def _check_why_applied(self, server: str, index: int) -> None:
+        """An append that a server must refuse tells it nothing about what is committed in its own log."""
+        logs = self.logs
+        for append in logs.unanswered_by(server):
+            previous = append.previous
+            if previous < index or append.commit < index:
+                continue
+            leaders = logs.term_at(append.term, index) if previous > index else append.previous_term
+            if (
+                leaders
+                and logs.contradicts(server, index, leaders, append)
+                and logs.contradicts(server, previous, append.previous_term, append)
+            ):
+                text = (
+                    f"server {server} applied index {index} because of leader_commit in an append of term "
+                    f"{append.term} that it must refuse: the append follows index {previous} of term "
+                    f"{append.previous_term}, but its own index {previous} is of another term (Fig. 2, AppendEntries "
+                    "receiver 2 comes before 5)"
+                )
+                self.fail(COMMIT_AFTER_CHECK, text, server, term=append.term, index=index, earlier=append.message.order)
+
+    def _is_committed(self, index: int) -> bool:
+        """Whether the disks show that `index` is committed. Called when the acknowledgements do not show it.
+
+        It is if a majority has an entry at that index or later from the leader that made the entry (§5.4.2). Whether an
+        entry is on a disk is asked of a throwaway server. That it came from that leader is seen on the wire. A Raft
+        that saves nothing yet has no disks to ask, so a server is assumed to have the entries that reached it, unless
+        it refused them.
+        """
+        half = self.size // 2
+        for term, leadership in sorted(self.logs.terms.items(), reverse=True):
+            first = max(index, leadership.first_own_index)
+            if first > leadership.last_sent:
+                continue
+            received = dict(leadership.received)
+            for append in self.logs.unanswered.values():
+                if append.term == term:
+                    received[append.message.target] = max(append.last, received.get(append.message.target, 0))
+            received[leadership.leader] = leadership.last_sent
+            ends = sorted(received.values(), reverse=True)
+            if len(ends) > half and ends[half] >= first:
+                for entry in dict.fromkeys((ends[half], int(first))):
+                    if self._commits([server for server, last in received.items() if last >= entry], entry, term):
+                        return True
+            # A server may keep entries that it refused. They came from this leader if no later one has reached it.
+            reached = {server for server, last in received.items() if last >= first}
+            following = {name for name, server in self.servers.items() if server.leaders_term == term} - reached
+            servers = sorted(reached | following)
+            if following and self.probe.has_saved_any() and self._commits(servers, int(first), term):
+                return True
+        return False
+
+    def _commits(self, servers: Sequence[str], index: int, term: int) -> bool:
+        """Whether a majority among `servers` has the entry of `term` at `index`. If so, records it as committed."""
+        majority = self.size // 2 + 1
+        holders = (server for server in servers if self.holds(server, index, term))
+        if len(list(islice(holders, majority))) < majority:
+            return False
+        self.logs.committed = max(self.logs.committed, index)
+        return True
+
+    def _holders_of(self, index: int) -> list[str]:
+        """The servers that have an entry at `index` on their disks, whoever has led them."""
+        terms = [term for known, term in self.logs.entries if known == index]
+        return [str(n) for n in range(self.size) if any(self.holds(str(n), index, term) for term in terms)]

@@ -1,0 +1,129 @@
+"""A follower takes the entries that fit its log, refuses the others, and keeps what it has acknowledged."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from labrpc.verdict import Rule
+from tester.judge.raft_check import Check, RaftGroup
+from tester.trace.raft_exchanges import Append
+from tester.trace.run_elements import Message
+
+__all__ = ["CONSISTENCY_CHECK", "FOLLOWS", "KEEPS_ACKNOWLEDGED", "KEEPS_ITS_LOG", "TELLS_ITS_TERM", "Following"]
+
+_RECEIVER = "Fig. 2, AppendEntries receiver"
+CONSISTENCY_CHECK = Rule("consistency-check", "A follower takes only what follows an entry it has.", f"{_RECEIVER} 2")
+FOLLOWS = Rule("follows", "A server accepts what the leader of its term sends from the start of the log.", "§5.2")
+TELLS_ITS_TERM = Rule("tells-its-term", "A server refuses an old leader with its own, newer term.", "Fig. 2")
+KEEPS_ITS_LOG = Rule("keeps-its-log", "A log is cut only where an entry conflicts.", f"{_RECEIVER} 3 and 4")
+KEEPS_ACKNOWLEDGED = Rule("keeps-acknowledged", "Acknowledged entries stay for the rest of the term.", f"{_RECEIVER} 3")
+
+_MANY_REFUSALS = 10
+"""A leader that repeats a refused request this many times in a row is not learning from the refusals."""
+
+
+class Following(Check):
+    """Checks the replies that have the term of their append."""
+
+    reads_logs = True
+
+    def __init__(self, group: RaftGroup) -> None:
+        super().__init__(group)
+        self._refusals: Counter[str] = Counter()
+        """server -> how often it has refused entries that follow others of its log."""
+        self._in_a_row: dict[str, tuple[str, int, int]] = {}
+        """server -> (a leader, the index after which it sent something, how often in a row the server refused that)."""
+
+    def refused_in_a_row(self, server: str) -> tuple[str, int, int] | None:
+        """(leader, index, times) if `server` has refused many times in a row what follows that index."""
+        found = self._in_a_row.get(server)
+        return found if found is not None and found[2] >= _MANY_REFUSALS else None
+
+    def on_append_reply(self, append: Append, reply: Message) -> None:
+        """A server with several locks may enter a newer term after it has read its term and before it looks at its log.
+
+        Then it rightly refuses any entries, and the old term in its answer does no harm. So such a refusal is allowed
+        from a server that has heard of a newer term.
+
+        There is one exception: the append is at the start of the log, and the server had answered a leader in the newer
+        term before the append arrived. Then the reply must carry the newer term.
+        """
+        server = reply.source
+        if append.reply_term != append.term:
+            return
+        before = self._in_a_row.pop(server, ("", 0, 0))
+        if append.accepted:
+            self._check_consistent(server, append)
+            return
+        times = before[2] + 1 if before[:2] == (reply.target, append.previous) else 1
+        self._in_a_row[server] = reply.target, append.previous, times
+        may_have_left_term = self.servers[server].heard > append.term
+        if not may_have_left_term or reply.reply_to in self.logs.outdated:
+            self._check_follows(server, append)
+        self._check_not_cut(server, append)
+        if not may_have_left_term:
+            self._check_kept(server, append)
+
+    def _check_consistent(self, server: str, append: Append) -> None:
+        end, previous = self.logs.ends[server], append.previous
+        is_known = end.incarnation == self.servers[server].incarnation
+        if not is_known or not self.logs.contradicts(server, previous, append.previous_term, append):
+            return
+        if not self.probe.has_saved_any() or not self.holds(server, previous, append.previous_term):
+            text = (
+                f"server {server} accepted an append from the leader of term {append.term} that follows index "
+                f"{previous} of term {append.previous_term}, though its own index {previous} is of term "
+                f"{self.logs.term_at(end.leaders_term, previous)} ({_RECEIVER} 2)"
+            )
+            self.fail(CONSISTENCY_CHECK, text, server, term=append.term, index=previous)
+
+    def _check_follows(self, server: str, append: Append) -> None:
+        """All logs agree at index 0. Only an append with an old term may be rejected there."""
+        if append.is_snapshot or append.previous or self.logs.compacted[server]:
+            return
+        newer = self.servers[server].heard
+        if newer > append.term:
+            text = (
+                f"server {server} refused an append of term {append.term} and said that it is in that term, but it is "
+                f"in term {newer}: an old leader learns from the answer that it must step down (Fig. 2, AppendEntries "
+                "results: currentTerm, for leader to update itself)"
+            )
+            self.fail(TELLS_ITS_TERM, text, server, term=append.term)
+        else:
+            text = (
+                f"server {server} rejected what follows index 0, where all logs agree, from the leader of term "
+                f"{append.term}, which is its own term (§5.2: a server must follow the leader of its term)"
+            )
+            self.fail(FOLLOWS, text, server, term=append.term)
+
+    def _check_not_cut(self, server: str, append: Append) -> None:
+        """A server that refuses an append keeps its log up to where the append begins: nothing contradicts that part.
+
+        It is asked for the last entry there that it is known to have, after its refusals number 1, 2, 4, 8, …
+        """
+        incarnation, leaders_term, term, index = self.logs.ends[server]
+        if incarnation != self.servers[server].incarnation or self.logs.may_be_cut(server):
+            return
+        if index >= append.previous:
+            index, term = append.previous - 1, self.logs.term_at(leaders_term, append.previous - 1)
+        if index <= self.logs.compacted[server] or not term:
+            return
+        self._refusals[server] += 1
+        if self._refusals[server].bit_count() == 1 and not self.holds(server, index, term):
+            text = (
+                f"server {server} refused what follows index {append.previous}, since it lacks index {index}, which it "
+                "had sent or acknowledged before: does it take all entries of a message, and cut its log only where an "
+                f"entry conflicts? ({_RECEIVER} 3 and 4)"
+            )
+            self.fail(KEEPS_ITS_LOG, text, server, index=index)
+
+    def _check_kept(self, server: str, append: Append) -> None:
+        """A follower that fails: append 5, 6; append 7, 8; append 5, 6 again cuts off 7, 8; append 9 is rejected."""
+        promised = self.logs.promised.get(append.message.number, 0)
+        if self.logs.compacted[server] < append.previous <= promised:
+            text = (
+                f"server {server} rejected entries that follow index {append.previous} in term {append.term}, though "
+                f"it had acknowledged all up to index {promised} in that term ({_RECEIVER} 3: a log is cut only where "
+                "an entry conflicts)"
+            )
+            self.fail(KEEPS_ACKNOWLEDGED, text, server, term=append.term, index=append.previous)

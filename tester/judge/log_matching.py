@@ -1,0 +1,46 @@
+"""Log Matching, on the entries that leaders send: an index and a term name one entry, and one log before it."""
+
+from __future__ import annotations
+
+from labrpc.verdict import Rule
+from tester.judge.raft_check import Check
+from tester.trace.raft_exchanges import Append
+
+__all__ = ["ONE_ENTRY", "SAME_PREFIX", "TERMS_RISE", "WHY_TERMS_RISE", "LogMatching"]
+
+TERMS_RISE = Rule("terms-rise", "Terms never fall along a log.", "Fig. 2, AppendEntries receiver 3")
+ONE_ENTRY = Rule("one-entry", "A leader makes at most one entry at an index in its term.", "§5.3")
+SAME_PREFIX = Rule("same-prefix", "Logs that agree at an entry agree on all entries before it.", "§5.3")
+
+WHY_TERMS_RISE = (
+    "terms never fall along a log (Fig. 2, AppendEntries receiver 3: an entry that conflicts is deleted with all that "
+    "follow it)"
+)
+
+
+class LogMatching(Check):
+    """Checks each entry against the first that was sent with its index and term."""
+
+    reads_logs = True
+
+    def on_append(self, append: Append) -> None:
+        for index, term, command, before, server in self.logs.news:
+            if term < before:
+                text = f"server {server} sent an entry of term {term} at index {index}, behind one of term {before}"
+                self.fail(TERMS_RISE, f"{text}, but {WHY_TERMS_RISE}", server, term=term, index=index)
+            first = self.logs.entries[index, term]
+            if first.command is not command and first.command != command:
+                who = f"servers {first.sender} and {server}" if first.sender != server else f"server {server}"
+                text = (
+                    f"{who} sent different entries for index {index} of term {term} "
+                    "(§5.3, Log Matching: a leader makes at most one entry at an index in its term)"
+                )
+                self.fail(ONE_ENTRY, text, server, first.sender, term=term, index=index)
+            if first.previous_term != before:
+                who = f"servers {first.sender} and {server}" if first.sender != server else f"server {server} twice"
+                text = (
+                    f"{who} sent the entry at index {index} of term {term}, but with terms {first.previous_term} and "
+                    f"{before} for the entry before it (§5.3, Log Matching: logs that agree at an entry agree on all "
+                    "before it)"
+                )
+                self.fail(SAME_PREFIX, text, server, first.sender, term=term, index=index)

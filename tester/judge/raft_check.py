@@ -1,0 +1,59 @@
+"""What all checks of one Raft share: its trace, the probe of its disks, and the way to end the run."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labrpc.coordinator import Coordinator
+from labrpc.errors import InvariantViolation
+from labrpc.verdict import Rule
+from tester.judge.durability import DurabilityProbe
+from tester.text import seconds
+from tester.trace.raft_trace import Listener, RaftTrace
+
+__all__ = ["Check", "RaftGroup"]
+
+
+class RaftGroup:
+    """One Raft of `size` servers: all servers of a cluster, or those of its group `name`."""
+
+    def __init__(self, coordinator: Coordinator, probe: DurabilityProbe, size: int, name: str = "") -> None:
+        self.coordinator, self.probe, self.size, self.name = coordinator, probe, size, name
+        self.prefix = name and f"{name}."
+        self.trace = RaftTrace(coordinator.journal, size, self.prefix, coordinator.warnings.append)
+
+
+class Check(Listener):
+    """Checks a property on the trace of a Raft. No correct Raft can fail it."""
+
+    def __init__(self, group: RaftGroup) -> None:
+        self._group = group
+        self.trace, self.servers, self.logs = group.trace, group.trace.servers, group.trace.logs
+        self.probe, self.size = group.probe, group.size
+
+    @property
+    def now(self) -> int:
+        """The time of the run, in ns."""
+        return self._group.coordinator.now
+
+    def fail(self, rule: Rule, text: str, *servers: str | int, earlier: int = 0, **fields: Any) -> None:
+        """Ends the run at the latest event. The other arguments are those of `Rule.broken`.
+
+        Args:
+            earlier: the number of an earlier event that the verdict names, too.
+        """
+        group = self._group
+        if group.name:
+            text, fields["group"] = f"in group {group.name}, {text}", group.name
+        hosts = dict.fromkeys(f"{group.prefix}{server}" for server in servers)
+        events = dict.fromkeys(filter(None, (earlier, len(group.coordinator.journal))))
+        verdict = rule.broken(f"{text} at {seconds(self.now)}", *hosts, events=events, **fields)
+        group.coordinator.fail(verdict.error(InvariantViolation))
+
+    def holds(self, server: str, index: int, term: int) -> bool:
+        """Whether the disk of `server` has the entry of `term` at `index`. If it cannot be asked, it is believed to."""
+        latest = self.logs.latest
+        if self.logs.compacted[server] >= index or latest is None or not self.probe.has_saved_any():
+            return True
+        newest = max(each.heard for each in self.servers.values())
+        return self.probe.has_entry(int(server), index, term, latest.message.body, newest) is not False

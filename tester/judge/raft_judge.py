@@ -1,0 +1,51 @@
+"""Puts the checks of one Raft together.
+
+    journal --RaftTrace--> elections, saved_first, log_matching, up_to_date, following, commitment, … --> a verdict
+
+If the code under test uses messages other than the paper's, the rules that read those messages do not apply to it.
+"""
+
+from __future__ import annotations
+
+from labrpc.coordinator import Coordinator
+from labrpc.virtual.step_machine import StepMachines
+from tester.judge.answers import Answers
+from tester.judge.applied_commands import AppliedLogs
+from tester.judge.commitment import Commitment
+from tester.judge.durability import DurabilityProbe
+from tester.judge.election_timers import ElectionTimers
+from tester.judge.elections import Elections
+from tester.judge.following import Following
+from tester.judge.log_matching import LogMatching
+from tester.judge.raft_check import RaftGroup
+from tester.judge.saved_first import EntriesSaved, TermsSaved, VotesSaved
+from tester.judge.up_to_date import UpToDate
+
+__all__ = ["RaftJudge"]
+
+
+class RaftJudge:
+    """Judges the `size` servers of a cluster, or of one of its groups, from now on.
+
+    Args:
+        machines: creates the throwaway servers of the durability probe.
+        opaque_snapshots: see `AppliedLogs`.
+        group: the group's name. Of a group, timers and the terms in answers are not judged.
+    """
+
+    def __init__(
+        self, coordinator: Coordinator, machines: StepMachines, size: int, *, opaque_snapshots: bool, group: str = ""
+    ) -> None:
+        self._probe = DurabilityProbe(machines, coordinator, size, group and f"{group}.")
+        raft = RaftGroup(coordinator, self._probe, size, group)
+        self.trace = raft.trace
+        self.elections, self.following, self.timers = Elections(raft), Following(raft), ElectionTimers(raft)
+        self.applied = AppliedLogs(raft, opaque_snapshots=opaque_snapshots)
+        # If one event breaks several rules, the first check gives the verdict.
+        of_votes = TermsSaved(raft), self.elections, VotesSaved(raft), UpToDate(raft)
+        of_logs = LogMatching(raft), self.following, EntriesSaved(raft), Commitment(raft)
+        self.trace.listen([*of_votes, *of_logs, *(() if group else (self.timers, Answers(raft))), self.applied])
+
+    def close(self) -> None:
+        """Must be called before the run ends."""
+        self._probe.close()

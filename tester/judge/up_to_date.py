@@ -1,0 +1,57 @@
+"""The election restriction: a candidate offers its whole log, and gets no vote from a server with a better one."""
+
+from __future__ import annotations
+
+from labrpc.verdict import Rule
+from tester.judge.log_matching import TERMS_RISE, WHY_TERMS_RISE
+from tester.judge.raft_check import Check
+from tester.trace.known_logs import LogEnd
+from tester.trace.raft_exchanges import Vote
+from tester.trace.run_elements import Message
+
+__all__ = ["OFFERS_ITS_LOG", "UP_TO_DATE", "UpToDate"]
+
+UP_TO_DATE = Rule("up-to-date", "A server votes only for a log at least as up to date as its own.", "§5.4.1")
+OFFERS_ITS_LOG = Rule("offers-its-log", "A candidate offers the last entry of its log.", "§5.4.1")
+
+
+class UpToDate(Check):
+    """Checks what candidates offer against the logs that they and their voters are known to have."""
+
+    reads_logs = True
+
+    def on_vote(self, vote: Vote) -> None:
+        server = vote.message.source
+        end = self._better_log(server, vote)
+        if end is None:
+            return
+        if vote.last_index > end.last_index:
+            text = (
+                f"server {server} has an entry of term {vote.last_term} at index {vote.last_index}, behind one of term "
+                f"{end.last_term} at index {end.last_index}, but {WHY_TERMS_RISE}"
+            )
+            self.fail(TERMS_RISE, text, server, term=vote.last_term, index=vote.last_index)
+        text = (
+            f"server {server} asked for votes in term {vote.term} with index {vote.last_index} of term "
+            f"{vote.last_term} as its last entry, though its log has index {end.last_index} of term {end.last_term} "
+            "(§5.4.1; Fig. 2, RequestVote arguments)"
+        )
+        self.fail(OFFERS_ITS_LOG, text, server, term=vote.term, index=end.last_index)
+
+    def on_vote_reply(self, vote: Vote, reply: Message) -> None:
+        end = self._better_log(reply.source, vote) if vote.granted else None
+        if end is not None:
+            text = (
+                f"server {reply.source} voted in term {vote.term} for {reply.target}, whose log ends with index "
+                f"{vote.last_index} of term {vote.last_term}, though its own has index {end.last_index} of term "
+                f"{end.last_term} (§5.4.1: a vote is for a log at least as up to date as the voter's)"
+            )
+            self.fail(UP_TO_DATE, text, reply.source, term=vote.term, index=end.last_index)
+
+    def _better_log(self, name: str, vote: Vote) -> LogEnd | None:
+        """The end of a server's log, if it is surely more up to date than what `vote` offers."""
+        server, end = self.servers[name], self.logs.ends[name]
+        # A newer leader's appends may have cut the log since, and a crash may have lost entries that were not saved.
+        is_known = end.incarnation == server.incarnation and server.leaders_term <= end.leaders_term < vote.term
+        is_better = (vote.last_term, vote.last_index) < (end.last_term, end.last_index)
+        return end if is_known and is_better and vote.offers_log and not vote.is_pre_vote else None
