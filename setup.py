@@ -19,8 +19,6 @@ RELEASE = Path("tester", "instructor", "release", "release.toml")
 
 GITIGNORE = Path(".gitignore")
 
-PACKAGES = ("kvraft", "labrpc", "mapreduce", "raft", "raftlab", "shardkv", "tester")
-
 
 def material() -> list[str]:
     """The files of the material, seen from here."""
@@ -28,7 +26,7 @@ def material() -> list[str]:
     if RELEASE.exists():
         rules = tomllib.loads(RELEASE.read_text(encoding="utf-8"))
         listed = rules["files"]["given"] + rules["files"]["made"] + rules["packaged"]
-        patterns |= {each for each in listed if each.partition("/")[0] not in PACKAGES}
+        patterns |= {each for each in listed if not Path(each.partition("/")[0], "__init__.py").exists()}
     files = {file for each in patterns for file in Path().glob(each.replace("**", "**/*"))}
     return sorted(str(file) for file in files if file.is_file() and not is_left_over(file))
 

@@ -32,7 +32,7 @@ copyright = "the raftlab authors"
 release = tomllib.loads((DOCS.parent / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
 
 extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx.ext.napoleon"]
-exclude_patterns = ["_build"]
+exclude_patterns = ["_build", "examples"]
 suppress_warnings = ["myst.header"]  # sections of the gallery's pages do not begin at the first level
 
 myst_enable_extensions = ["colon_fence", "deflist"]

@@ -38,8 +38,8 @@ OPTIONS = frozenset(
 _VARIABLES = frozenset(option.lstrip("-").replace("-", "_") for option in OPTIONS)
 """The names of their values in `config.option`."""
 
-PART = re.compile(r"\b(1A|2[A-D]|3[AB]|4[AB]|5[A-C])\b", re.IGNORECASE)
-"""The name of a part in an expression for `-m`."""
+PART = re.compile(r"\b[0-9][A-Z]\b", re.IGNORECASE)
+"""The name of a part, of the lab or of a course, in an expression for `-m`."""
 
 
 @pytest.hookimpl(wrapper=True)

@@ -30,6 +30,7 @@ FIXTURES = frozenset(
         "replicated_kv_cluster",
         "rsm_cluster",
         "shard_cluster",
+        "solution_cluster",
     }
 )
 """The lab's fixtures, without `run_number`, which is of no use alone."""

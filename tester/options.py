@@ -11,6 +11,7 @@ import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import NamedTuple
 
 from labrpc.code.bundle import CodeBundle
 from labrpc.code.project import Project
@@ -19,6 +20,7 @@ from labrpc.errors import UsageError
 from labrpc.fork_server import shared_fork_server
 from labrpc.sandbox.confinement import PROTECTIONS
 from labrpc.virtual.untrusted_child import Bounds
+from tester.parts import PACKAGES, course_folder
 
 __all__ = ["CLOCKS", "PROGRAMS", "SERVERS", "Options", "parse_seed", "protections", "reference_root"]
 
@@ -27,8 +29,8 @@ SERVERS = ("threads", "processes")
 
 PROGRAMS = Path(__file__).parent / "programs"
 
-_SERVICE = tuple(Path("kvraft", name) for name in ("service", "bench", "load", "scenarios"))
-"""The store as a service, and what is built on it. They run on the real clock and network, never on a host, and
+_SERVICE = ("service", "bench", "load", "scenarios")
+"""Folders of kvraft/: the store as a service, and what is built on it. They never run on a host, and
 compiling them would take most of the time of a start."""
 
 
@@ -123,20 +125,39 @@ class Options:
         Raises:
             UsageError: the solution holds no server package.
         """
-        code = self.project or (self.solution or reference_root()).resolve()
+        code = self.project or _folders_of(self.solution)
         return _bundle(code, tuple(sorted(self.programs.items())), instrumented)
 
 
+class _Solution(NamedTuple):
+    """The folder of a solution, and (name, folder) of each package, whether it exists or not."""
+
+    root: Path
+    packages: tuple[tuple[str, Path], ...]
+
+
+def _folders_of(solution: Path | None) -> _Solution:
+    """A course's reference is the packages in its folder and the lab's. Any other solution stands alone."""
+    root, course = (solution or reference_root()).resolve(), course_folder()
+    packages = {name: root / name for name in PACKAGES}
+    if course is not None and (solution is None or root == course):
+        packages = {name: (course if (course / name).is_dir() else reference_root()) / name for name in PACKAGES}
+    return _Solution(root, tuple(packages.items()))
+
+
 @functools.lru_cache(maxsize=8)
-def _bundle(code: Path | Project, extra: tuple[tuple[str, Path], ...], instrumented: bool) -> CodeBundle:
+def _bundle(code: _Solution | Project, extra: tuple[tuple[str, Path], ...], instrumented: bool) -> CodeBundle:
     programs = {
         f"tester.programs.{path.stem}": path for path in sorted(PROGRAMS.glob("*.py")) if path.stem != "__init__"
     }
     programs.update(extra)
     if isinstance(code, Project):
         return CodeBundle.of_project(code, programs, instrumented=instrumented)
-    has_service = (code / _SERVICE[0] / "kvraft_pb2.py").is_file()  # else these are folders of a student's own
-    return CodeBundle.build(code, programs, instrumented=instrumented, left_out=_SERVICE if has_service else ())
+    packages = dict(code.packages)
+    service = [packages["kvraft"] / name for name in _SERVICE]
+    has_service = (service[0] / "kvraft_pb2.py").is_file()  # else these are folders of a student's own
+    left_out = service if has_service else ()
+    return CodeBundle.build(code.root, programs, packages=packages, instrumented=instrumented, left_out=left_out)
 
 
 def protections() -> dict[str, str]:

@@ -1,49 +1,131 @@
-"""The lab's parts, and the mark that puts a test into one.
+"""The table of parts, and the mark that puts a test into one.
 
     @part("2A", points=10)
     def test_initial_election(raft_cluster): ...          # pytest -m 2A
 
-A test earns its points if all its runs pass.
+A test earns its points if all its runs pass. Everything that depends on parts is derived from `LAB_PARTS`, and from the
+parts that a course adds (`tester.course_parts`). `TABLE`, `PARTS`, `ELECTIVE` and `PACKAGES` include those.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
-
-import pytest
 
 from labrpc.errors import UsageError
 
-__all__ = ["ELECTIVE", "PARTS", "part"]
+__all__ = [
+    "ELECTIVE", "LAB_PACKAGES", "LAB_PARTS", "NAME", "PACKAGES", "PARTS", "TABLE", "Part", "course_folder",
+    "packages_of", "part", "part_of", "set_course_parts",
+]  # fmt: skip
 
-PARTS = {
-    "1A": "MapReduce",
-    "2A": "leader election",
-    "2B": "log",
-    "2C": "persistence",
-    "2D": "log compaction",
-    "3A": "one key/value server",
-    "3B": "replicated state machine",
-    "4A": "fault-tolerant key/value service",
-    "4B": "key/value service with snapshots",
-    "5A": "moving shards",
-    "5B": "a controller fails",
-    "5C": "controllers at once",
-}
 
-ELECTIVE = {"1A": "mapreduce", "5A": "shardkv", "5B": "shardkv", "5C": "shardkv"}
+@dataclass(frozen=True)
+class Part:
+    """One part. For a part 2A the tests are tests/labs/test_2a_*.py, and the handout is docs/handouts/2a.md.
+
+    Attributes:
+        name: a digit and a capital letter. Parts are ordered by it.
+        packages: the folders that a submission needs for it. The last is the one that the part is about.
+        elective: whether it is graded only in courses that name it. A solution may lack its last package.
+        seed_s: about how many seconds of CPU time one run of all its tests takes on a correct submission, sandboxed.
+        folder: the folder of the course that declares it; None for a part of the lab.
+    """
+
+    name: str
+    title: str
+    packages: tuple[str, ...]
+    elective: bool = False
+    seed_s: float = 5
+    folder: Path | None = None
+
+
+LAB_PARTS = (
+    Part("1A", "MapReduce", ("mapreduce",), elective=True, seed_s=3),
+    Part("2A", "leader election", ("raft",), seed_s=3),
+    Part("2B", "log", ("raft",), seed_s=5),
+    Part("2C", "persistence", ("raft",), seed_s=12),
+    Part("2D", "log compaction", ("raft",), seed_s=7),
+    Part("3A", "one key/value server", ("kvraft",), seed_s=4),
+    Part("3B", "replicated state machine", ("raft", "kvraft"), seed_s=5),
+    Part("4A", "fault-tolerant key/value service", ("raft", "kvraft"), seed_s=15),
+    Part("4B", "key/value service with snapshots", ("raft", "kvraft"), seed_s=16),
+    Part("5A", "moving shards", ("raft", "kvraft", "shardkv"), elective=True, seed_s=12),
+    Part("5B", "a controller fails", ("raft", "kvraft", "shardkv"), elective=True, seed_s=4),
+    Part("5C", "controllers at once", ("raft", "kvraft", "shardkv"), elective=True, seed_s=8),
+)
+
+LAB_PACKAGES = tuple(
+    dict.fromkeys(name for each in sorted(LAB_PARTS, key=lambda each: -len(each.packages)) for name in each.packages)
+)
+"""The packages of the lab's parts. Those that stand on each other come first, from the bottom."""
+
+NAME = re.compile(r"\b[0-9][A-Z]\b")
+"""The form of a part's name."""
+
+_OF_A_PART = re.compile(r"(?:tests/labs/test_|docs/handouts/)([0-9][a-z])[_.-]")
+
+TABLE: dict[str, Part] = {}
+"""Name -> part, in order."""
+
+PARTS: dict[str, str] = {}
+"""Name -> title, in order."""
+
+ELECTIVE: dict[str, str] = {}
 """The parts that are graded only in courses that name them, each with its package. A solution may lack these."""
+
+PACKAGES: list[str] = []
+"""The packages of a solution. Only their Python files are graded, and each host loads its own copy of them."""
+
+
+def set_course_parts(own: Iterable[Part]) -> None:
+    """Makes the parts of this process those of the lab and `own`. The tables change in place, for all importers."""
+    parts = sorted((*LAB_PARTS, *own), key=lambda each: each.name)
+    for table in (TABLE, PARTS, ELECTIVE):
+        table.clear()
+    TABLE.update({each.name: each for each in parts})
+    PARTS.update({each.name: each.title for each in parts})
+    ELECTIVE.update({each.name: each.packages[-1] for each in parts if each.elective})
+    PACKAGES[:] = dict.fromkeys((*LAB_PACKAGES, *(name for each in parts for name in each.packages)))
+
+
+set_course_parts(())
+
+
+def course_folder() -> Path | None:
+    """The folder of the course that has added parts; None if none has."""
+    return next((each.folder for each in TABLE.values() if each.folder), None)
+
+
+def packages_of(name: str) -> tuple[str, ...]:
+    """The folders that a submission needs for a part; none for a course's part that only a stored grading names."""
+    return TABLE[name].packages if name in TABLE else ()
+
+
+def part_of(path: str) -> str:
+    """The part that a file of graded tests or of a handout belongs to, by its path in a tree; "" for other files."""
+    match = _OF_A_PART.match(path)
+    return match[1].upper() if match else ""
 
 
 def part(name: str, *, points: int) -> Callable[[Any], Any]:
     """Marks a graded test with the part that it belongs to and the points that it is worth.
 
     Raises:
-        UsageError: there is no part `name`.
+        UsageError: there is no part `name`, or `points` is no whole number.
     """
+    import pytest  # not above: commands that run no test need the table too
+
     if name not in PARTS:
-        raise UsageError(f"part {name} is not one of {', '.join(PARTS)}")
+        raise UsageError(
+            f"part {name} is not one of {', '.join(PARTS)}; a course declares a part of its own in course.toml, "
+            f"with title and packages under [part.{name}]"
+        )
+    if type(points) is not int or points < 0:
+        raise UsageError(f"a test of part {name} has points={points!r}; give a whole number, 0 or more")
 
     def mark(function: Any) -> Any:
         return pytest.mark.points(points)(getattr(pytest.mark, name)(function))

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
-__all__ = ["listed", "seconds", "short_repr", "shortened"]
+__all__ = ["listed", "seconds", "short_repr", "shortened", "some"]
 
 
 def listed(items: Iterable[object]) -> str:
     """The items as a sentence lists them: "a", "a and b", "a, b and c"."""
     *others, last = [str(item) for item in items] or [""]
     return f"{', '.join(others)} and {last}" if others else last
+
+
+def some(names: Sequence[str], most: int = 5) -> str:
+    """The first few names, and the number of the others."""
+    more = f" and {len(names) - most} more" if len(names) > most else ""
+    return f"{', '.join(names[:most])}{more}"
 
 
 def seconds(at: int) -> str:

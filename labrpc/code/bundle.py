@@ -22,10 +22,7 @@ from labrpc.code.instrument import instrument, order_sets
 from labrpc.code.project import Project, modules_in
 from labrpc.errors import UsageError
 
-__all__ = ["SERVER_PACKAGES", "CodeBundle", "ModuleCode", "library_code", "parent_packages"]
-
-SERVER_PACKAGES = ("raft", "kvraft", "shardkv", "mapreduce")
-"""The packages of a submission. Each host loads its own copy of them."""
+__all__ = ["CodeBundle", "ModuleCode", "library_code", "parent_packages"]
 
 
 class ModuleCode(NamedTuple):
@@ -51,6 +48,7 @@ class CodeBundle:
         modules: code by full module name.
         files: for each file of the server packages, by full path, the short path to show.
         sources: their texts, by full path, for tracebacks in processes that cannot read the files.
+        under_test: the packages of which a host never gets the process's own copy, even if they are missing here.
         project: what it was made of, if not of a solution of the lab.
     """
 
@@ -60,13 +58,13 @@ class CodeBundle:
         files: dict[str, str],
         sources: dict[str, str] | None = None,
         project: Project | None = None,
+        under_test: tuple[str, ...] = (),
     ) -> None:
         self.modules = modules
         self.files = files
         self.sources = sources or {}
         self.project = project
-        self.under_test = SERVER_PACKAGES if project is None else tuple(name for name, _ in project.sources)
-        """The packages of which a host never gets the process's own copy."""
+        self.under_test = under_test
         self.packages = parent_packages(modules)
         """The packages that contain the modules."""
         self.dataclasses: dict[Any, Any] = {}
@@ -74,31 +72,37 @@ class CodeBundle:
 
     @classmethod
     def build(
-        cls, root: Path, programs: Mapping[str, Path], *, instrumented: bool = True, left_out: Sequence[Path] = ()
+        cls,
+        root: Path,
+        programs: Mapping[str, Path],
+        *,
+        packages: Mapping[str, Path] | None = None,
+        instrumented: bool = True,
+        left_out: Sequence[Path] = (),
     ) -> CodeBundle:
         """Compiles the server packages in `root`, and the programs around them.
 
         Args:
             programs: the program modules, by module name. They get no preemption points.
+            packages: name -> folder of each server package, which may be missing; by default raft/ in `root`.
             instrumented: whether the server packages get preemption points.
-            left_out: folders to leave out because no server needs them, relative to `root`.
+            left_out: folders to leave out because no server needs them.
 
         Raises:
             UsageError: `root` contains none of them.
         """
-        found = (module for package in SERVER_PACKAGES for module in modules_in(package, root / package))
-        wanted = [(name, path) for name, path in found if not any(map(path.relative_to(root).is_relative_to, left_out))]
+        packages = packages or {"raft": root / "raft"}
+        found = (module for package in packages.items() for module in modules_in(*package))
+        wanted = [(name, path) for name, path in found if not any(map(path.is_relative_to, left_out))]
         if not wanted:
-            raise UsageError(
-                f"no raft/ or kvraft/ package in {root}, and no mapreduce/ or shardkv/; "
-                "--solution names the folder that holds them"
-            )
-        return cls._of(wanted, programs, instrumented, None)
+            names = ", ".join(f"{name}/" for name in packages)
+            raise UsageError(f"there is none of the packages {names} in {root}; --solution names their folder")
+        return cls._of(wanted, programs, instrumented, tuple(packages), None)
 
     @classmethod
     def of_project(cls, project: Project, programs: Mapping[str, Path], *, instrumented: bool = True) -> CodeBundle:
         """As `build`, for the modules of somebody's own project."""
-        return cls._of(project.modules(), programs, instrumented, project)
+        return cls._of(project.modules(), programs, instrumented, tuple(dict(project.sources)), project)
 
     @classmethod
     def _of(
@@ -106,6 +110,7 @@ class CodeBundle:
         found: Iterable[tuple[str, Path]],
         programs: Mapping[str, Path],
         instrumented: bool,
+        under_test: tuple[str, ...],
         project: Project | None,
     ) -> CodeBundle:
         modules: dict[str, ModuleCode] = {}
@@ -118,18 +123,18 @@ class CodeBundle:
             sources[str(path)] = path.read_bytes().decode("utf-8", "replace")
         for name, path in programs.items():
             modules[name] = _compile(path, is_package=False, is_server=False, instrumented=False)
-        return cls(modules, files, sources, project)
+        return cls(modules, files, sources, project, under_test)
 
     def to_bytes(self) -> bytes:
         """Encodes the bundle for `from_bytes` in a child process of the same interpreter."""
         modules = {name: tuple(each._replace(code=marshal.dumps(each.code))) for name, each in self.modules.items()}
-        return marshal.dumps((self.files, modules, self.sources, self.project and tuple(self.project)))
+        return marshal.dumps((self.files, modules, self.sources, self.project and tuple(self.project), self.under_test))
 
     @classmethod
     def from_bytes(cls, data: bytes) -> CodeBundle:
-        files, modules, sources, project = marshal.loads(data)
+        files, modules, sources, project, under_test = marshal.loads(data)
         unpacked = {name: ModuleCode(*module) for name, module in modules.items()}
-        return cls(unpacked, files, sources, project and Project(*project))
+        return cls(unpacked, files, sources, project and Project(*project), under_test)
 
     def show_sources(self) -> None:
         """Lets tracebacks in this process show source lines even if it cannot read the files."""

@@ -21,6 +21,7 @@ from pathlib import Path
 
 from labrpc.code.disk_cache import cached
 from tester.attempts.deciding_code import deciding_code, modules_named, own_sources, parse
+from tester.course_parts import course_files
 from tester.material import LABS, material_root
 
 __all__ = ["file_of_tests", "solution", "with_tests", "without_tests"]
@@ -36,8 +37,7 @@ def with_tests(*entries: str) -> str:
     Args:
         entries: the names of the modules that make the runs, as "tester.grade.worker".
     """
-    labs = sorted((material_root() / LABS).rglob("test_*.py"))
-    return _digest(((path.name, path) for path in labs), without_tests(*entries))
+    return _digest(((path.name, path) for path in _files_in_labs() if path.match("test_*.py")), without_tests(*entries))
 
 
 def file_of_tests(file: Path) -> str:
@@ -49,7 +49,7 @@ def file_of_tests(file: Path) -> str:
 def without_tests(*entries: str) -> str:
     """As `with_tests`, without the graded tests. What they import counts, and so do other modules in their folder."""
     sources = own_sources()  # this file is among them, so a change of the method renews the cache
-    labs = sorted((material_root() / LABS).rglob("*.py"))
+    labs = _files_in_labs()
     tests = [path.read_bytes() for path in labs]
 
     def hashed() -> bytes:
@@ -72,6 +72,13 @@ def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
         *sorted(path for each in more for path in each.rglob("*.py")),
     )
     return _digest(((f"{path.parent.name}/{path.name}", path) for path in files), change)
+
+
+def _files_in_labs() -> list[Path]:
+    """The Python files in the lab's tests/labs, and the tests of the course's own parts."""
+    root = material_root()
+    files = {path.relative_to(root).as_posix(): path for path in (root / LABS).rglob("*.py")} | course_files(LABS)
+    return [files[name] for name in sorted(files)]
 
 
 def _imported_by_test(code: bytes) -> Iterable[str]:

@@ -12,10 +12,11 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from labrpc.code.bundle import SERVER_PACKAGES, CodeBundle
+from labrpc.code.bundle import CodeBundle
 from labrpc.decision_ledger import Ledger
 from labrpc.virtual.debugger import Break, DebuggedMachines, Terminal, check_line
 from labrpc.virtual.step_machine import StepMachines
+from tester.parts import PACKAGES
 from tester.run import Options, Plan, Run
 
 __all__ = ["DebuggedRun", "LeftDebugger", "calls_breakpoint", "check_lines"]
@@ -30,7 +31,7 @@ class LeftDebugger(BaseException):
 def calls_breakpoint(code: CodeBundle | Path) -> bool:
     """Whether the code under test calls `breakpoint()`. A path is the folder of a solution."""
     if isinstance(code, Path):
-        files = (file for package in SERVER_PACKAGES for file in (code / package).rglob("*.py"))
+        files = (file for package in PACKAGES for file in (code / package).rglob("*.py"))
         texts = [file.read_text(encoding="utf-8", errors="replace") for file in files]
     else:
         texts = list(code.sources.values())

@@ -8,7 +8,8 @@ import re
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.material import LABS, material_root
+from tester.course_parts import files_of_tests, use_nearest_course
+from tester.material import LABS
 
 __all__ = ["file_name_of", "find_graded_test", "find_test", "has_own_servers"]
 
@@ -19,10 +20,13 @@ _EXAMPLE = f"{LABS}/test_2a_election.py::test_re_election"
 def find_test(test: str) -> str:
     """`test`, or the test of that name, as pytest has it: one of the project that one stands in, or a graded one.
 
+    The course that pytest will use for it becomes that of this process.
+
     Raises:
         UsageError: there is none; for a test in a file of its own only that file is looked for.
     """
     file, _, name = test.partition("::")
+    use_nearest_course([Path(), Path(file if name else "")])
     if name:
         if not Path(file).is_file():
             raise UsageError(f"there is no test {test}: {file} is no file")
@@ -39,8 +43,7 @@ def find_graded_test(test: str) -> str:
     Raises:
         UsageError: there is none.
     """
-    files = sorted((material_root() / LABS).glob("test_*.py"))
-    known = {name: path for path in files for name in _TEST.findall(path.read_text(encoding="utf-8"))}
+    known = {name: path for path in files_of_tests() for name in _TEST.findall(path.read_text(encoding="utf-8"))}
     if test in known:
         return f"{os.path.relpath(known[test])}::{test}"
     near = difflib.get_close_matches(test, known, n=1, cutoff=0.8)

@@ -2,7 +2,7 @@
 
     graded_test("test_many_elections").attempt(Run(seed=2))     what it raised, None if it passed
 
-`tester.material` says where the tests lie.
+`tester.course_parts.files_of_tests` says where the tests lie.
 """
 
 from __future__ import annotations
@@ -19,26 +19,13 @@ import pytest
 
 from labrpc.errors import HarnessError, UsageError
 from tester.attempts.find_test import find_graded_test
-from tester.cluster import Cluster
-from tester.mapreduce_cluster import MapReduceCluster
+from tester.cluster_table import CLUSTERS
+from tester.course_parts import files_of_tests
 from tester.material import LABS, material_root
-from tester.parts import PARTS
-from tester.raft_cluster import RaftCluster
+from tester.parts import PARTS, TABLE
 from tester.run import Options, Run
-from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
-from tester.shard_cluster import ShardCluster
 
-__all__ = ["CLUSTERS", "GradedTest", "graded_parts", "graded_test", "graded_tests"]
-
-CLUSTERS: dict[str, type[Cluster]] = {
-    "raft_cluster": RaftCluster,
-    "kv_cluster": KVCluster,
-    "rsm_cluster": RSMCluster,
-    "replicated_kv_cluster": ReplicatedKVCluster,
-    "shard_cluster": ShardCluster,
-    "mapreduce_cluster": MapReduceCluster,
-}
-"""What a graded test names as its argument, and gets a builder of."""
+__all__ = ["GradedTest", "graded_parts", "graded_test", "graded_tests"]
 
 
 @dataclass(frozen=True)
@@ -98,8 +85,13 @@ def graded_test(name: str) -> GradedTest:
 @functools.cache
 def _test_in(path: Path, name: str) -> GradedTest:
     function = getattr(_module(path), name)
-    file = path.relative_to(material_root()).as_posix()
-    return GradedTest(name, file, _points(function), function, tuple(inspect.signature(function).parameters))
+    arguments = tuple(inspect.signature(function).parameters)
+    if unknown := [each for each in arguments if each not in (*CLUSTERS, "lab_run")]:
+        raise UsageError(
+            f"{name} in {path} takes {unknown[0]}, but a grading has no fixtures and no parameters; "
+            f"take only lab_run or some of {', '.join(CLUSTERS)}"
+        )
+    return GradedTest(name, f"{LABS}/{path.name}", _points(function), function, arguments)
 
 
 def _points(function: Any) -> int:
@@ -108,7 +100,7 @@ def _points(function: Any) -> int:
 
 def _argument(name: str, run: Run) -> Any:
     """What a graded test is given as its argument of that name."""
-    return run if name == "lab_run" else functools.partial(CLUSTERS[name], run)
+    return run if name == "lab_run" else functools.partial(CLUSTERS[name].cls, run)
 
 
 def graded_tests(part: str) -> list[GradedTest]:
@@ -119,7 +111,8 @@ def graded_tests(part: str) -> list[GradedTest]:
     """
     tests = _tests_of(part)
     if not tests:
-        raise UsageError(f"there are no graded tests of part {part} in {material_root() / LABS}")
+        folder = (part in TABLE and TABLE[part].folder) or material_root()
+        raise UsageError(f"there are no graded tests of part {part} in {folder / LABS}")
     return tests
 
 
@@ -131,7 +124,7 @@ def graded_parts() -> list[str]:
 @functools.cache
 def _tests_of(part: str) -> list[GradedTest]:
     tests = []
-    for path in sorted((material_root() / LABS).glob("test_*.py")):
+    for path in files_of_tests():
         for name, function in vars(_module(path)).items():
             if name.startswith("test_") and part in {mark.name for mark in getattr(function, "pytestmark", ())}:
                 tests.append(_test_in(path, name))
@@ -144,5 +137,8 @@ def _module(path: Path) -> Any:
     if spec is None or spec.loader is None:
         raise HarnessError(f"{path} cannot be imported")
     module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
+    try:
+        spec.loader.exec_module(module)
+    except (ImportError, NameError, SyntaxError) as error:
+        raise UsageError(f"{path} cannot be imported: {error}; correct that file of graded tests") from None
     return module

@@ -9,9 +9,8 @@ from __future__ import annotations
 
 import datetime
 import difflib
+import itertools
 import math
-import re
-import tomllib
 import zoneinfo
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -22,15 +21,14 @@ from typing import Any
 
 from labrpc.errors import UsageError
 from tester.attempts.graded import graded_parts
+from tester.course_parts import FILE, KEYS, course_files, use_course
 from tester.grade.days_late import in_zone
 from tester.grade.grading_options import graded_here
-from tester.grade.text_files import decoded
-from tester.parts import ELECTIVE, PARTS
+from tester.material import LABS
+from tester.parts import ELECTIVE, PARTS, part_of
 
-__all__ = ["FILE", "POLICIES", "VISIBILITIES", "Course", "LateRule", "TestRule", "load_course", "packages_of"]
+__all__ = ["FILE", "POLICIES", "VISIBILITIES", "Course", "LateRule", "TestRule", "load_course"]
 
-FILE = "course.toml"
-"""The file's name beside the lab, where students have it."""
 POLICIES = ("all", "fraction", "threshold")
 VISIBILITIES = ("visible", "hidden", "after_due_date", "after_published")
 """When students see a test's result, in Gradescope's words."""
@@ -172,8 +170,7 @@ class Course:
         """This course with those parts of an earlier one (in the form of `as_json`) that it lacks."""
         rules = [TestRule(**rule) for rule in earlier.get("tests", ()) if rule["part"] not in self.parts]
         late = {rule.part: LateRule(**earlier.get("late_of", {}).get(rule.part, earlier["late"])) for rule in rules}
-        order = list(PARTS)
-        tests = tuple(sorted([*self.tests, *rules], key=lambda rule: order.index(rule.part)))
+        tests = tuple(sorted([*self.tests, *rules], key=lambda rule: rule.part))
         return replace(self, tests=tests, late_before=late)
 
     def added_since(self, earlier: Mapping[str, Any]) -> list[str]:
@@ -216,19 +213,10 @@ def _rules_of(course: Mapping[str, Any], part: str) -> list[Any]:
     return [*rules, course.get("late_of", {}).get(part, course["late"])] if rules else []
 
 
-def packages_of(part: str) -> tuple[str, ...]:
-    """The folders that a submission needs for a part."""
-    if part.startswith("1"):
-        return ("mapreduce",)
-    if part.startswith("5"):
-        return ("raft", "kvraft", "shardkv")
-    if part.startswith("2"):
-        return ("raft",)
-    return ("kvraft",) if part == "3A" else ("raft", "kvraft")
-
-
 def load_course(path: Path | None, *, parts: Sequence[str] = (), runs: int | None = None) -> Course:
     """The rules in a file; if `path` is None, the default rules.
+
+    The parts that the file declares become those of this process; see `tester.course_parts`.
 
     Args:
         parts: the parts to grade; if empty, those that the file names, or all that are not `ELECTIVE`.
@@ -237,29 +225,33 @@ def load_course(path: Path | None, *, parts: Sequence[str] = (), runs: int | Non
     Raises:
         UsageError: the file cannot be read, it has an error, or there is no such part.
     """
-    return course_from({} if path is None else _read(path), "" if path is None else f"{path}: ", parts, runs)
+    return course_from(use_course(path), "" if path is None else f"{path}: ", parts, runs)
 
 
 def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), runs: int | None = None) -> Course:
     """The rules in the TOML `data`. Error messages begin with `where`."""
     top = _Table(data, where)
     name = top.text("name", "")
-    handed_out = graded_parts()
+    by_part, by_test = top.tables("part"), top.tables("test")
+    for key, table in by_part.items():
+        _check_name(table, key, PARTS, "part", " (a part of your own needs title and packages)")
+    handed_out = sorted({*graded_parts(), *map(part_of, course_files(LABS))})  # a file without tests is an error
     named = top.names("parts", PARTS, [part for part in handed_out if part not in ELECTIVE] or handed_out or [*PARTS])
     rules = _Rules(20, "all", None, "visible").with_those_of(top)
     zone = top.zone("timezone")
     due = top.date("due", zone)
-    by_part, by_test = top.tables("part"), top.tables("test")
     late = _late(top.table("late"))
     top.done()
     for part in parts:
         if part not in PARTS:
-            raise UsageError(f"there is no part {part}; there are {', '.join(PARTS)}")
+            hint = "" if where else "; a course's own part needs --course"
+            raise UsageError(f"there is no part {part}; there are {', '.join(PARTS)}{hint}")
     chosen = [part for part in PARTS if part in (parts or {*named} & {*handed_out} or named)]
     tests = {part: graded_here(part) for part in PARTS if part in (*handed_out, *chosen)}
-    known = {test.name: part for part in tests for test in tests[part]}
-    for key, table in by_part.items():
-        _check_name(table, key, PARTS, "part")
+    known: dict[str, str] = {}
+    for test in itertools.chain(*tests.values()):
+        if known.setdefault(test.name, test.file) != test.file:
+            raise UsageError(f"{known[test.name]} and {test.file} both have a {test.name}; rename one of the two")
     for key, table in by_test.items():
         if len(handed_out) == len(PARTS):  # else the test may come with another part
             _check_name(table, key, known, "graded test")
@@ -270,7 +262,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
         table = by_part.get(part, _Table({}, where))
         of_part = rules.with_those_of(table)
         date = table.date("due", zone) or due
-        table.done()
+        table.done(*KEYS)
         for test in tests.get(part, ()):
             table = by_test.get(test.name, _Table({}, where))
             of_test = of_part.with_those_of(table)
@@ -347,26 +339,14 @@ def _late(table: _Table) -> LateRule:
     return rule
 
 
-def _check_name(table: _Table, key: str, known: Mapping[str, object], what: str) -> None:
+def _check_name(table: _Table, key: str, known: Mapping[str, object], what: str, hint: str = "") -> None:
     if key not in known:
-        raise UsageError(f"{table.where}{table.path[:-1]}: there is no {what} {key}{_meant(key, known)}")
+        raise UsageError(f"{table.where}{table.path[:-1]}: there is no {what} {key}{hint}{_meant(key, known)}")
 
 
 def _meant(key: str, known: Mapping[str, object] | Sequence[str]) -> str:
     near = difflib.get_close_matches(key, list(known), 1)
     return f"; did you mean {near[0]}?" if near else f"; there are {', '.join(known)}"
-
-
-def _read(path: Path) -> dict[str, Any]:
-    try:
-        text = "\n".join(re.split("\r\n?|\n", decoded(path.read_bytes())))
-        return tomllib.loads(text.replace("\N{NO-BREAK SPACE}", " "))  # word processors and web pages have them
-    except OSError as error:
-        raise UsageError(f"{path} cannot be read: {error.strerror or error}") from None
-    except UnicodeDecodeError as error:
-        raise UsageError(f"{path} is not UTF-8 (byte {error.start}); save it as UTF-8") from None
-    except tomllib.TOMLDecodeError as error:
-        raise UsageError(f"{path} is not TOML: {error}") from None
 
 
 class _Table:
@@ -462,8 +442,9 @@ class _Table:
         table = self.table(key)
         return {name: table.table(name) for name in table.data}
 
-    def done(self) -> None:
+    def done(self, *read_elsewhere: str) -> None:
         """Checks that every key in the table was read."""
+        self._asked |= dict.fromkeys(read_elsewhere)
         for key in self.data:
             if key not in self._asked:
                 raise self.wrong(key, f"is not a key of course.toml{_meant(key, list(self._asked))}")

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Protocol
 
-from tester.grade.course_rules import Course, TestRule, packages_of
+from tester.grade.course_rules import Course, TestRule
 from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Submission
 from tester.grade.scores import SubmissionScore, score_submission
+from tester.parts import packages_of
 
 __all__ = ["Grades", "score"]
 

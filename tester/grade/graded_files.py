@@ -14,11 +14,11 @@ import re
 import unicodedata
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from tester.grade.course_rules import packages_of
 from tester.grade.folders_and_archives import ARCHIVES, MOST_FILE, Kind, Member, Refused, Source
 from tester.grade.imported_modules import imported_modules, module_of
 from tester.grade.submission_names import PACKAGES, folder_list, is_name
-from tester.parts import ELECTIVE
+from tester.parts import ELECTIVE, packages_of
+from tester.text import listed
 
 __all__ = [
     "MOST_FILES", "OTHER_ARCHIVES", "NothingToGrade", "checked", "files_of", "is_passed_over", "one_line", "plain_path",
@@ -31,7 +31,6 @@ MOST_LEFT_OUT = 50
 OTHER_ARCHIVES = (".rar", ".7z", ".gz", ".xz", ".bz2", ".zst")
 """Names of archives that cannot be read end like this."""
 
-_ELECTIVE = sorted({*ELECTIVE.values()})
 _MOST_NOTES = 5
 _MOST_PATH = 4096
 _MOST_FOLDERS = 64
@@ -65,13 +64,13 @@ def files_of(source: Source, parts: Collection[str] = ()) -> tuple[dict[str, byt
         return _files_among(source, members, needed)
     except Refused as refusal:
         # What is wrong with the folder of an elective part must not cost the points of the other parts.
-        there = {_package_of(member) for member in members}
-        spare = [each for each in PACKAGES if each in there and (each in _ELECTIVE or (needed and each not in needed))]
+        there, elective = {_package_of(member) for member in members}, {*ELECTIVE.values()}
+        spare = [each for each in PACKAGES if each in there and (each in elective or (needed and each not in needed))]
         for packages in (some for count in range(len(spare)) for some in itertools.combinations(spare, count + 1)):
             rest = [member for member in members if _package_of(member) not in packages]
             with contextlib.suppress(Refused):
                 files, left_out, notes = _files_among(source, rest, needed)
-                if imported_modules(needed, files).isdisjoint({*packages} - {*_ELECTIVE}):
+                if imported_modules(needed, files).isdisjoint({*packages} - elective):
                     note = f"nothing of {_list(packages)} was taken: {one_line(str(refusal))}"
                     return files, left_out, [note, *notes]
         raise
@@ -190,8 +189,7 @@ def _root_of(members: Sequence[Member]) -> str:
         else:
             loose = loose or (member.path if is_code and member.kind is Kind.FILE else "")
     if not found:
-        advice = "put it into raft/ or kvraft/, or for parts 1 and 5 into mapreduce/ or shardkv/"
-        hint = f"; {deeper}" if deeper else f"; there is {loose}: {advice}" if loose else ""
+        hint = f"; {deeper}" if deeper else f"; there is {loose}: put it into the folder of its part" if loose else ""
         archives = [member.path for member in members if member.path.lower().endswith((*ARCHIVES, *OTHER_ARCHIVES))]
         if archives:
             hint += f"; archives inside it, such as {archives[0]!a}, are not opened"
@@ -222,7 +220,7 @@ def _projects(members: Sequence[Member]) -> set[str]:
 
 
 def _list(packages: Iterable[str]) -> str:
-    return " and ".join(f"{package}/" for package in sorted(packages))
+    return listed(f"{package}/" for package in sorted(packages))
 
 
 def _is_wanted(member: Member) -> bool:

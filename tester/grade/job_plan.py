@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import Course, packages_of
+from tester.grade.course_rules import Course
 from tester.grade.jobs_and_outcomes import Job, Submission
 from tester.grade.seeds import Seeds
+from tester.parts import packages_of
 
 __all__ = ["check_runs", "jobs_of"]
 

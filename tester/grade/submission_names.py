@@ -7,17 +7,14 @@ import re
 import unicodedata
 from collections.abc import Collection
 
-from labrpc.code.bundle import SERVER_PACKAGES
+from tester.parts import PACKAGES
 
 __all__ = ["PACKAGES", "alike", "folder_list", "is_name", "readable", "safe_name"]
-
-PACKAGES = SERVER_PACKAGES
-"""Only the Python files in these folders of a submission are graded."""
 
 _MOST_DEPTH = 8
 _MOST_NAME = 100
 _WORD = r"[A-Za-z_][A-Za-z0-9_]{0,99}"
-_NAME = re.compile(rf"(?:{'|'.join(PACKAGES)})(?:/{_WORD}){{0,{_MOST_DEPTH}}}/{_WORD}\.py")
+_NAME = re.compile(rf"{_WORD}(?:/{_WORD}){{0,{_MOST_DEPTH}}}/{_WORD}\.py")
 _UNSAFE = re.compile(r"[^A-Za-z0-9._@+-]")
 
 
@@ -29,7 +26,8 @@ def folder_list(packages: Collection[str]) -> str:
 
 def is_name(name: str) -> bool:
     """Whether a file of this name is graded: x.py within one of `PACKAGES`, with an ASCII identifier for each part."""
-    return _NAME.fullmatch(name) is not None and "__pycache__" not in name.split("/")
+    folders = name.split("/")
+    return folders[0] in PACKAGES and _NAME.fullmatch(name) is not None and "__pycache__" not in folders
 
 
 def readable(name: str) -> str:

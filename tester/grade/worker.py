@@ -32,6 +32,7 @@ from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt, attempt
 from tester.attempts.graded import GradedTest, graded_test
 from tester.attempts.result import Result, storable
+from tester.course_parts import use_inherited_course
 from tester.failures.evidence import Evidence
 from tester.failures.later_symptoms import later_symptoms
 from tester.grade import grading_options, process_usage
@@ -259,6 +260,7 @@ def run_worker(arguments: Sequence[str], answer_to: Callable[[Task, Path], Resul
         answer_to: does the job that is asked for on the solution in the given folder.
     """
     descriptor, folder = arguments
+    use_inherited_course()
     held = process_usage.take_cpu()
     if held is not None:
         os.environ["PYTEST_XDIST_WORKER"] = f"gw{held[0]}"  # which CPU a run takes, is asked there

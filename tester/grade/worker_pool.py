@@ -30,6 +30,7 @@ import tester
 from labrpc.fork_server import describe_status
 from labrpc.socket_messages import Splitter, send
 from tester.attempts.result import Result
+from tester.course_parts import VARIABLE as COURSE_VARIABLE
 from tester.grade.jobs_and_outcomes import Job
 from tester.grade.worker_messages import Beat, Task, decode_answer, encode
 
@@ -41,7 +42,7 @@ R = TypeVar("R")
 _MOST_JOBS = 400
 _MOST_SUBMISSIONS = 40
 """A worker process is replaced after this many jobs or submissions, since it keeps each submission's code in memory."""
-_PASSED_ON = ("HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TMPDIR", "TZ", "VIRTUAL_ENV")
+_PASSED_ON = ("HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TMPDIR", "TZ", "VIRTUAL_ENV", COURSE_VARIABLE)
 """The only environment variables that workers get, and so the processes in which submissions run."""
 _MOST_SAID = 2000
 

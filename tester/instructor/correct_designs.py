@@ -12,9 +12,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import packages_of
 from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution, Planted
-from tester.parts import ELECTIVE, PARTS
+from tester.parts import ELECTIVE, PARTS, packages_of
 from tester.stored_files import load
 
 __all__ = ["REFERENCE", "Variant", "load_all"]

@@ -11,8 +11,8 @@ import typer
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.code.bundle import SERVER_PACKAGES
 from labrpc.errors import UsageError
+from tester.parts import PACKAGES
 
 __all__ = ["register"]
 
@@ -41,7 +41,7 @@ def plant(
 
     console = Console(highlight=False)
     mutant = mutants.find(material_root() / mutants.FOLDER, name)
-    for package in SERVER_PACKAGES:
+    for package in PACKAGES:
         if (folder / package).exists():
             raise UsageError(f"{folder / package} already exists; remove it, or name another folder")
     try:

@@ -13,11 +13,10 @@ from pathlib import Path
 
 from msgspec import Struct
 
-from labrpc.code.bundle import SERVER_PACKAGES
 from labrpc.errors import UsageError
 from tester.attempts import code_fingerprint
 from tester.material import place_of
-from tester.parts import ELECTIVE
+from tester.parts import ELECTIVE, PACKAGES
 
 __all__ = ["CORRECT", "Change", "ChangedSolution", "Planted"]
 
@@ -100,10 +99,10 @@ class ChangedSolution:
     def _packages(self) -> list[Path]:
         """raft/ and kvraft/; and those packages of other parts in which it differs. The reference has them all."""
         folder = place_of(self.root, CORRECT.as_posix()) / self.design
-        own = {name for name in SERVER_PACKAGES if self.design and (folder / name).is_dir()}
+        own = {name for name in PACKAGES if self.design and (folder / name).is_dir()}
         differing = own | {change.file.partition("/")[0] for change in self.changes}
         left_out = {*ELECTIVE.values()} - differing if differing else ()
-        return [(folder if name in own else self.root) / name for name in SERVER_PACKAGES if name not in left_out]
+        return [(folder if name in own else self.root) / name for name in PACKAGES if name not in left_out]
 
     def _read(self, file: str) -> str:
         package, _, rest = file.partition("/")

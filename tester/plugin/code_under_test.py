@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from labrpc.code.bundle import SERVER_PACKAGES
 from labrpc.errors import UsageError
+from tester.parts import PACKAGES
 from tester.run import reference_root
 
 __all__ = ["nearest_code", "own_code"]
@@ -21,7 +21,7 @@ def own_code() -> Path | None:
 
 
 def nearest_code(here: Path, tests: Iterable[Path]) -> Path | None:
-    """The nearest folder with a raft/ or kvraft/, from `here` or from the tests upwards; None if there is none.
+    """The nearest folder with a package of a part, from `here` or from the tests upwards; None if there is none.
 
     Args:
         here: the folder that one stands in.
@@ -44,4 +44,4 @@ def _code_above(path: Path) -> Path | None:
 
 
 def _has_code(folder: Path) -> bool:
-    return any((folder / name / "__init__.py").is_file() for name in SERVER_PACKAGES)
+    return any((folder / name / "__init__.py").is_file() for name in PACKAGES)

@@ -13,16 +13,17 @@ import pytest
 
 from labrpc.disturbance import SCHEDULES
 from labrpc.errors import UsageError
+from tester.course_parts import use_nearest_course
 from tester.material import is_packed
+from tester.parts import PARTS
 from tester.plugin.code_under_test import nearest_code, own_code
 from tester.plugin.path_options import expand_home
 from tester.run import CLOCKS, SERVERS, Options, parse_seed
 from tester.shrink.delta_debugging import Budget, parse_budget
 from tester.shrink.shrunk_run_file import ShrunkRun
 
-__all__ = ["SEED_VARIABLE", "Settings", "add_options", "settings_of"]
+__all__ = ["SEED_VARIABLE", "SETTINGS", "Settings", "add_options", "settings_of"]
 
-_PART = re.compile(r"\b[1-5][a-d]\b")
 _SEED_BITS = 48
 
 SEED_VARIABLE = "RAFTLAB_SEED"
@@ -46,6 +47,10 @@ class Settings:
     options: Options
     replayed: ShrunkRun | None
     budget: Budget
+
+
+SETTINGS = pytest.StashKey[Settings]()
+"""In a config's stash, once pytest is configured."""
 
 
 def add_options(parser: pytest.Parser, failures: Path) -> None:
@@ -107,7 +112,9 @@ def settings_of(config: pytest.Config) -> Settings:
         OSError: a file or folder that it names cannot be used.
     """
     option = config.option
-    option.markexpr = _PART.sub(lambda name: name[0].upper(), option.markexpr)  # -m 2a, as the handout's file is called
+    use_nearest_course([config.invocation_params.dir, *_tests_named(config)])
+    for name in PARTS:  # -m 2a, as the handout's file is called
+        option.markexpr = re.sub(rf"\b{name.lower()}\b", name, option.markexpr)
     expand_home(config)
     replayed = None if option.shrunk is None else ShrunkRun.load(Path(option.shrunk))
     if replayed is not None:
@@ -148,11 +155,15 @@ def _code_under_test(config: pytest.Config) -> Path | None:
     """The folder with the code under test; None if it is the one that belongs to this lab."""
     if config.option.solution is not None:
         return Path(config.option.solution)
-    here = config.invocation_params.dir
-    named = config.args if config.args_source is config.ArgsSource.ARGS else []
-    tests = [here / argument.partition("::")[0] for argument in named]
-    nearest = nearest_code(here, [path for path in tests if not is_packed(path)])
+    nearest = nearest_code(config.invocation_params.dir, _tests_named(config))
     return None if nearest is None or nearest == own_code() else nearest
+
+
+def _tests_named(config: pytest.Config) -> list[Path]:
+    """The files and folders of tests that the command names, except those in an installed package."""
+    named = config.args if config.args_source is config.ArgsSource.ARGS else []
+    tests = (config.invocation_params.dir / argument.partition("::")[0] for argument in named)
+    return [path for path in tests if not is_packed(path)]
 
 
 def _check_shrunk(option: Any, replayed: ShrunkRun) -> None:

@@ -11,21 +11,20 @@ anything else         the student's own                     left as it is
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 
-from tester.grade.course_rules import FILE as COURSE
+from tester.course_parts import FILE as COURSE
+from tester.parts import part_of
 from tester.update.marker import digest_of
 from tester.update.same_code import same_code
 
-__all__ = ["BESIDE", "Changes", "Release", "decide", "part_of"]
+__all__ = ["BESIDE", "Changes", "Release", "decide"]
 
 BESIDE = ".new"
 """Ends the name of the release's version of a settings file, beside the student's."""
 
 _PARTS = "tester/parts.py"
-_OF_A_PART = re.compile(r"(?:tests/labs/test_|docs/handouts/)(?P<part>\d[a-z])[_.]")
 
 
 @dataclass(frozen=True)
@@ -109,12 +108,6 @@ def decide(release: Release, base: Mapping[str, str], tree: Mapping[str, bytes],
         if is_edited:
             changes.kept_aside.append(path)
     return changes
-
-
-def part_of(path: str) -> str:
-    """The part that a file of graded tests or a handout belongs to; "" for other files."""
-    match = _OF_A_PART.match(path)
-    return match["part"].upper() if match else ""
 
 
 def _is_begun(folder: str, release: Release, base: Mapping[str, str], tree: Mapping[str, bytes]) -> bool:

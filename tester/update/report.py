@@ -7,9 +7,10 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
+from tester.parts import part_of
 from tester.update.apply import kept_folder, new_marker
 from tester.update.changed_tests import changed_tests
-from tester.update.changes import BESIDE, Changes, Release, part_of
+from tester.update.changes import BESIDE, Changes, Release
 from tester.update.marker import MARKER
 from tester.update.missing_methods import missing_methods
 from tester.update.student_tree import CODE, StudentTree

@@ -23,6 +23,7 @@ class StudentTree:
     Attributes:
         base: path -> hash of each file as the lab last put it there; "" if that is not known.
         files: path -> content, of the lab's files, the graded tests and the students' folders.
+        student: the folders in which students write, by the tree's marker.
         has_marker: whether it is known what the lab put there.
     """
 
@@ -30,6 +31,7 @@ class StudentTree:
     base: Mapping[str, str]
     files: Mapping[str, bytes]
     has_marker: bool
+    student: tuple[str, ...] = ()
 
 
 def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]) -> StudentTree:
@@ -57,7 +59,7 @@ def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]
     base = dict.fromkeys(of_lab, "") if marker is None else marker.files
     found = {file: _content(folder, file) for file in sorted({*of_lab, *own, *base, *released})}
     files = {file: content for file, content in found.items() if content is not None}
-    return StudentTree(folder, base, files, marker is not None)
+    return StudentTree(folder, base, files, marker is not None, marker.student if marker else ())
 
 
 def _marker_in_git(folder: Path) -> Marker | None:

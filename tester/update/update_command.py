@@ -24,6 +24,10 @@ def update_command(
     restore: Annotated[
         bool, typer.Option("--restore", help="Add also parts that your course left out, and files that you deleted.")
     ] = False,
+    course: Annotated[
+        Path | None,
+        typer.Option(help="For instructors: also renew the course's rules and its own parts.", show_default=False),
+    ] = None,
 ) -> None:
     """Bring the corrections of a newer lab into the tree that you work in.
 
@@ -39,4 +43,4 @@ def update_command(
     """
     from tester.update.update_tree import update_tree
 
-    update_tree(Console(highlight=False), folder=folder, dry_run=dry_run, restore=restore)
+    update_tree(Console(highlight=False), folder=folder, dry_run=dry_run, restore=restore, course=course)

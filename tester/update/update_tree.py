@@ -5,29 +5,32 @@ from __future__ import annotations
 import re
 import tomllib
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 
 from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import FILE as COURSE
+from tester.course_parts import FILE as COURSE
 from tester.grade.course_rules import load_course
+from tester.parts import part_of
 from tester.update.apply import apply
-from tester.update.changes import Changes, decide
+from tester.update.changes import Changes, Release, decide
 from tester.update.current_release import LAB, current_release
 from tester.update.report import report
-from tester.update.student_tree import read_tree
+from tester.update.student_tree import StudentTree, read_tree
 
 __all__ = ["update_tree"]
 
 
-def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool) -> None:
+def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool, course: Path | None = None) -> None:
     """Updates the tree in `folder`, and says what changes.
 
     Args:
         dry_run: whether only to say what would change.
         restore: whether to add also files that the tree does without.
+        course: the file of a course, whose rules and own parts are renewed too.
 
     Raises:
         UsageError: the tree cannot be updated.
@@ -38,8 +41,9 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool)
             f"the lab in {LAB} cannot update itself: install a newer package, or go to the folder of a newer lab and "
             f"run: python -m tester update {LAB}"
         )
-    release = current_release()
+    release = current_release(course)
     tree = read_tree(folder, released=release.files, student=release.student)
+    release = _with_own_parts(release, tree)
     _check_version(folder, tree.files, release.files)
     changes = decide(release, tree.base, tree.files, restore=restore)
     lines = [*report(tree, release, changes), *_course(folder, changes)]
@@ -52,6 +56,19 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool)
         console.print(Text(f"{folder} has everything of the lab in {LAB}"), soft_wrap=True)
     elif dry_run:
         console.print("nothing was written (--dry-run)")
+
+
+def _with_own_parts(release: Release, tree: StudentTree) -> Release:
+    """A release without a course knows nothing of the parts that the tree's course has added: they stay as they are."""
+    if COURSE in release.files or COURSE not in tree.base:
+        return release
+    packages = [each for each in tree.student if each not in release.student]
+    parts = {"", *map(part_of, release.files)}
+    own = [file for file in tree.base if file.partition("/")[0] in packages or part_of(file) not in parts]
+    listing = {"Makefile", "README.md"} if own else set()  # they list the parts and packages
+    files = {file: content for file, content in release.files.items() if file not in listing}
+    absent = {*release.absent, *own, *listing}
+    return replace(release, student=(*release.student, *packages), files=files, absent=absent)
 
 
 def _check_version(folder: Path, present: Mapping[str, bytes], released: Mapping[str, bytes]) -> None:

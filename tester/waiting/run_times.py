@@ -16,9 +16,9 @@ from pathlib import Path
 
 import msgspec
 
-from labrpc.code.bundle import SERVER_PACKAGES
 from labrpc.errors import UsageError
 from labrpc.files import replacing
+from tester.parts import PACKAGES
 from tester.stored_files import load
 
 __all__ = ["RUN_TIMES", "RunTimes"]
@@ -129,7 +129,7 @@ def _read(file: Path) -> _File:
 def _digest(folder: Path) -> str:
     """Changes with the code in `folder`."""
     digest = hashlib.sha256()
-    for path in sorted(path for package in SERVER_PACKAGES for path in (folder / package).rglob("*.py")):
+    for path in sorted(path for package in PACKAGES for path in (folder / package).rglob("*.py")):
         with contextlib.suppress(OSError):
             digest.update(f"{path.relative_to(folder)}\0".encode() + path.read_bytes())
     return digest.hexdigest()[:16]

@@ -19,6 +19,7 @@ from typing import Any
 
 from labrpc.errors import UsageError
 from tester.attempts.result import Result
+from tester.course_parts import VARIABLE, use_inherited_course
 from tester.grade import grading_options
 from tester.grade.jobs_and_outcomes import Job
 from tester.grade.worker_pool import Limits, Lost, Task, Worker
@@ -38,10 +39,11 @@ def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) 
     Raises:
         UsageError: this machine has another version of the tester than the one where the grading began, or no sandbox.
     """
+    use_inherited_course()
     if grading_options.suite_digest() != suite:
         raise UsageError(
             f"{platform.node()} has another version of raftlab than the machine where the grading began; install the "
-            "same version on both"
+            f"same version on both; if the course has parts of its own, set {VARIABLE} there to its course.toml"
         )
     why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
     if why_not:

@@ -97,9 +97,9 @@ def grade_command(
 ) -> None:
     """Grade submissions: run every test on each of them, under many seeds.
 
-    Only the Python files in raft/, kvraft/, shardkv/ and mapreduce/ of a
-    submission are graded. Each server runs in its own process, on the virtual
-    clock. To repeat a failing run: tester replay TEST --seed N
+    Only the Python files in the packages of parts, such as raft/, are graded.
+    Each server runs in its own process, on the virtual clock.
+    To repeat a failing run: tester replay TEST --seed N
 
     Each result is saved in OUT/grades.sqlite at once. If the command is stopped,
     by Ctrl-C or a crash, the same command continues from there.

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import HarnessError
+from labrpc.files import replacing
 from tester.attempts.interrupts import STOPPED
 from tester.grade.course_rules import load_course
 from tester.grade.days_late import days_between
@@ -149,9 +150,8 @@ def _copy(folder: Path, to: Path) -> None:
 
 def _replace(path: Path, results: dict[str, Any]) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    new = path.with_suffix(".new")
-    new.write_bytes(as_bytes(results))
-    new.replace(path)
+    with replacing(path) as new:
+        new.write_bytes(as_bytes(results))
 
 
 if __name__ == "__main__":

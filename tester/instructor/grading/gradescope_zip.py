@@ -3,6 +3,7 @@
     setup.sh, run_autograder      called by Gradescope: once to build the image, then for each submission
     settings.json, fault.json     what to grade, and the result to show if the autograder is killed
     course.toml, secret           the course's rules, and the secret from which hidden seeds are made
+    tests/labs/                   the tests of the course's own parts, if it has any
     requirements.txt, raftlab/    this program with the graded tests, and its dependencies in exact versions
 
 The same inputs give the same bytes. The zip does not contain the reference solution, so submissions cannot find it.
@@ -20,29 +21,16 @@ from importlib import resources
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from tester.course_parts import course_files
 from tester.grade.course_rules import Course, load_course
 from tester.grade.seeds import read_secret
 from tester.instructor.grading.results_json import as_bytes, fault_json
-from tester.material import place_of
+from tester.material import LABS, place_of
+from tester.parts import TABLE
 from tester.run import reference_root
 
-__all__ = ["LEAST_MINUTES", "MOST_MINUTES", "SEED_S", "Settings", "autograder_zip", "minutes_needed"]
+__all__ = ["LEAST_MINUTES", "MOST_MINUTES", "Settings", "autograder_zip", "minutes_needed"]
 
-SEED_S = {
-    "1A": 3,
-    "2A": 3,
-    "2B": 5,
-    "2C": 12,
-    "2D": 7,
-    "3A": 4,
-    "3B": 5,
-    "4A": 15,
-    "4B": 16,
-    "5A": 12,
-    "5B": 4,
-    "5C": 8,
-}
-"""For each part, the CPU time in seconds to run all its tests once on a correct submission, sandboxed."""
 LEAST_MINUTES = 3
 """With less time, hardly anything would be graded."""
 MOST_MINUTES = 40
@@ -127,6 +115,7 @@ def autograder_zip(course: Path, secret: Path, settings: Settings, *, root: Path
         "secret": (secret.read_bytes(), 0o600),
         "requirements.txt": (_requirements(root), 0o644),
     }
+    files |= {path: (file.read_bytes(), 0o644) for path, file in course_files(LABS).items()}
     for path, content in _code(root):
         files[f"raftlab/{path}"] = (content, 0o644)
     for package in ("raft", "kvraft"):
@@ -137,7 +126,7 @@ def autograder_zip(course: Path, secret: Path, settings: Settings, *, root: Path
 def minutes_needed(course: Course) -> float:
     """Roughly how many minutes a correct submission takes on one CPU."""
     runs = {part: [rule.runs for rule in course.of_part(part)] for part in course.parts}
-    return sum(SEED_S[part] * sum(its) / len(its) for part, its in runs.items()) / 60
+    return sum(TABLE[part].seed_s * sum(its) / len(its) for part, its in runs.items()) / 60
 
 
 def _code(root: Path) -> Sequence[tuple[str, bytes]]:

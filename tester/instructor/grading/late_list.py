@@ -17,9 +17,9 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.grade.course_rules import Course
 from tester.grade.days_late import DAY_S, days_between, days_in, depends_on_zone, in_zone
-from tester.grade.text_files import decoded
 from tester.instructor.grading.spreadsheet import Row, Table, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, name_in
+from tester.stored_files import decoded
 
 __all__ = ["LateList", "due_of", "read_late_lists"]
 

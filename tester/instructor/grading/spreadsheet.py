@@ -16,8 +16,8 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.grade.submission_names import alike
-from tester.grade.text_files import decoded
 from tester.instructor.grading.safe_text import plain
+from tester.stored_files import decoded
 
 __all__ = ["Row", "Table", "read_tables"]
 

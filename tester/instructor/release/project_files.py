@@ -16,10 +16,11 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from tester.material import MATERIAL
+from tester.parts import LAB_PACKAGES
 
 __all__ = ["files_of", "is_package", "packaged_files"]
 
-_PACKAGES = ("kvraft", "labrpc", "mapreduce", "raft", "raftlab", "shardkv", "tester")
+_PACKAGES = sorted((*LAB_PACKAGES, "labrpc", "raftlab", "tester"))
 
 _MARKS = ("pyvenv.cfg", "CACHEDIR.TAG")
 """A folder with one of these files was made by a tool: https://docs.python.org/3/library/venv.html,

@@ -49,7 +49,8 @@ def release_command(
     must not contain a line of the solution, nor name what students do not have.
 
     With --course, students get the course's rules as course.toml, and tester
-    check applies them.
+    check applies them. They also get the parts that it declares; see
+    docs/extending.md.
 
     For example: tester release ../lab-2026 --git
 

@@ -4,24 +4,55 @@ from __future__ import annotations
 
 import functools
 import re
-import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import msgspec
+from msgspec.structs import asdict, replace
+
 from labrpc.errors import UsageError
 from tester.instructor.release.project_files import files_of, is_package, packaged_files
-from tester.instructor.release.skeleton import Cut, ModuleRules
+from tester.instructor.release.skeleton import ModuleRules
+from tester.parts import LAB_PACKAGES
+from tester.stored_files import load
+from tester.text import some
 
 __all__ = ["FILE", "Manifest", "load_manifest"]
 
 FILE = Path("tester", "instructor", "release", "release.toml")
 """The path of release.toml in a checkout."""
 
-_KINDS = ("given", "made", "left_out")
-_CUT_KEYS = {"part", "todo", "keep", "code", "hint", "docstring"}
-_MODULE_KEYS = {"docstring", "given", "left_out", "cut", "docstrings"}
+
+class _Table(msgspec.Struct, forbid_unknown_fields=True):
+    """A table of release.toml, whose comments explain the fields."""
+
+
+class _Files(_Table):
+    given: list[str]
+    made: list[str]
+    left_out: list[str]
+
+
+class _Absence(_Table):
+    lines: list[str]
+    names: list[str]
+    no_solution: list[str]
+
+
+class _Pyproject(_Table):
+    tables: list[str]
+    without: list[str]
+    addopts_without: list[str]
+
+
+class _Rules(_Table):
+    packaged: list[str]
+    files: _Files
+    pyproject: _Pyproject
+    absence: _Absence
+    modules: dict[str, ModuleRules]
 
 
 @dataclass(frozen=True)
@@ -29,25 +60,19 @@ class Manifest:
     """The rules of release.toml for the project at `root`.
 
     Attributes:
-        student: the folders in which students write.
         files: path -> "given", "made" or "left_out", for each file of the project.
         places: path -> where the file lies. In an installed package that is not below `root`, and some that are left
             out are missing.
         modules: path -> the rules for its skeleton, for each module of the solution that students get as a skeleton.
-        common_lines: lines of the solution that the tree may contain.
-        known_names: names of files and modules that the tree may mention though students do not have them.
-        no_solution: patterns of files in the students' folders that are not part of any solution.
+        absence: the exceptions from the checks in `tester.instructor.release.tree_checks`.
         pyproject: how to make the students' pyproject.toml; see `tester.instructor.release.students_pyproject`.
     """
 
     root: Path
-    student: tuple[str, ...]
     files: Mapping[str, str]
     places: Mapping[str, Path]
     modules: Mapping[str, ModuleRules]
-    common_lines: tuple[str, ...]
-    known_names: tuple[str, ...]
-    no_solution: tuple[str, ...]
+    absence: _Absence
     pyproject: Mapping[str, Any]
 
     def text(self, file: str) -> str:
@@ -60,13 +85,13 @@ class Manifest:
 
     def solution(self) -> list[str]:
         """All files in the students' folders, which make up the reference."""
-        return sorted(file for file in self.files if file.split("/")[0] in self.student)
+        return sorted(file for file in self.files if file.split("/")[0] in LAB_PACKAGES)
 
     def solutions(self) -> list[str]:
         """The Python files of all solutions: of the reference, and of those in other folders that are left out."""
-        others = [file for file in self.of_kind("left_out") if {*file.split("/")[:-1]} & {*self.student}]
+        others = [file for file in self.of_kind("left_out") if {*file.split("/")[:-1]} & {*LAB_PACKAGES}]
         files = {file for file in {*self.solution(), *others} if file.endswith(".py")}
-        for pattern in self.no_solution:
+        for pattern in self.absence.no_solution:
             free = {file for file in files if _pattern(pattern).fullmatch(file)}
             if not free and not is_package(self.root):
                 raise UsageError(f"release.toml, no_solution: no file matches {pattern} any more; remove the pattern")
@@ -89,32 +114,14 @@ def load_manifest(root: Path) -> Manifest:
     Raises:
         UsageError: the file does not exist, is invalid, or does not fit the project's files.
     """
-    try:
-        data = tomllib.loads((root / FILE).read_text(encoding="utf-8"))
-    except FileNotFoundError:
-        raise UsageError(f"a release needs a checkout of the project: there is no {FILE} in {root}") from None
-    except tomllib.TOMLDecodeError as error:
-        raise UsageError(f"{FILE}: {error}") from None
-    _only(data, {"student", "packaged", "files", "pyproject", "absence", "modules"}, "release.toml")
-    _only(data["files"], set(_KINDS), "[files]")
-    _only(data["pyproject"], {"tables", "without", "addopts_without"}, "[pyproject]")
-    _only(data["absence"], {"lines", "names", "no_solution"}, "[absence]")
-    patterns = {kind: data["files"][kind] for kind in _KINDS}
+    if not (root / FILE).exists():
+        raise UsageError(f"a release needs a checkout of the project: there is no {FILE} in {root}")
+    rules = load(root / FILE, _Rules)
+    patterns = asdict(rules.files)
     places = _places(root, patterns)
     files = _decided(places, patterns, may_lack="left_out" if is_package(root) else "")
-    modules = {file: _module(file, rules) for file, rules in data["modules"].items()}
-    absence = data["absence"]
-    manifest = Manifest(
-        root=root,
-        student=tuple(data["student"]),
-        files=files,
-        places=places,
-        modules=modules,
-        common_lines=tuple(absence["lines"]),
-        known_names=tuple(absence["names"]),
-        no_solution=tuple(absence["no_solution"]),
-        pyproject=data["pyproject"],
-    )
+    modules = {file: replace(its, file=file) for file, its in rules.modules.items()}
+    manifest = Manifest(root, files, places, modules, rules.absence, asdict(rules.pyproject))
     made = {file for file in manifest.solution() if files[file] == "made"}
     if made != modules.keys():
         wrong = ", ".join(sorted(made ^ modules.keys()))
@@ -151,10 +158,9 @@ def _decided(places: Mapping[str, Path], patterns: Mapping[str, list[str]], *, m
                 found[file].append((kind, pattern))
     undecided = [file for file, by in found.items() if not by]
     if undecided:
-        some = ", ".join(undecided[:5]) + (f" and {len(undecided) - 5} more" if len(undecided) > 5 else "")
         raise UsageError(
-            f"release.toml does not mention {some}; list each file under given (copied unchanged), made or left_out, "
-            "or move it out of the project's folder"
+            f"release.toml does not mention {some(undecided)}; list each file under given (copied unchanged), made or "
+            "left_out, or move it out of the project's folder"
         )
     for file, by in found.items():
         if len(by) > 1:
@@ -171,32 +177,3 @@ def _pattern(text: str) -> re.Pattern[str]:
     for piece in re.split(r"(\*\*/|\*\*|\*)", text):
         translated += {"**/": "(?:[^/]+/)*", "**": ".+", "*": "[^/]+"}.get(piece, re.escape(piece))
     return re.compile(translated)
-
-
-def _module(file: str, data: dict[str, Any]) -> ModuleRules:
-    _only(data, _MODULE_KEYS, f"module {file}", required=False)
-    cut = {}
-    for name, entry in data.get("cut", {}).items():
-        _only(entry, _CUT_KEYS, f"{file}, {name}", required=False)
-        cut[name] = Cut(
-            part=entry.get("part", ""),
-            todo=entry.get("todo", ""),
-            keep=tuple(entry.get("keep", ())),
-            code=tuple(entry.get("code", ())),
-            hint=entry.get("hint", "").strip(),
-            docstring=entry.get("docstring"),
-        )
-    return ModuleRules(
-        file=file,
-        docstring=data.get("docstring"),
-        given=frozenset(data.get("given", ())),
-        left_out=frozenset(data.get("left_out", ())),
-        cut=cut,
-        docstrings=data.get("docstrings", {}),
-    )
-
-
-def _only(data: Mapping[str, Any], keys: set[str], where: str, *, required: bool = True) -> None:
-    wrong = data.keys() ^ keys if required else data.keys() - keys
-    if wrong:
-        raise UsageError(f"{where} of release.toml: {', '.join(sorted(wrong))} is missing or unknown")

@@ -11,13 +11,17 @@ from __future__ import annotations
 import ast
 import textwrap
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
 from typing import NoReturn
+
+import msgspec
 
 from labrpc.errors import UsageError
 from tester.parts import PARTS
+from tester.text import listed
 
-__all__ = ["LINE_LENGTH", "SUBSTANTIAL", "Cut", "ModuleRules", "exported_names", "skeleton", "split_lines"]
+__all__ = [
+    "LINE_LENGTH", "SUBSTANTIAL", "Cut", "ModuleRules", "exported_names", "not_implemented", "skeleton", "split_lines",
+]  # fmt: skip
 
 LINE_LENGTH = 120
 SUBSTANTIAL = 25
@@ -27,8 +31,7 @@ Definition = ast.FunctionDef | ast.ClassDef | ast.Assign | ast.AnnAssign
 _DEFINITION = (ast.FunctionDef, ast.ClassDef, ast.Assign, ast.AnnAssign)
 
 
-@dataclass(frozen=True)
-class Cut:
+class Cut(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """A function whose body is cut.
 
     Attributes:
@@ -48,8 +51,7 @@ class Cut:
     docstring: str | None = None
 
 
-@dataclass(frozen=True)
-class ModuleRules:
+class ModuleRules(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The rules for the public definitions of one module. Names are qualified: `Raft`, `Raft.start`.
 
     A class in `given` is copied completely. For other classes, the rules name each member.
@@ -60,14 +62,15 @@ class ModuleRules:
         docstrings: class -> the docstring that replaces the reference's.
     """
 
-    file: str
+    file: str = ""
     docstring: str | None = None
     given: frozenset[str] = frozenset()
     left_out: frozenset[str] = frozenset()
-    cut: Mapping[str, Cut] = field(default_factory=dict)
-    docstrings: Mapping[str, str] = field(default_factory=dict)
+    cut: Mapping[str, Cut] = {}
+    docstrings: Mapping[str, str] = {}
 
-    def __post_init__(self) -> None:
+    def check(self) -> None:
+        """Raises: UsageError: the rules contradict themselves, or a todo is wrong."""
         groups = (self.given, self.left_out, self.cut.keys())
         names = [name for group in groups for name in group]
         for name in names:
@@ -155,13 +158,14 @@ class _Module:
         self.lines = source.splitlines()
         self.rules = rules
         self.tree = ast.parse(source)
+        rules.check()
         self._check()
 
     # -------------------------------------------------------------- what there is
 
     def definitions(self) -> Iterator[Definition]:
         """The module's definitions, without imports and `__all__`."""
-        for node in self.tree.body[1:] if _docstring(self.tree) is not None else self.tree.body:
+        for node in self.tree.body[1:] if ast.get_docstring(self.tree) is not None else self.tree.body:
             if _is_import(node) or _is_all(node) or _is_text(node):
                 continue
             if not isinstance(node, _DEFINITION):
@@ -209,11 +213,11 @@ class _Module:
                     cuttable.add(f"{node.name}.{member.name}")
         named = self.rules.named()
         if named - known:
-            self._fail(f"{_and(named - known)} no longer exists; remove it from release.toml")
-        if public - named:
-            self._fail(f"{_and(public - named)} is not mentioned; list it in release.toml as given, cut or left out")
+            self._fail(f"{listed(sorted(named - known))} no longer exists; remove it from release.toml")
+        if unnamed := sorted(public - named):
+            self._fail(f"{listed(unnamed)} is not mentioned; list it in release.toml as given, cut or left out")
         if self.rules.cut.keys() - cuttable:
-            self._fail(f"{_and(self.rules.cut.keys() - cuttable)} is not a function, so it cannot be cut")
+            self._fail(f"{listed(sorted(self.rules.cut.keys() - cuttable))} is not a function, so it cannot be cut")
 
     def _fail(self, text: str) -> NoReturn:
         raise UsageError(f"release.toml does not fit {self.rules.file}: {text}")
@@ -223,7 +227,7 @@ class _Module:
     def written(self, exported: Mapping[str, frozenset[str]]) -> str:
         rules = self.rules
         body = "".join(self._definition(node) for node in self.definitions())
-        docstring = rules.docstring if rules.docstring is not None else _docstring(self.tree)
+        docstring = rules.docstring if rules.docstring is not None else ast.get_docstring(self.tree)
         offered = self.offered(exported)
         exports = self._exports(offered)
         used = {node.id for node in ast.walk(ast.parse(body)) if isinstance(node, ast.Name)} | set(exports or ())
@@ -307,7 +311,7 @@ class _Module:
         return gap + self._class(node)
 
     def _class(self, node: ast.ClassDef) -> str:
-        docstring = self.rules.docstrings.get(node.name, _docstring(node))
+        docstring = self.rules.docstrings.get(node.name, ast.get_docstring(node))
         text = self._header(node)
         if docstring is not None:
             text += _quoted(docstring, "    ")
@@ -342,7 +346,7 @@ class _Module:
     def _cut(self, node: ast.FunctionDef, name: str, indent: str) -> str:
         cut = self.rules.cut[name]
         inner = indent + "    "
-        docstring = cut.docstring if cut.docstring is not None else _docstring(node)
+        docstring = cut.docstring if cut.docstring is not None else ast.get_docstring(node)
         text = self._header(node)
         if docstring is not None:
             text += _quoted(docstring, inner)
@@ -350,11 +354,11 @@ class _Module:
             text += self._segment(self._kept(node, name, number))
         for line in cut.code:
             text += f"{inner}{line}\n"
-        for paragraph in cut.hint.splitlines():
+        for paragraph in cut.hint.strip().splitlines():
             for line in textwrap.wrap(paragraph, LINE_LENGTH - len(inner) - 2):
                 text += f"{inner}# {line}\n"
         if cut.todo:
-            text += _raise(f"{cut.part}: {cut.todo}", inner)
+            text += not_implemented(f"{cut.part}: {cut.todo}", inner)
         if not (cut.keep or cut.code or cut.todo):
             self._fail(f"{name} would have an empty body; give it a todo or code")
         return text
@@ -381,7 +385,7 @@ class _Module:
         for node in self.tree.body:
             if _is_import(node) or _is_all(node):
                 free |= _line_numbers(node)
-        if rules.docstring is None and _docstring(self.tree) is not None:
+        if rules.docstring is None and ast.get_docstring(self.tree) is not None:
             free |= _line_numbers(self.tree.body[0])
         for node in self.definitions():
             siblings = self.tree.body
@@ -391,7 +395,7 @@ class _Module:
                 free |= self._cut_numbers(node, node.name)
             elif isinstance(node, ast.ClassDef) and self.stays(node.name, node):
                 free |= _head_numbers(node, self.lines)
-                if node.name not in rules.docstrings and _docstring(node) is not None:
+                if node.name not in rules.docstrings and ast.get_docstring(node) is not None:
                     free |= _line_numbers(node.body[0])
                 for member in self.members(node):
                     name = f"{node.name}.{_names(member)[0]}"
@@ -409,7 +413,7 @@ class _Module:
     def _cut_numbers(self, node: ast.FunctionDef, name: str) -> set[int]:
         cut = self.rules.cut[name]
         free = _head_numbers(node, self.lines)
-        if cut.docstring is None and _docstring(node) is not None:
+        if cut.docstring is None and ast.get_docstring(node) is not None:
             free |= _line_numbers(node.body[0])
         for wanted in cut.keep:
             free |= _line_numbers(self._kept(node, name, wanted))
@@ -436,10 +440,6 @@ def _is_all(node: ast.stmt) -> bool:
 
 def _is_text(node: ast.stmt) -> bool:
     return isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant) and isinstance(node.value.value, str)
-
-
-def _docstring(node: ast.Module | ast.ClassDef | ast.FunctionDef) -> str | None:
-    return ast.get_docstring(node)
 
 
 def _span(node: ast.stmt) -> tuple[int, int]:
@@ -470,7 +470,8 @@ def _quoted(text: str, indent: str) -> str:
     return "\n".join(lines) + f'\n{indent}"""\n'
 
 
-def _raise(text: str, indent: str) -> str:
+def not_implemented(text: str, indent: str) -> str:
+    """The statement that tells students what to write."""
     one_line = f'{indent}raise NotImplementedError("{text}")'
     if len(one_line) <= LINE_LENGTH:
         return one_line + "\n"
@@ -493,7 +494,3 @@ def _list(head: str, entries: list[str], tail: str, is_long: bool) -> str:
     if not is_long and len(one_line) <= LINE_LENGTH:
         return one_line + "\n"
     return f"{head}\n" + "".join(f"    {entry},\n" for entry in entries) + f"{tail}\n"
-
-
-def _and(names: set[str]) -> str:
-    return " and ".join(sorted(names))

@@ -5,12 +5,15 @@ from __future__ import annotations
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import FILE as COURSE
+from tester.course_parts import FILE as COURSE
+from tester.course_parts import use_course
 from tester.grade.course_rules import load_course
 from tester.instructor.release.dead_links import without_dead_links
+from tester.instructor.release.own_parts import files_of_own_parts
 from tester.instructor.release.release_rules import FILE, Manifest
 from tester.instructor.release.skeleton import exported_names, skeleton
 from tester.instructor.release.students_pyproject import constraints, pyproject
+from tester.parts import PACKAGES, PARTS, TABLE
 from tester.update.marker import MARKER, marker_of
 
 __all__ = ["Tree", "make_tree"]
@@ -24,11 +27,15 @@ def make_tree(manifest: Manifest, course: Path | None = None) -> Tree:
     """All files of the tree, including the marker.
 
     Args:
-        course: a file with the course's rules, to be given to students.
+        course: a file with the course's rules, to be given to students with the parts that it declares.
 
     Raises:
         UsageError: release.toml does not fit the project, or the course's rules are invalid.
     """
+    if course is None:
+        use_course(None)
+    else:
+        load_course(course)
     tree: Tree = {file: manifest.places[file].read_bytes() for file in manifest.of_kind("given")}
     tree |= {file: text.encode() for file, text in _skeletons(manifest).items()}
     ours = manifest.text("pyproject.toml")
@@ -40,17 +47,28 @@ def make_tree(manifest: Manifest, course: Path | None = None) -> Tree:
         elif file == "constraints.txt":
             text = constraints(manifest.text(file), pyproject(ours, manifest.pyproject))
         elif f"{_TEMPLATES}/{file}" in manifest.places:
-            text = manifest.text(f"{_TEMPLATES}/{file}")
+            text = _filled(manifest.text(f"{_TEMPLATES}/{file}"))
         else:
             raise UsageError(f"release.toml lists {file} under made, but there is no {_TEMPLATES}/{file}")
         tree[file] = text.encode()
     if course is not None:
-        load_course(course)
         tree[COURSE] = course.read_bytes()
+    tree |= files_of_own_parts()
     for file in [file for file in tree if file.endswith(".md")]:
-        tree[file] = without_dead_links(file, tree[file].decode(), tree).encode()
-    tree[MARKER] = marker_of(manifest.student, tree).text()
+        tree[file] = without_dead_links(file, tree[file].decode(errors="replace"), tree).encode()
+    tree[MARKER] = marker_of(PACKAGES, tree).text()
     return tree
+
+
+def _filled(template: str) -> str:
+    """The template with the names of parts and packages in their places."""
+    own = "".join(
+        f"- Your course adds [part {part.name}, {part.title}](docs/handouts/{part.name.lower()}.md).\n"
+        for part in TABLE.values()
+        if part.folder
+    )
+    text = template.replace("@PARTS@", " ".join(PARTS)).replace("@PACKAGES@", " ".join(PACKAGES))
+    return text.replace("@OWN_PARTS@\n", own)
 
 
 def _skeletons(manifest: Manifest) -> dict[str, str]:

@@ -12,15 +12,16 @@ from collections.abc import Iterable, Mapping
 from pathlib import PurePosixPath
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import FILE as COURSE
+from tester.course_parts import FILE as COURSE
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.skeleton import split_lines
+from tester.parts import LAB_PACKAGES
 from tester.update.marker import MARKER
 
 __all__ = ["check_tree", "leaks", "mentions", "missing_modules", "secret_lines", "strangers"]
 
-_PACKAGES = ("labrpc", "raft", "kvraft", "shardkv", "mapreduce", "tester")
+_PACKAGES = ("labrpc", *LAB_PACKAGES, "tester")
 _MODULE = re.compile(rf"(?<![\w.])(?:{'|'.join(_PACKAGES)})\b[\w.]*")
 
 
@@ -64,7 +65,7 @@ def secret_lines(manifest: Manifest) -> dict[str, str]:
         secret |= dict.fromkeys(hidden, file)
     for line in seen & secret.keys():  # a line that is given in one place is not secret in another
         del secret[line]
-    for line in manifest.common_lines:
+    for line in manifest.absence.lines:
         if secret.pop(line, None) is None and not is_package(manifest.root):
             raise UsageError(f"release.toml, absence: {line!r} is no longer a line of the solution; remove it")
     return secret
@@ -75,7 +76,7 @@ def leaks(secret: Mapping[str, str], tree: Mapping[str, bytes]) -> list[str]:
     search = _Search(secret, whole_words=False)
     found = []
     for name, content in sorted(tree.items()):
-        text = content.decode("utf-8")
+        text = content.decode("utf-8", "replace")  # a course's handout may have pictures
         for line in search.within(text):
             number = text[: text.index(line)].count("\n") + 1
             found.append(f"{name}:{number} contains a line of the solution in {secret[line]}: {line}")
@@ -111,7 +112,7 @@ def mentions(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
     modules = {file.removesuffix(".py").replace("/", ".") for file in left_out if file.endswith(".py")}
     modules |= {folder.replace("/", ".") for folder in folders}
     names = {name for name in {*left_out, *folders, *modules} if "/" in name or "." in name.strip(".")}
-    for known in manifest.known_names:  # with the folders or packages that contain them
+    for known in manifest.absence.names:  # with the folders or packages that contain them
         sign = "/" if "/" in known else "."
         names -= {known, *(sign.join(known.split(sign)[:end]) for end in range(2, known.count(sign) + 1))}
     root, search = str(manifest.root), _Search(names, whole_words=True)

@@ -13,12 +13,14 @@ from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import FILE as COURSE
+from tester.course_parts import FILE as COURSE
 from tester.instructor.release.project_files import is_package
-from tester.instructor.release.release_rules import Manifest, load_manifest
+from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import Tree, make_tree
 from tester.instructor.release.tree_checks import check_tree
+from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
 from tester.run import reference_root
+from tester.text import some
 from tester.update.marker import MARKER, digest_of, marker_in
 
 __all__ = ["check_place", "checked_tree", "write_release", "write_tree"]
@@ -46,14 +48,14 @@ def write_release(console: Console, *, out: Path, force: bool, git: bool, course
         raise UsageError(f"the {COURSE} in {out} would be removed; give --course, or delete that file first")
     if git and shutil.which("git") is None:
         raise UsageError("--git needs git, which is not installed")
-    manifest, tree = checked_tree(root, course)
+    tree = checked_tree(root, course)
     write_tree(tree, out, earlier)
     commit = _commit(out, {*earlier, *tree}) if git else ""
-    _tell(console, tree, out, manifest.student, commit)
+    _tell(console, tree, out, commit)
     return 0
 
 
-def checked_tree(root: Path, course: Path | None = None) -> tuple[Manifest, Tree]:
+def checked_tree(root: Path, course: Path | None = None) -> Tree:
     """The tree that the project at `root` releases.
 
     Raises:
@@ -61,8 +63,14 @@ def checked_tree(root: Path, course: Path | None = None) -> tuple[Manifest, Tree
     """
     manifest = load_manifest(root)
     tree = make_tree(manifest, course)
-    check_tree(manifest, tree)
-    return manifest, tree
+    check_tree(manifest, {file: content for file, content in tree.items() if not _is_courses_own(file)})
+    return tree
+
+
+def _is_courses_own(file: str) -> bool:
+    """Whether a file belongs to a course's own part. Those are checked as they are made."""
+    part = TABLE.get(part_of(file))
+    return file.partition("/")[0] in {*PACKAGES} - {*LAB_PACKAGES} or (part is not None and part.folder is not None)
 
 
 def check_place(root: Path, out: Path) -> None:
@@ -93,9 +101,9 @@ def _earlier(out: Path, *, force: bool) -> list[str]:
     files = sorted({*marker.files, MARKER})
     changed = [file for file, digest in sorted(marker.files.items()) if _is_changed(out / file, digest)]
     if changed:
-        some = ", ".join(changed[:5]) + (f" and {len(changed) - 5} more" if len(changed) > 5 else "")
         raise UsageError(
-            f"{some} in {out} changed after the release; move them away first, or keep them with: tester update {out}"
+            f"{some(changed)} in {out} changed after the release; move them away first, or keep them with: "
+            f"tester update {out}"
         )
     return files
 
@@ -161,9 +169,9 @@ def _git(out: Path, *arguments: str) -> str:
     return done.stdout
 
 
-def _tell(console: Console, tree: Tree, out: Path, student: tuple[str, ...], commit: str) -> None:
+def _tell(console: Console, tree: Tree, out: Path, commit: str) -> None:
     functions = sum(
-        content.count(b"raise NotImplementedError(") for file, content in tree.items() if file.split("/")[0] in student
+        content.count(b"raise NotImplementedError(") for file, content in tree.items() if file.split("/")[0] in PACKAGES
     )
     tests = sum(content.count(b"\ndef test_") for file, content in tree.items() if file.startswith("tests/"))
     console.print(
@@ -172,6 +180,8 @@ def _tell(console: Console, tree: Tree, out: Path, student: tuple[str, ...], com
     console.print(
         Text("checked: it contains no line of the solution, and only files that release.toml names"), soft_wrap=True
     )
+    if own := ", ".join(filter(_is_courses_own, tree)):
+        console.print(Text(f"and of your course, without the lines marked as solution: {own}"), soft_wrap=True)
     if commit:
         console.print(Text(commit), soft_wrap=True)
     console.print(Text("next:"))

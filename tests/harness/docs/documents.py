@@ -23,6 +23,7 @@ test_docs_clusters.py handles these:
     <!-- failed: MUTANT, TEST, SEED -->  commands run where this run has failed; only one block has this
     <!-- checkout: … -->                 commands run beside the project's raft, kvraft and docs
     <!-- example: FILE, … -->            commands run in a copy of the project with these changes from docs/examples
+    <!-- course: FOLDER -->              the blocks run in turn, in one copy of that folder of docs/examples
 """
 
 from __future__ import annotations
@@ -61,7 +62,7 @@ DOCS = ROOT / "docs"
 GALLERY = DOCS / "gallery"
 PAGES = [
     *(ROOT / name for name in ("README.md", "CONTRIBUTING.md", "CHANGELOG.md")),
-    *sorted(page for page in DOCS.rglob("*.md") if "_build" not in page.parts),
+    *sorted(page for page in DOCS.rglob("*.md") if {"_build", "examples"}.isdisjoint(page.relative_to(DOCS).parts)),
 ]
 
 _BLOCK = re.compile(r"(?P<comment><!-- [^\n]+ -->\n)?^```(?P<kind>\w+)\n(?P<text>.*?)^```$", re.MULTILINE | re.DOTALL)

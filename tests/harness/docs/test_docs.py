@@ -18,9 +18,8 @@ from typing import Any
 
 import pytest
 
-from labrpc.code.bundle import SERVER_PACKAGES
 from tester.attempts.graded import graded_tests
-from tester.parts import PARTS
+from tester.parts import PACKAGES, PARTS
 from tests.harness.docs.documents import (
     DOCS,
     GALLERY,
@@ -37,7 +36,7 @@ from tests.harness.docs.documents import (
 
 MOST_NOT_RUN = 7
 
-CLUSTERS = {"cluster", "nodes", "files", "dask", "in the background", "failed", "example", "checkout"}
+CLUSTERS = {"cluster", "nodes", "files", "dask", "in the background", "failed", "example", "checkout", "course"}
 """What test_docs_clusters.py runs."""
 
 
@@ -167,7 +166,7 @@ def test_python_that_is_a_fragment_compiles(block):
 
 
 @pytest.mark.parametrize(
-    "block", [each for kind in ("python", "diff", "text") for each in of_kind(kind, "file")], ids=str
+    "block", [each for kind in ("python", "diff", "text", "toml") for each in of_kind(kind, "file")], ids=str
 )
 def test_what_is_from_a_file_is_in_it(block):
     assert block.text in (ROOT / block.said).read_text(encoding="utf-8")
@@ -268,7 +267,7 @@ def test_a_handout_tells_of_every_graded_test_and_its_points(part):
 def test_a_handout_quotes_nothing_of_the_reference(part):
     """No line of 25 characters or more of the reference's code is on it, but for interfaces."""
     text = (DOCS / "handouts" / f"{part.lower()}.md").read_text(encoding="utf-8")
-    for file in (file for package in SERVER_PACKAGES for file in (ROOT / package).glob("*.py")):
+    for file in (file for package in PACKAGES for file in (ROOT / package).glob("*.py")):
         for line in file.read_text(encoding="utf-8").splitlines():
             code = line.strip()
             if len(code) >= 25 and not code.startswith(("def ", "class ", "import ", "from ", '"""', "@")):

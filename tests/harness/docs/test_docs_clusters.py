@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import io
+import json
 import os
 import re
 import shutil
@@ -19,6 +20,7 @@ import pytest
 
 from tests.harness.docs.documents import DOCS, OWN, ROOT, check, commands_of, of_kind, run, settings
 from tests.harness.solutions import plant_mutant
+from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 
 pytestmark = pytest.mark.slow
 
@@ -188,6 +190,28 @@ def test_a_worked_example_does_what_its_page_says(block, tmp_path):
         else:
             shutil.copy(EXAMPLES / name, tree / "tests" / "labs")
     check(tree, block)
+
+
+def test_a_courses_own_part_is_followed_through_every_command(tmp_path):
+    blocks = of_kind("console", "course")
+    course = Path(shutil.copytree(EXAMPLES / blocks[0].said, tmp_path / "course"))
+    for block in blocks:
+        check(ROOT, block, folder=course)
+
+    root = tmp_path / "autograder"
+    shutil.unpack_archive(course / "autograder.zip", root / "source")
+    assert not list(root.rglob("quorum"))
+    copy_bytecode(root / "source" / "raftlab")
+    # A submission with a mistake, which brings a course and tests of its own.
+    shutil.copytree(EXAMPLES / blocks[0].said, root / "submission")
+    code = root / "submission" / "quorum" / "__init__.py"
+    code.write_text(code.read_text().replace("self.disk.save(offered)", "pass"))
+    (root / "submission" / "tests" / "labs" / "test_6a_register.py").write_text("raise SystemExit")
+    shutil.rmtree(course)
+    places = {"AUTOGRADER_ROOT": str(root), "AUTOGRADER_PYTHON": sys.executable}
+    printed, _ = run(root, "bash source/run_autograder", added=places)
+    tests = json.loads((root / "results" / "results.json").read_text())["tests"]
+    assert [(test["score"], test["max_score"]) for test in tests] == [(0, 10), (20, 20)], printed
 
 
 def test_every_example_is_in_a_page():

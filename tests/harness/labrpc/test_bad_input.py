@@ -276,7 +276,7 @@ def test_a_solution_that_is_nowhere_is_refused(tmp_path):
 
 
 def test_a_solution_without_packages_is_refused(tmp_path):
-    with pytest.raises(UsageError, match="no raft/ or kvraft/ package"):
+    with pytest.raises(UsageError, match="none of the packages raft/, kvraft/"):
         Options(solution=tmp_path).bundle()
 
 

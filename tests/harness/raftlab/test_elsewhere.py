@@ -8,7 +8,7 @@ import pytest
 
 from raftlab.elsewhere import OPTIONS, PART
 from raftlab.used_fixtures import FIXTURES, UsedFixtures
-from tester.attempts.graded import CLUSTERS
+from tester.cluster_table import CLUSTERS
 from tester.parts import PARTS
 from tests.harness.solutions import plant_mutant
 
@@ -171,4 +171,4 @@ def test_it_knows_the_options_fixtures_and_parts_of_the_lab(pytestconfig):
     assert {name for option in options for name in option.names()} == OPTIONS
     assert {*CLUSTERS, "lab_run", "own_cluster"} == FIXTURES
     assert [part for part in PARTS if not PART.search(f"not {part.lower()}")] == []
-    assert not PART.search("2E or 4C or A2A")
+    assert not PART.search("2EE or 42C or A2A")

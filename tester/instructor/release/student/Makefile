@@ -7,7 +7,7 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 READY := $(VENV)/ready
-PARTS := 1A 2A 2B 2C 2D 3A 3B 4A 4B 5A 5B 5C
+PARTS := @PARTS@
 RUNS := 1
 
 .PHONY: help setup all clean $(PARTS)

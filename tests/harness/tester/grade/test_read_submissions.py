@@ -242,11 +242,11 @@ def test_what_cannot_be_understood_or_is_too_large_is_refused(tmp_path, files, e
         ("a/b/raft/x.py", "; raft/ is in a/b/: hand in that folder"),
         (
             "raft.py",
-            "; there is raft.py: put it into raft/ or kvraft/, or for parts 1 and 5 into mapreduce/ or shardkv/",
+            "; there is raft.py: put it into the folder of its part",
         ),
         (
             "lab/raft.py",
-            "; there is lab/raft.py: put it into raft/ or kvraft/, or for parts 1 and 5 into mapreduce/ or shardkv/",
+            "; there is lab/raft.py: put it into the folder of its part",
         ),
     ],
 )

@@ -216,7 +216,7 @@ def test_warnings_of_the_lab_are_pytest_warnings(run_pytest, tmp_path):
         (["--clock", "sundial"], "--clock sundial is not one of virtual, real"),
         (["--servers", "goroutines"], "--servers goroutines is not one of threads, processes"),
         (["--solution", "/nowhere/at/all"], "--solution /nowhere/at/all is not a folder"),
-        (["--solution", str(ROOT / "docs")], "no raft/ or kvraft/ package"),
+        (["--solution", str(ROOT / "docs")], "none of the packages raft/, kvraft/"),
         (["--schedule", "maybe"], "--schedule maybe is not one of mix, uniform, swarm, pct, none"),
         (["--schedule", "pct", "--clock", "real"], "--schedule pct needs --clock virtual"),
     ],

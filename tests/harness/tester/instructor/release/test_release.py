@@ -172,13 +172,13 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
         ('left_out = ["FREE", "LONGEST_PAUSE"]', 'left_out = ["FREE"]', "LONGEST_PAUSE is not mentioned"),
         ('given = ["StateMachine"]', 'given = ["StateMachine", "Counter"]', "Counter no longer exists"),
         ('cut."RSM.submit"', 'cut."RSM.submitted"', "RSM.submitted no longer exists"),
-        ('[absence]', '[absence]\nextra = 1', "extra is missing or unknown"),
+        ('[absence]', '[absence]\nextra = 1', "unknown field `extra`"),
         ('lines = [', 'lines = ["no such line at all, anywhere", ', "is no longer a line of the solution"),
         ('tables = [', 'tables = ["tool.black", ', "names tool.black of pyproject.toml, which no longer exists"),
         ('addopts_without = [', 'addopts_without = ["-q", ', "addopts no longer contain -q"),
         ('[modules."kvraft/lock.py"]', '[modules."kvraft/locks.py"]', "rules for exactly the modules under made"),
-        ('student = ["raft", "kvraft",', 'student = ["raft",', "rules for exactly the modules under made"),
-        ('student =', 'student', "tester/instructor/release/release.toml: "),
+        ('given = ["StateMachine"]', 'given = "StateMachine"', "expected `array`, got `str`"),
+        ('packaged =', 'packaged', "tester/instructor/release/release.toml is not TOML: "),
     ],
     ids=range(14),
 )  # fmt: skip
@@ -383,7 +383,7 @@ def test_only_what_is_needed_is_pinned():
 @pytest.fixture
 def ready_made(monkeypatch, manifest, tree):
     """The command writes a tree that is already made, for tests that are not about its contents."""
-    monkeypatch.setattr("tester.instructor.release.write_release.checked_tree", lambda *_: (manifest, tree))
+    monkeypatch.setattr("tester.instructor.release.write_release.checked_tree", lambda *_: tree)
 
 
 def command_line(*arguments: str | Path):

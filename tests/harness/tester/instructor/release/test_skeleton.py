@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import textwrap
 
+import msgspec
 import pytest
 
 from labrpc.errors import UsageError
@@ -132,7 +133,7 @@ class Server:
 
 
 def changed(**fields: object) -> ModuleRules:
-    return ModuleRules(**{**vars(RULES), **fields})  # type: ignore[arg-type]
+    return msgspec.structs.replace(RULES, **fields)
 
 
 def test_interface_and_what_is_given_stay_and_all_else_goes():

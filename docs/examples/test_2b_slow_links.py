@@ -1,4 +1,4 @@
-"""Part 2E: slow links. The worked example of docs/extending.md."""
+"""Part 2B: slow links. A worked example of docs/extending.md."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from tester.parts import part
 from tester.raft_cluster import ELECTION_TIMEOUT
 
 
-@part("2E", points=10)
+@part("2B", points=10)
 def test_slow_leader(raft_cluster):
     """A leader whose messages take 30 ms longer still commits, and keeps its place."""
     cluster = raft_cluster(servers=3)

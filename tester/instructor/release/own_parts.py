@@ -1,0 +1,103 @@
+"""Makes what students get of a course's own parts: tests and handouts as they are, and skeletons of its packages.
+
+    def vote(self) -> bool:                        def vote(self) -> bool:
+        # BEGIN SOLUTION 6A: save the vote   -->       raise NotImplementedError("6A: save the vote")
+        ...
+        # END SOLUTION
+
+Lines between marks without a text are left out, with nothing in their place.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from pathlib import Path
+
+from labrpc.code.project import modules_in
+from labrpc.errors import UsageError
+from tester.course_parts import course_files
+from tester.instructor.release.skeleton import SUBSTANTIAL, not_implemented
+from tester.instructor.release.tree_checks import leaks
+from tester.material import LABS
+from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, course_folder
+from tester.stored_files import decoded
+
+__all__ = ["files_of_own_parts", "without_solution"]
+
+_HANDOUTS = "docs/handouts"
+_MARK = re.compile(r"(?P<indent>\s*)#+ *(?P<word>BEGIN|END) SOLUTION\b[: ]*(?P<todo>.*)")
+_LIKE_A_MARK = re.compile(r"#\W*(BEGIN|END)[\W_]*SOLUTION", re.IGNORECASE)
+
+
+def files_of_own_parts() -> dict[str, bytes]:
+    """Path in the tree -> content, for the parts of the course that is in use.
+
+    Raises:
+        UsageError: a handout or a package is missing, a mark is wrong, or students would get some of the solution.
+    """
+    folder = course_folder()
+    if folder is None:
+        return {}
+    given = {path: file.read_bytes() for path, file in (course_files(LABS) | course_files(_HANDOUTS)).items()}
+    for part in TABLE.values():
+        if part.folder and (handout := f"{_HANDOUTS}/{part.name.lower()}.md") not in given:
+            raise UsageError(f"part {part.name} has no handout; write it in {folder / handout}")
+    skeletons: dict[str, str] = {}
+    secret: dict[str, str] = {}
+    for package in (each for each in PACKAGES if each not in LAB_PACKAGES):
+        if not (folder / package / "__init__.py").is_file():
+            raise UsageError(f"there is no {folder / package}/__init__.py; put the reference solution there")
+        for file in (file for _, file in modules_in(package, folder / package) if file.stem.isidentifier()):
+            path = file.relative_to(folder).as_posix()
+            text, hidden = without_solution(file)
+            if hidden:
+                skeletons[path] = text
+                secret |= {line: path for line in map(str.strip, hidden) if len(line) >= SUBSTANTIAL}
+            else:
+                given[path] = text.encode()
+        if not any(path.startswith(f"{package}/") for path in skeletons):
+            raise UsageError(
+                f"students would get all of {folder / package}; put what they are to write between the lines "
+                "# BEGIN SOLUTION and # END SOLUTION"
+            )
+    secret = {line: path for line, path in secret.items() if not any(line in text for text in skeletons.values())}
+    if found := leaks(secret, given):
+        raise UsageError(f"nothing was released: {found[0]}; remove or reword that line, or mark it as solution")
+    return given | {path: text.encode() for path, text in skeletons.items()}
+
+
+def without_solution(file: Path) -> tuple[str, list[str]]:
+    """The skeleton of a module, and the lines that are left out of it.
+
+    Raises:
+        UsageError: the marks are misspelt or not in pairs, or what is left is not Python.
+    """
+    try:
+        lines = decoded(file.read_bytes()).splitlines()
+    except UnicodeDecodeError:
+        raise UsageError(f"{file} is not UTF-8; save it as UTF-8") from None
+    text, hidden, begun = "", [], 0
+    for number, line in enumerate(lines, start=1):
+        mark = _MARK.fullmatch(line)
+        expected = "END" if begun else "BEGIN"
+        if mark and mark["word"] == expected:
+            begun = 0 if begun else number
+            if begun and mark["todo"]:
+                text += not_implemented(mark["todo"].strip().replace("\\", "/").replace('"', "'"), mark["indent"])
+        elif _LIKE_A_MARK.search(line):
+            raise UsageError(f"{file}:{number}: the next mark must be # {expected} SOLUTION, on a line of its own")
+        elif begun:
+            hidden.append(line)
+        else:
+            text += f"{line}\n"
+    if begun:
+        raise UsageError(f"{file}:{begun}: this solution has no end; add the line # END SOLUTION")
+    try:
+        ast.parse(text)
+    except SyntaxError as error:
+        raise UsageError(
+            f"{file} is not Python without its solution ({error.msg}); where a whole body is left out, "
+            "say what to write, as in: # BEGIN SOLUTION 6A: count the votes"
+        ) from None
+    return f"{text.rstrip()}\n" if hidden else text, hidden

@@ -1,0 +1,100 @@
+"""The hooks of a whole session of pytest: its command line, header, order of runs, and summary."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Generator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from labrpc.errors import UsageError
+from labrpc.host_base import HostBase
+from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
+from tester.failures import likeness
+from tester.failures.folder import FOLDER
+from tester.parts import PARTS
+from tester.plugin import points
+from tester.plugin.code_under_test import own_code
+from tester.plugin.options import SETTINGS, add_options, settings_of
+from tester.plugin.path_options import find_settings_again
+from tester.plugin.progress import follow_runs
+from tester.plugin.spread_runs import FEWEST_RUNS, order_in_rounds, spread
+from tester.run import Options
+from tester.terminal_encoding import replace_what_cannot_be_shown
+
+
+def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
+    config = pluginmanager.get_plugin("pytestconfig")
+    if isinstance(config, pytest.Config):
+        find_settings_again(config)
+    add_options(parser, FOLDER)
+    add_settings(parser)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_cmdline_main(config: pytest.Config) -> Generator[None, Any, Any]:
+    spread(config)
+    return (yield)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    replace_what_cannot_be_shown()
+    HostBase.has_terminal = not hasattr(config, "workerinput")
+    try:
+        config.stash[SETTINGS] = settings_of(config)
+    except (UsageError, OSError) as error:
+        raise pytest.UsageError(str(error)) from None
+    for name, title in PARTS.items():
+        config.addinivalue_line("markers", f"{name}: part {name}, {title}")
+    config.addinivalue_line("markers", "points(n): what a graded test is worth")
+    follow_runs(config, config.stash[SETTINGS])
+
+
+def pytest_report_header(config: pytest.Config) -> list[str]:
+    settings = config.stash[SETTINGS]
+    options = settings.options
+    schedule = "" if options.schedule == Options.schedule else f"; schedule {options.schedule}"
+    times = "one run" if settings.runs == 1 else f"{settings.runs} runs"
+    mode = f"{options.clock} clock, servers as {options.servers}{schedule}"
+    if config.stash.get(HAS_OWN_SERVERS_ONLY, False):
+        return [f"raftlab: --seed {settings.seed}; {times} of each test with a cluster; {mode}"]
+    return [
+        f"raftlab: --seed {settings.seed}; {times} of each graded test; {mode}",
+        f"code under test: {options.solution or own_code()}; judged by the lab in {Path(__file__).parents[2]}",
+    ]
+
+
+def pytest_collection_finish(session: pytest.Session) -> None:
+    config = session.config
+    if not session.items and not session.testscollected and config.invocation_params.dir != config.rootpath:
+        reporter = config.pluginmanager.getplugin("terminalreporter")
+        if reporter is not None:
+            reporter.write_line(f"the lab's tests are found from {config.rootpath}: run pytest there")
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    points.mark_points(items)
+    if config.stash[SETTINGS].runs >= FEWEST_RUNS:
+        order_in_rounds(items)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Generator[None, None, None]:
+    """Has pytest report the first of the runs that fail alike; then says how many there are, and the points."""
+    settings = terminalreporter.config.stash[SETTINGS]
+    failed = terminalreporter.stats.get("failed", ())
+    kinds = likeness.tell_apart(likeness.reported(failed)) if settings.runs > 1 else {}
+    for kind in (kind for found in kinds.values() for kind in found):
+        for each in kind.runs[1:]:
+            each.source._pdbshown = True  # pytest's own mark of what was shown already, and is not shown again
+    if kinds:
+        terminalreporter.reportchars = terminalreporter.reportchars.replace("f", "")
+    yield
+    ended = (each for outcome in ("passed", "failed") for each in terminalreporter.stats.get(outcome, ()))
+    runs = Counter(likeness.test_of(each) for each in ended if each.when == "call")
+    for line in likeness.summary(kinds, runs) if kinds else ():
+        terminalreporter.write_line(line)
+    for line in points.summary(terminalreporter.stats, settings.options.clock):
+        terminalreporter.write_line(line)
