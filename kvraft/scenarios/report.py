@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from html import escape
-from importlib import resources
 from pathlib import Path
 
 from kvraft.scenarios.outcome import Happened, Outcome
+from tester.pages.document import source, static_page
+from tester.pages.markup import Markup, filled, join, tag
 
 __all__ = ["report_html", "write_report"]
 
@@ -29,87 +29,68 @@ def write_report(outcome: Outcome, path: Path) -> None:
 
 def report_html(outcome: Outcome) -> str:
     """The whole page as text."""
-    page = resources.files("kvraft.scenarios").joinpath("page")
-    parts = {
-        "css": page.joinpath("report.css").read_text(encoding="utf-8"),
-        "title": escape(str(outcome.settings["scenario"])),
-        "verdict": _verdict(outcome),
-        "charts": _charts(outcome),
-        "faults": _faults(outcome),
-        "details": _details(outcome),
-    }
-    text = page.joinpath("report.html").read_text(encoding="utf-8")
-    pieces = text.split("{{")
-    filled = [pieces[0]]
-    for piece in pieces[1:]:
-        name, _, rest = piece.partition("}}")
-        filled += [parts[name], rest]
-    return "".join(filled)
+    footnote = tag("p", "* measured from the end of the fault, and of those that overlapped it", class_="soft")
+    body = filled(
+        source("kvraft.scenarios", "report.html"),
+        verdict=_verdict(outcome),
+        charts=_charts(outcome),
+        faults=_faults(outcome),
+        footnote=footnote if any(each.from_end for each in outcome.happened) else "",
+        details=_details(outcome),
+    )
+    return static_page(str(outcome.settings["scenario"]), body, css=source("kvraft.scenarios", "report.css"))
 
 
 # -------------------------------------------------------------- words
 
 
-def _verdict(outcome: Outcome) -> str:
+def _verdict(outcome: Outcome) -> Markup:
     held = outcome.held
     words, kind = ("Held", "good") if held else ("Broken", "bad") if outcome.broken else ("Undecided", "doubt")
-    heading = f'<h1 class="{kind}">{words}: {escape(str(outcome.settings["scenario"]))}</h1>'
+    heading = tag("h1", f"{words}: {outcome.settings['scenario']}", class_=kind)
     rows = []
     for promise in outcome.promises:
         mark, kind = {True: ("kept", "good"), False: ("broken", "bad"), None: ("undecided", "doubt")}[promise.kept]
-        rows.append(
-            f'<li><span class="mark {kind}">{mark}</span> <b>{escape(promise.name)}</b>'
-            f"<span>{escape(promise.detail)}</span></li>"
-        )
+        marked = tag("span", mark, class_=f"mark {kind}")
+        rows.append(tag("li", marked, " ", tag("b", promise.name), tag("span", promise.detail)))
     link = ""
     if outcome.page is not None:
-        link = (
-            f'<p>Where the history is wrong: <a href="{escape(outcome.page.absolute().as_uri())}">culprit.html</a></p>'
-        )
+        link = tag("p", "Where the history is wrong: ", tag("a", "culprit.html", href=outcome.page.absolute().as_uri()))
     settings = outcome.settings
     rate = f"{settings['rate']:g} op/s" if settings.get("rate") else "closed loop"
     facts = (
         f"{settings['nodes']} nodes, {settings['clients']} clients ({rate}), reads {settings['reads']}, "
         f"seed {settings['seed']}, {outcome.seconds:.0f} s of load" + (", ended early" if outcome.was_stopped else "")
     )
-    words = f"<p>{escape(outcome.shows)}</p><p class=soft>{escape(facts)}</p>"
-    return f"{heading}{words}<ul class=promises>{''.join(rows)}</ul>{link}"
+    promises = tag("ul", *rows, class_="promises")
+    return join([heading, tag("p", outcome.shows), tag("p", facts, class_="soft"), promises, link])
 
 
-def _faults(outcome: Outcome) -> str:
+def _faults(outcome: Outcome) -> Markup:
     rows = []
     for number, each in enumerate(outcome.happened, 1):
         multiple = "" if each.recovery is None else f"{each.recovery / outcome.election:.1f}"
-        rows.append(
-            f'<tr class="{"late" if each.is_late else ""}"><td>{number}</td><td>{each.began:.1f} s</td>'
-            f"<td>{each.ended - each.began:.1f} s</td><td class=text>{escape(each.text)}</td>"
-            f"<td>{each.gap:.2f} s</td><td>{each.recovery_text}</td><td>{multiple}</td></tr>"
-        )
-    note = ""
-    if any(each.from_end for each in outcome.happened):
-        note = "<p class=soft>* measured from the end of the fault, and of those that overlapped it</p>"
-    return (
-        "<div class=scroll><table><thead><tr><th></th><th>at</th><th>for</th><th class=text>fault</th>"
-        "<th>longest gap</th><th>answered after</th><th>election timeouts</th></tr></thead>"
-        f"<tbody>{''.join(rows)}</tbody></table></div>{note}"
-    )
+        when = [tag("td", text) for text in (str(number), f"{each.began:.1f} s", f"{each.ended - each.began:.1f} s")]
+        effect = [tag("td", text) for text in (f"{each.gap:.2f} s", each.recovery_text, multiple)]
+        rows.append(tag("tr", *when, tag("td", each.text, class_="text"), *effect, class_=each.is_late and "late"))
+    return join(rows)
 
 
-def _details(outcome: Outcome) -> str:
+def _details(outcome: Outcome) -> Markup:
     facts = [
         *((what.replace("  ", "\N{EM SPACE}"), how_much) for what, how_much in outcome.figures()),
         ("election timeout", "{:g} to {:g} s".format(*outcome.settings["election"])),
         *((("history", str(outcome.history)),) if outcome.history else ()),
     ]
-    rows = "".join(f"<tr><td class=text>{escape(name)}</td><td>{escape(value)}</td></tr>" for name, value in facts)
-    notes = "".join(f"<li>{escape(note)}</li>" for note in outcome.notes)
-    return f"<table class=numbers>{rows}</table>" + (f"<ul>{notes}</ul>" if notes else "")
+    rows = [tag("tr", tag("td", name, class_="text"), tag("td", value)) for name, value in facts]
+    notes = [tag("li", note) for note in outcome.notes]
+    return join([tag("table", *rows, class_="numbers"), tag("ul", *notes) if notes else ""])
 
 
 # -------------------------------------------------------------- charts
 
 
-def _charts(outcome: Outcome) -> str:
+def _charts(outcome: Outcome) -> Markup:
     seconds = max(outcome.seconds, 1.0)
     series = outcome.series
     group = max(math.ceil(len(series) / MOST_POINTS), 1)
@@ -120,44 +101,39 @@ def _charts(outcome: Outcome) -> str:
     p99 = [1e3 * max(second[3] for second in part) for part in parts]
     gaps = [max(second[5] for second in part) for part in parts]
     bands = _bands(outcome.happened, seconds)
-    charts = [
-        ("faults, and who leads", _roles(outcome, seconds), f"0 0 {WIDTH} {_roles_height(outcome)}"),
-        (
-            "answers a second",
-            _lines([("a", done)], seconds, group, bands),
-            f"0 0 {WIDTH} {CHART_HEIGHT + 20}",
-        ),
-        (
-            "time of an operation, ms: p99, p50 below it (each second)",
-            _lines([("b", p99), ("a", p50)], seconds, group, bands),
-            f"0 0 {WIDTH} {CHART_HEIGHT + 20}",
-        ),
-        (
-            "availability: the longest time without any answer, s (each second)",
-            _lines([("bad", gaps)], seconds, group, bands),
-            f"0 0 {WIDTH} {CHART_HEIGHT + 20}",
-        ),
-    ]
+    charts = {
+        "answers a second": [("a", done)],
+        "time of an operation, ms: p99, p50 below it (each second)": [("b", p99), ("a", p50)],
+        "availability: the longest time without any answer, s (each second)": [("bad", gaps)],
+    }
     if any(failed):
-        charts.append(
-            (
-                "operations without an answer, by second of their call",
-                _lines([("bad", failed)], seconds, group, bands),
-                f"0 0 {WIDTH} {CHART_HEIGHT + 20}",
-            )
-        )
-    return "".join(
-        f'<figure><figcaption>{escape(title)}</figcaption><div class=scroll><svg viewBox="{box}" role=img '
-        f'aria-label="{escape(title)}">{drawing}</svg></div></figure>'
-        for title, drawing, box in charts
-    )
+        charts["operations without an answer, by second of their call"] = [("bad", failed)]
+    figures = [_figure("faults, and who leads", _roles(outcome, seconds), _roles_height(outcome))]
+    for title, lines in charts.items():
+        figures.append(_figure(title, _lines(lines, seconds, group, bands), CHART_HEIGHT + 20))
+    return join(figures)
+
+
+def _figure(title: str, drawing: Markup, height: float) -> Markup:
+    svg = tag("svg", drawing, viewBox=f"0 0 {WIDTH} {height}", role="img", aria_label=title)
+    return tag("figure", tag("figcaption", title), tag("div", svg, class_="scroll"))
+
+
+def _text(text: str, x: float, y: float, anchor: str, kind: str = "tick") -> Markup:
+    return tag("text", text, class_=kind, x=round(x, 1), y=round(y, 1), text_anchor=anchor)
+
+
+def _bar(kind: str, left: float, right: float, y: float, height: float, title: str = "", least: float = 1) -> Markup:
+    """A rectangle that is at least `least` wide. `title` is its tooltip."""
+    width = round(max(right - left, least), 1)
+    return tag("rect", title and tag("title", title), class_=kind, x=left, y=y, width=width, height=height)
 
 
 def _x(at: float, seconds: float) -> float:
     return round(LEFT + (WIDTH - LEFT - RIGHT) * min(max(at / seconds, 0), 1), 1)
 
 
-def _bands(happened: Sequence[Happened], seconds: float, top: float = 0, bottom: float = CHART_HEIGHT) -> str:
+def _bands(happened: Sequence[Happened], seconds: float) -> Markup:
     """Marks the times with faults. Faults that overlap make one band."""
     bands: list[tuple[float, float, bool]] = []
     for each in sorted(happened, key=lambda each: each.began):
@@ -166,35 +142,33 @@ def _bands(happened: Sequence[Happened], seconds: float, top: float = 0, bottom:
             bands[-1] = (began, max(ended, each.ended), is_late or each.is_late)
         else:
             bands.append((each.began, each.ended, each.is_late))
-    return "".join(
-        f'<rect class="band{" late" if is_late else ""}" x="{_x(began, seconds)}" y="{top}" '
-        f'width="{max(_x(ended, seconds) - _x(began, seconds), 1.5):.1f}" height="{bottom - top}"/>'
+    return join(
+        _bar("band late" if is_late else "band", _x(began, seconds), _x(ended, seconds), 0, CHART_HEIGHT, least=1.5)
         for began, ended, is_late in bands
     )
 
 
-def _time_axis(seconds: float, y: float) -> str:
+def _time_axis(seconds: float, y: float) -> Markup:
     step = next(step for step in (1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600, 1e9) if seconds / step <= 12)
     marks = []
     at = 0.0
     while at <= seconds:
         x = _x(at, seconds)
         anchor = "end" if x > WIDTH - RIGHT - 14 else "middle"
-        marks.append(f'<text class=tick x="{x}" y="{y + 14}" text-anchor={anchor}>{at:.0f} s</text>')
+        marks.append(_text(f"{at:.0f} s", x, y + 14, anchor))
         at += step
-    return "".join(marks)
+    return join(marks)
 
 
-def _lines(lines: Sequence[tuple[str, Sequence[float]]], seconds: float, group: int, bands: str) -> str:
+def _lines(lines: Sequence[tuple[str, Sequence[float]]], seconds: float, group: int, bands: Markup) -> Markup:
     most = max((value for _, values in lines for value in values), default=0.0)
     top = _round_up(most)
     drawn = [bands]
     for part in (0.0, 0.5, 1.0):
         y = CHART_HEIGHT - (CHART_HEIGHT - 12) * part
-        drawn.append(f'<line class=grid x1="{LEFT}" x2="{WIDTH - RIGHT}" y1="{y:.1f}" y2="{y:.1f}"/>')
+        drawn.append(tag("line", class_="grid", x1=LEFT, x2=WIDTH - RIGHT, y1=y, y2=y))
         if most or not part:
-            tick = f"{top * part:,.10g}"
-            drawn.append(f'<text class=tick x="{LEFT - 6}" y="{y + 4:.1f}" text-anchor=end>{tick}</text>')
+            drawn.append(_text(f"{top * part:,.10g}", LEFT - 6, y + 4, "end"))
     for kind, values in lines:
         steps = []
         for number, value in enumerate(values):
@@ -203,9 +177,9 @@ def _lines(lines: Sequence[tuple[str, Sequence[float]]], seconds: float, group: 
             steps.append(f"{left},{y:.1f} {right},{y:.1f}")
         if steps:
             base = f"{_x(len(values) * group, seconds)},{CHART_HEIGHT} {LEFT},{CHART_HEIGHT}"
-            drawn.append(f'<polygon class="area {kind}" points="{" ".join(steps)} {base}"/>')
-            drawn.append(f'<polyline class="line {kind}" points="{" ".join(steps)}"/>')
-    return "".join(drawn) + _time_axis(seconds, CHART_HEIGHT)
+            drawn.append(tag("polygon", class_=f"area {kind}", points=" ".join([*steps, base])))
+            drawn.append(tag("polyline", class_=f"line {kind}", points=" ".join(steps)))
+    return join([*drawn, _time_axis(seconds, CHART_HEIGHT)])
 
 
 def _round_up(most: float) -> float:
@@ -237,25 +211,20 @@ def _roles_top(outcome: Outcome) -> float:
     return (max(_lanes(outcome.happened), default=0) + 1) * LANE + 6
 
 
-def _roles(outcome: Outcome, seconds: float) -> str:
+def _roles(outcome: Outcome, seconds: float) -> Markup:
     """Draws the faults, and below them for each node when it led, was a candidate or was down."""
     drawn = []
     for number, (each, lane) in enumerate(zip(outcome.happened, _lanes(outcome.happened), strict=True), 1):
         left, right = _x(each.began, seconds), _x(each.ended, seconds)
-        drawn.append(
-            f'<rect class="fault{" late" if each.is_late else ""}" x="{left}" y="{lane * LANE + 1}" '
-            f'width="{max(right - left, 3):.1f}" height="{LANE - 3}" rx="3"><title>{escape(each.text)}</title></rect>'
-        )
+        kind = "fault late" if each.is_late else "fault"
+        drawn.append(_bar(kind, left, right, lane * LANE + 1, LANE - 3, each.text, least=3))
         if right - left > 14:
-            drawn.append(
-                f'<text class="inside fault" x="{(left + right) / 2:.1f}" y="{lane * LANE + 13}" '
-                f"text-anchor=middle>{number}</text>"
-            )
+            drawn.append(_text(str(number), (left + right) / 2, lane * LANE + 13, "middle", "inside fault"))
     top = _roles_top(outcome)
     nodes = int(outcome.settings["nodes"])
     for node in range(nodes):
         y = top + node * LANE
-        drawn.append(f'<text class=tick x="{LEFT - 6}" y="{y + 13}" text-anchor=end>node {node}</text>')
+        drawn.append(_text(f"node {node}", LEFT - 6, y + 13, "end"))
         told = [(at, role, term) for at, each, role, term in outcome.roles if each == node]
         for number, (at, role, term) in enumerate(told):
             until = told[number + 1][0] if number + 1 < len(told) else seconds
@@ -263,10 +232,8 @@ def _roles(outcome: Outcome, seconds: float) -> str:
             if at > seconds or until <= 0:
                 continue
             words = "down" if role == "down" else f"{role}, term {term}"
-            drawn.append(
-                f'<rect class="role {role}" x="{left}" y="{y + 1}" width="{max(right - left, 1):.1f}" '
-                f'height="{LANE - 3}"><title>node {node}: {words}, from {max(at, 0):.2f} s</title></rect>'
-            )
+            title = f"node {node}: {words}, from {max(at, 0):.2f} s"
+            drawn.append(_bar(f"role {role}", left, right, y + 1, LANE - 3, title))
             if role == "leader" and right - left > 26:
-                drawn.append(f'<text class="inside leader" x="{left + 4}" y="{y + 13}">{term}</text>')
-    return "".join(drawn) + _time_axis(seconds, top + nodes * LANE)
+                drawn.append(_text(str(term), left + 4, y + 13, "start", "inside leader"))
+    return join([*drawn, _time_axis(seconds, top + nodes * LANE)])

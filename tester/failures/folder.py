@@ -15,7 +15,6 @@ A run with several clusters keeps the last one, which failed. Of all failures th
 from __future__ import annotations
 
 import contextlib
-import html
 import shutil
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -28,6 +27,8 @@ from labrpc.verdict import Verdict
 from tester.attempts.result import storable
 from tester.failures.evidence import JOURNAL, Evidence
 from tester.old_verdicts import read_old_verdict
+from tester.pages.document import static_page
+from tester.pages.markup import Markup, join, tag
 from tester.stored_files import load
 
 __all__ = ["FOLDER", "JOURNAL", "MOST_KEPT", "Failure", "Kept", "failure_in", "keep", "kept"]
@@ -139,34 +140,22 @@ def failure_in(folder: Path) -> Failure | None:
         return None
 
 
-_PAGE = """<!doctype html>
-<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>Failing runs</title>
-<style>
-:root {{ color-scheme: light dark; }}
-body {{ font: 15px/1.45 system-ui, sans-serif; margin: 2rem auto; max-width: 70rem; padding: 0 1rem; }}
-li {{ margin: 0 0 1.1rem; }} code {{ font-size: 90%; overflow-wrap: anywhere; }} p {{ margin: .15rem 0; }}
-</style>
-<h1>Failing runs</h1>
-<ol>
-{rows}
-</ol>
-</html>
-"""
+_CSS = Markup("""
+body { margin: 2rem auto; max-width: 70rem; padding: 0 1rem; font-size: 15px; }
+li { margin: 0 0 1.1rem; } code { font-size: 90%; overflow-wrap: anywhere; } p { margin: .15rem 0; }
+""")
 
 
 def _index(failures: list[Kept]) -> str:
     rows = []
     for each in failures:
-        links = ", ".join(
-            f'<a href="{html.escape(each.folder.name)}/{name}">{text}</a>'
+        links = [
+            tag("a", text, href=f"{each.folder.name}/{name}")
             for name, text in (("timeline.html", "timeline"), ("history.html", "history"), ("report.txt", "report"))
             if (each.folder / name).exists()
-        )
+        ]
         failure = each.failure
-        rows.append(
-            f"<li><p><b>{html.escape(failure.test)}</b>, seed {failure.seed}, at {failure.virtual_seconds:.3f} s: "
-            f"{links}</p><p>{html.escape(failure.text)}</p><p><code>{html.escape(failure.replay)}</code></p></li>"
-        )
-    return _PAGE.format(rows="\n".join(rows))
+        when = f", seed {failure.seed}, at {failure.virtual_seconds:.3f} s: "
+        heading = tag("p", tag("b", failure.test), when, join(links, ", "))
+        rows.append(tag("li", heading, tag("p", failure.text), tag("p", tag("code", failure.replay))))
+    return static_page("Failing runs", join([tag("h1", "Failing runs"), tag("ol", join(rows, "\n"))]), css=_CSS)

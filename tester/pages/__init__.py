@@ -1,1 +1,14 @@
-"""What the HTML pages have in common."""
+"""The kit from which all HTML pages are built. It knows nothing of what they show, and needs only the standard library.
+
+    texts --markup: tag, filled--> body --+--document: static_page--> base.css, the page's styles ------> one file
+                                          +--document: chart_page---> also chart.css, scripts, data ----> one file
+
+A page is a single file that loads nothing. The scripts of a chart page form one JavaScript module, the kit's first:
+
+    numbers.js      searching in sorted arrays; numbers and durations as text
+    elements.js     the page's data, elements, keys and buttons
+    canvas.js       colours, the theme, shapes and clipped text
+    chart.js        lanes over a time axis: the view, the axis, names, the overview, the tooltip. Start reading here.
+    chart_input.js  pointer, wheel, pinch and keys
+    operations.js   bars of operations, and their linearization points
+"""

@@ -10,12 +10,9 @@ with the model; the page only draws them.
 
 from __future__ import annotations
 
-import json
 import os
-import re
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
-from importlib import resources
 from typing import IO, Any, Literal
 
 from tester.porcupine.contradiction import Contradiction, find_contradiction
@@ -71,27 +68,24 @@ def visualize_html(
     Raises:
         ValueError: a time is infinite, or `info` has an index without an operation.
     """
+    from tester.pages.document import chart_page, source  # only here, so that the checker itself needs nothing else
+
     if isinstance(model, NondeterministicModel):
         model = model.to_model()
-    parts = {
-        "css": _resource("page.css"),
-        "js": "\n".join(_resource(name) for name in ("layout.js", "drawing.js", "contradiction.js", "page.js")),
-        "data": _data(
-            model, info, time_unit, find_contradiction(model, info) if contradiction == "find" else contradiction
-        ),
-    }
-    return re.sub(r"\{\{(css|js|data)\}\}", lambda match: parts[match[1]], _resource("page.html"))
+    data = _data(model, info, time_unit, find_contradiction(model, info) if contradiction == "find" else contradiction)
+    body, css = source("tester.porcupine", "page.html"), source("tester.porcupine", "page.css")
+    js = source("tester.porcupine", "layout.js", "drawing.js", "contradiction.js", "page.js")
+    try:
+        return chart_page("Linearizability", body, css=css, js=js, data=data)
+    except ValueError as error:
+        raise ValueError("a time of the history is infinite or not a number; give finite times") from error
 
 
-def _resource(name: str) -> str:
-    return resources.files("tester.porcupine").joinpath("page", name).read_text(encoding="utf-8")
-
-
-def _data(model: Model, info: LinearizationInfo, time_unit: str, contradiction: Contradiction | None) -> str:
+def _data(model: Model, info: LinearizationInfo, time_unit: str, contradiction: Contradiction | None) -> dict[str, Any]:
     texts = _Texts()
     origin = _origin(info.partitions)
     partitions = [_partition(model, info, number, origin, texts) for number in range(len(info.partitions))]
-    data = {
+    return {
         "explanation": explanation_in_seconds(info, origin) if time_unit == "ns" else info.explanation,
         "contradiction": contradiction
         and {
@@ -105,13 +99,6 @@ def _data(model: Model, info: LinearizationInfo, time_unit: str, contradiction: 
         "partitions": partitions,
         "texts": texts.all,
     }
-    try:
-        text = json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-    except ValueError as error:
-        raise ValueError("a time of the history is infinite or not a number; give finite times") from error
-    # In a script element, "</script" and "<!--" would be read as HTML. Lone surrogates cannot be written as UTF-8.
-    text = text.replace("<", "\\u003c")
-    return re.sub("[\ud800-\udfff]", lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
 @dataclass

@@ -4,23 +4,19 @@
 
 Time runs from left to right. Each server has a lane with its role, term and log, and each clerk one with its
 operations. Messages are arrows, and faults are bands. A panel shows the state of all servers at the cursor. All texts
-are computed here, and the page only draws them. It shares styles with the page of a history
-(`tester.porcupine.visualize`).
+are computed here, and the page only draws them. It is built with the kit in `tester.pages`.
 """
 
 from __future__ import annotations
 
-import base64
-import html
-import json
 import os
 import re
-import zlib
 from collections.abc import Mapping
-from importlib import resources
 from types import MappingProxyType
 from typing import Any
 
+from tester.pages.document import chart_page, source
+from tester.pages.markup import filled, join, tag
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.timeline.named_events import NamedEvents
@@ -29,7 +25,6 @@ from tester.trace.run_elements import Reading
 
 __all__ = ["page_html", "write_page"]
 
-_STYLES = (("tester.porcupine", "page.css"), ("tester.timeline", "page.css"))
 _SCRIPTS = (
     "data.js", "view.js", "lanes.js", "annotation_bars.js", "lock_bars.js", "operations.js", "arrows.js", "drawing.js",
     "shard_bands.js", "tooltips.js", "events.js", "panel.js", "search.js", "page.js",
@@ -92,16 +87,15 @@ def page_html(
     if verdict_at is not None and not 0 <= verdict_at <= reading.end:
         raise ValueError(f"verdict_at {verdict_at} is not in 0..{reading.end}; give ns since the run began")
     data = data_of(reading, verdict_at=verdict_at, named=named.orders, operations_verdict=operations_verdict)
-    parts = {
-        "title": _text(title),
-        "verdict": _text(verdict or ""),
-        "history": _text(_history(data, verdict or "", operations_verdict)),
-        "facts": "".join(f"<dt>{_text(name)}</dt><dd>{_text(fact)}</dd>" for name, fact in facts.items()),
-        "css": "\n".join(_resource(package, name) for package, name in _STYLES),
-        "js": "\n".join(_resource("tester.timeline", name) for name in _SCRIPTS),
-        "data": _packed(data),
-    }
-    return re.sub(r"\{\{(\w+)\}\}", lambda match: parts[match[1]], _resource("tester.timeline", "page.html"))
+    body = filled(
+        source("tester.timeline", "page.html"),
+        title=title,
+        verdict=verdict or "",
+        history=_history(data, verdict or "", operations_verdict),
+        facts=join(join([tag("dt", name), tag("dd", fact)]) for name, fact in facts.items()),
+    )
+    css, js = source("tester.timeline", "page.css"), source("tester.timeline", *_SCRIPTS)
+    return chart_page(title, body, css=css, js=js, data=data)
 
 
 def _history(
@@ -114,18 +108,3 @@ def _history(
     if not why or _TIMES.sub("", why) in _TIMES.sub("", verdict):
         return ""
     return f"The clerks' history is not linearizable: {data['order']['explanation']}"
-
-
-def _resource(package: str, name: str) -> str:
-    return resources.files(package).joinpath("page", name).read_text(encoding="utf-8")
-
-
-def _text(text: str) -> str:
-    """`text` escaped for HTML. NUL and lone surrogates are no characters: they become replacement characters."""
-    return re.sub("[\ud800-\udfff\x00]", "\N{REPLACEMENT CHARACTER}", html.escape(text))
-
-
-def _packed(data: object) -> str:
-    """`data` as deflated JSON in base64, which needs no escaping in HTML."""
-    written = json.dumps(data, allow_nan=False, separators=(",", ":"))
-    return base64.b64encode(zlib.compress(written.encode("ascii"), 6)).decode("ascii")

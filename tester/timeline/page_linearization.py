@@ -1,17 +1,19 @@
 """The linearization of the clerks' operations, as the HTML page shows it on their bars.
 
-(Model, LinearizationInfo) --> for each operation: its place in the order, when it takes effect, the state after it
+(Model, LinearizationInfo) --> for each operation: its place in the order, and the state after it
+
+The page places the linearization points, with `linearizationPoints` of tester/pages/operations.js.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from math import inf
 from typing import Any
 
 from tester.porcupine.explain import explanation_in_seconds
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel, Operation
+from tester.text import shortened
 from tester.trace.message_text import words
 from tester.trace.run_elements import Call
 
@@ -33,12 +35,11 @@ def order_of(
     if isinstance(model, NondeterministicModel):
         model = model.to_model()
     numbers = {(call.host, call.start): number for number, call in enumerate(calls)}
-    columns: dict[str, list[Any]] = {name: [] for name in ("call", "place", "of", "point", "state", "partition")}
+    columns: dict[str, list[Any]] = {name: [] for name in ("call", "place", "of", "deadline", "state", "partition")}
     culprit = None
     for partition, operations in enumerate(info.partitions):
         found = info.partial_linearizations[partition] if partition < len(info.partial_linearizations) else []
         order = found[0] if found else []
-        points = _points(operations, order, end)
         places = {index: place for place, index in enumerate(order)}
         states = _states(model, operations, order)
         for index, operation in enumerate(operations):
@@ -51,7 +52,7 @@ def order_of(
             columns["call"].append(call)
             columns["place"].append(place + 1)
             columns["of"].append(len(order))
-            columns["point"].append(round(points[place]) if place >= 0 else None)
+            columns["deadline"].append(end if operation.return_time is None else operation.return_time)
             columns["state"].append(states[place] if place >= 0 else "")
             columns["partition"].append(partition)
     return {
@@ -68,42 +69,8 @@ def _states(model: Model, operations: Sequence[Operation], order: Sequence[int])
     described = []
     for index in order:
         _, state = model.step(state, operations[index].input, operations[index].output)
-        text = model.describe_state(state)
-        described.append(text if len(text) <= _MOST_CHARACTERS else f"{text[: _MOST_CHARACTERS - 1]}…")
+        described.append(shortened(model.describe_state(state), _MOST_CHARACTERS))
     return described
-
-
-def _points(operations: Sequence[Operation], order: Sequence[int], end: int) -> list[float]:
-    """When each operation of `order` takes effect, for drawing.
-
-    The instants are in the order's sequence. Each lies between the operation's call and its return, and before the
-    return of every operation that is not in `order`. Operations with the same deadline are spread evenly up to it.
-    """
-    placed = set(order)
-    deadline: float = end
-    for index, operation in enumerate(operations):
-        if index not in placed:
-            deadline = min(deadline, _return(operation))
-    deadlines = []
-    for index in reversed(order):
-        deadline = min(deadline, _return(operations[index]))
-        deadlines.append(deadline)
-    deadlines.reverse()
-    sharing = [1] * len(order)
-    for place in range(len(order) - 2, -1, -1):
-        if deadlines[place] == deadlines[place + 1]:
-            sharing[place] = sharing[place + 1] + 1
-    points = []
-    earliest = -inf
-    for place, index in enumerate(order):
-        earliest = max(earliest, operations[index].call_time)
-        earliest += max(0.0, deadlines[place] - earliest) / (sharing[place] + 1)
-        points.append(earliest)
-    return points
-
-
-def _return(operation: Operation) -> float:
-    return inf if operation.return_time is None else operation.return_time
 
 
 def _name(operations: Sequence[Operation], number: int) -> str:

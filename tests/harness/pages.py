@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import base64
+import json
+import zlib
 from html.parser import HTMLParser
 from typing import Any
 
 import pytest
 
-__all__ = ["HOSTILE", "IN_LIGHT_AND_DARK", "Page", "assert_loads_nothing", "settle"]
+__all__ = ["HOSTILE", "IN_LIGHT_AND_DARK", "Page", "assert_loads_nothing", "data_of", "settle"]
 
 HOSTILE = {
     "end of script": "</script><script>alert(1)</script>",
@@ -58,6 +61,12 @@ def assert_loads_nothing(text: str) -> None:
     for loader in ("http:", "https:", "//cdn", "url(", "@import", "fetch(", "XMLHttpRequest", "WebSocket", "import("):
         assert loader not in text
     assert "default-src 'none'" in text
+
+
+def data_of(page: str) -> dict[str, Any]:
+    """The data that a page with a chart contains."""
+    (text,) = [text for attributes, text in Page(page).scripts if attributes.get("id") == "data"]
+    return json.loads(zlib.decompress(base64.b64decode(text)))
 
 
 def settle(page: Any) -> None:

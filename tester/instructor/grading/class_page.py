@@ -12,9 +12,10 @@ from tester.grade.jobs_and_outcomes import Refusal
 from tester.grade.scores import SubmissionScore, TestScore, percent, shown
 from tester.instructor.grading.html_elements import Column, anchor, badge, code, link, render, table
 from tester.instructor.grading.results_json import why_no_points
-from tester.instructor.grading.safe_text import Markup, join, plain, tag
+from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_failures import kinds, verdict_of
 from tester.instructor.grading.svg_charts import bar, histogram
+from tester.pages.markup import Markup, join, tag
 from tester.parts import PARTS
 
 __all__ = ["REPORT", "class_page"]

@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from importlib import resources
 from typing import NamedTuple
 from urllib.parse import quote
 
 from tester.grade.scores import TestScore, percent, shown
-from tester.instructor.grading.safe_text import Markup, join, tag
 from tester.instructor.grading.svg_charts import interval_bar
+from tester.pages.document import source, static_page
+from tester.pages.markup import Markup, join, tag
 
 __all__ = ["Column", "anchor", "badge", "code", "link", "passes", "points", "render", "table"]
-
-_POLICY = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'"
 
 
 class Column(NamedTuple):
@@ -25,17 +23,7 @@ class Column(NamedTuple):
 
 def render(title: str, body: Sequence[Markup]) -> bytes:
     """The complete page in UTF-8."""
-    css = resources.files("tester.instructor.grading").joinpath("page", "results.css").read_text(encoding="utf-8")
-    head = tag(
-        "head",
-        tag("meta", charset="utf-8"),
-        tag("meta", name="viewport", content="width=device-width, initial-scale=1"),
-        tag("meta", name="color-scheme", content="light dark"),
-        tag("meta", http_equiv="Content-Security-Policy", content=_POLICY),
-        tag("title", title),
-        tag("style", Markup(css)),
-    )
-    return f"<!doctype html>\n{tag('html', head, tag('body', *body), lang='en')}\n".encode()
+    return static_page(title, join(body), css=source("tester.instructor.grading", "results.css")).encode()
 
 
 def table(

@@ -15,9 +15,10 @@ from tester.instructor.grading.results_json import (
     points_sentence,
     why_no_points,
 )
-from tester.instructor.grading.safe_text import Markup, join, plain, plain_lines, tag
+from tester.instructor.grading.safe_text import plain, plain_lines
 from tester.instructor.grading.similar_failures import Kind, failing_alike, kinds
 from tester.instructor.grading.svg_charts import bar
+from tester.pages.markup import Markup, join, tag
 from tester.parts import PARTS
 
 __all__ = ["failure_folder", "refusal_page", "student_page", "verdict_badge"]

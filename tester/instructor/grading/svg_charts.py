@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from tester.instructor.grading.safe_text import Markup, tag
+from tester.pages.markup import Markup, tag
 
 __all__ = ["bar", "histogram", "interval_bar"]
 

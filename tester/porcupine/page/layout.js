@@ -1,28 +1,19 @@
-// Unpacks the linearizations that visualize.py has written, places their dots on the time axis, and keeps the view.
-// The page's scripts form one module: layout.js, drawing.js, contradiction.js, page.js.
+// Unpacks the linearizations that visualize.py has written, and places operations and their dots on the time axis.
+// The page's scripts form one module with those of tester/pages.
 
-const data = JSON.parse(document.getElementById("history").textContent);
-const element = (id) => document.getElementById(id);
-const chart = element("chart");
-const overview = element("overview");
-const tip = element("tip");
+const data = await pageData();
 
 const LANE_LEAST = 46; // px, a client's lane; higher while there is room
 const LANE_MOST = 66;
 const LANES_IN_VIEW = 5; // on any screen
 const BAR = 24; // px, an operation in it
-const AXIS = 26; // px, the axis above the lanes
 const GUTTER_MOST = 120; // px, the clients' names on the left
 const VERDICTS = { ok: "✓", illegal: "✗", unknown: "?" };
-const FONT = 'system-ui, -apple-system, "Segoe UI", Roboto, "Helvetica Neue", Arial, sans-serif';
 
-const view = {
+const state = {
   part: null, // the partition, laid out
   order: null, // the linearization that is drawn
   byTime: true, // whether the axis shows time; else each call and return is one even step
-  from: 0, // the start and the end of the visible part, in the axis's units
-  to: 1,
-  top: 0, // px that the lanes are scrolled
   hovered: -1, // the operation under the pointer
   kept: -1, // the operation that was clicked on
   keptOrder: -1, // the order that the user chose, from the list or by a click
@@ -74,11 +65,12 @@ function laidOut(partition) {
 function placeOnAxis(part) {
   const steps = new Map();
   part.times.forEach((time, step) => steps.set(time, step));
-  const on = (time) => (view.byTime ? time : steps.get(time));
+  const on = (time) => (state.byTime ? time : steps.get(time));
   const first = part.count ? on(part.times[0]) : 0;
   const last = part.count ? on(part.times[part.times.length - 1]) : 1;
   const pad = (last - first || 1) * 0.03;
-  part.span = [first - pad, last + pad];
+  view.span = [first - pad, last + pad];
+  view.least = state.byTime ? wholeTime() * 1e-7 : 1;
   part.begin = new Float64Array(part.count);
   part.end = new Float64Array(part.count); // Infinity: it never returned
   part.shownEnd = new Float64Array(part.count);
@@ -95,116 +87,31 @@ function placeOnAxis(part) {
   for (const order of part.orders) order.points = null;
 }
 
-/**
- * Computes when each operation of an order takes effect, for drawing. The instants are in the order's sequence. Each
- * lies within its operation, and before the return of every operation that is not in the order. Operations with the
- * same deadline are spread evenly up to it.
- */
+/** Computes each operation's place in an order, and the order's dots on the current axis. */
 function prepare(part, order) {
   if (order.points) return;
-  const { placed } = order;
-  const deadlines = new Float64Array(placed.length);
   order.place = new Int32Array(part.count).fill(-1);
-  placed.forEach((operation, i) => { order.place[operation] = i; });
-  let deadline = part.span[1];
-  for (let i = 0; i < part.count; i++) if (order.place[i] < 0) deadline = Math.min(deadline, part.end[i]);
-  for (let i = placed.length - 1; i >= 0; i--) {
-    deadline = Math.min(deadline, part.end[placed[i]]);
-    deadlines[i] = deadline;
-  }
-  const sharing = new Int32Array(placed.length); // operations from here on with this deadline
-  for (let i = placed.length - 1; i >= 0; i--) {
-    sharing[i] = i + 1 < placed.length && deadlines[i + 1] === deadlines[i] ? sharing[i + 1] + 1 : 1;
-  }
-  order.points = new Float64Array(placed.length);
-  let earliest = -Infinity;
-  placed.forEach((operation, i) => {
-    earliest = Math.max(earliest, part.begin[operation]);
-    earliest += Math.max(0, deadlines[i] - earliest) / (sharing[i] + 1);
-    order.points[i] = earliest;
-  });
+  order.placed.forEach((operation, i) => { order.place[operation] = i; });
+  order.points = linearizationPoints(order.placed, part.begin, part.end, view.span[1]);
 }
 
-let width = 0;
-let height = 0;
-let gutter = 60;
-let laneHeight = LANE_LEAST;
-const x = (position) => gutter + ((position - view.from) / (view.to - view.from)) * (width - gutter);
-const positionAt = (px) => view.from + ((px - gutter) / (width - gutter)) * (view.to - view.from);
-const barTop = (lane) => AXIS + lane * laneHeight + (laneHeight - BAR) / 2 - 4 - view.top;
-const dotY = (lane) => barTop(lane) + BAR;
-
-function clampView() {
-  const [first, last] = view.part.span;
-  const least = view.byTime ? (last - first) * 1e-7 : 1;
-  const size = Math.min(Math.max(view.to - view.from, least), last - first);
-  view.from = Math.min(Math.max(view.from, first), last - size);
-  view.to = view.from + size;
-  const below = Math.max(0, AXIS + view.part.lanes.length * laneHeight - height);
-  view.top = Math.min(Math.max(view.top, 0), below);
+function layOut() {
+  const { clients } = state.part;
+  const c = chart.getContext("2d");
+  setText(c, colours.text, 12, 600);
+  gutter = clamp(Math.max(...clients.slice(0, 500).map((name) => textWidth(c, name))), 30, GUTTER_MOST) + 28;
+  const each = clamp((height - AXIS) / clients.length, LANE_LEAST, LANE_MOST);
+  lanes = clients.map((_, number) => ({ number, top: number * each, height: each }));
 }
 
-function zoom(factor, around = (view.from + view.to) / 2) {
-  const [first, last] = view.part.span;
-  const size = Math.min((view.to - view.from) * factor, last - first);
-  const share = (around - view.from) / (view.to - view.from);
-  view.from = around - share * size;
-  view.to = view.from + size;
-  clampView();
-  draw();
-}
-
-function move(px, lanesPx = 0) {
-  const by = (px / (width - gutter)) * (view.to - view.from);
-  view.from += by;
-  view.to += by;
-  view.top += lanesPx;
-  clampView();
-  draw();
-}
-
-function fit() {
-  [view.from, view.to] = view.part.span;
-  clampView();
-  draw();
-}
-
-/** Scrolls to an operation, and zooms in if it would be too narrow to read. */
-function reveal(operation) {
-  const { part } = view;
-  const place = view.order ? view.order.place[operation] : -1;
-  const at = place >= 0 ? view.order.points[place] : (part.begin[operation] + part.shownEnd[operation]) / 2;
-  const length = part.shownEnd[operation] - part.begin[operation];
-  const size = view.to - view.from;
-  const wanted = size > length * 24 && length > 0 ? length * 8 : size;
-  if (wanted !== size || at < view.from + size * 0.05 || at > view.to - size * 0.05) {
-    view.from = at - wanted / 2;
-    view.to = at + wanted / 2;
-  }
-  const top = part.lane[operation] * laneHeight;
-  if (top < view.top) view.top = top;
-  if (top + laneHeight + AXIS > view.top + height) view.top = top + laneHeight + AXIS - height;
-  clampView();
-}
-
-function niceStep(least, whole) {
-  const ten = 10 ** Math.floor(Math.log10(least));
-  const step = [1, 2, 5, 10].map((n) => n * ten).find((candidate) => candidate >= least);
-  return whole ? Math.max(1, Math.round(step)) : step;
-}
-
-const SCALES = [[1e9, "s"], [1e6, "ms"], [1e3, "µs"], [1, "ns"]];
+const laneOf = (operation) => lanes[state.part.lane[operation]];
+const barTop = (lane) => laneTop(lane) + (lane.height - BAR) / 2 - 4;
+const dotY = (operation) => barTop(laneOf(operation)) + BAR;
 
 /** A time as text, with digits for steps of `step`; 0: all digits. */
 function timeText(time, step) {
   if (time === undefined) return "";
-  if (data.time_unit !== "ns") {
-    const digits = step ? Math.max(0, Math.ceil(-Math.log10(step) - 1e-9)) : 9;
-    return `${tidy(time.toFixed(Math.min(9, digits)))}${data.time_unit ? ` ${data.time_unit}` : ""}`;
-  }
-  const [scale, unit] = SCALES.find(([size]) => Math.abs(time) >= size) || [1, "ns"];
-  const digits = step ? Math.max(0, Math.ceil(Math.log10(scale / step) - 1e-9)) : Math.round(Math.log10(scale));
-  return `${tidy((time / scale).toFixed(digits))} ${time === 0 ? "" : unit}`.trim();
+  if (data.time_unit !== "ns") return `${tidy(time.toFixed(digitsFor(step)))} ${data.time_unit}`.trim();
+  const [scale, unit] = unitOf(time);
+  return `${tidy((time / scale).toFixed(digitsFor((step || 1) / scale)))} ${time === 0 ? "" : unit}`.trim();
 }
-
-const tidy = (number) => (number.includes(".") ? number.replace(/\.?0+$/, "") : number);

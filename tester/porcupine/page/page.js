@@ -1,26 +1,25 @@
 // Handles the lists, the pointer, buttons and keys, and starts the page.
 
 function showPartition(number) {
-  view.part = laidOut(data.partitions[number]);
-  placeOnAxis(view.part);
-  view.hovered = -1;
-  view.kept = -1;
-  view.keptOrder = -1;
+  state.part = laidOut(data.partitions[number]);
+  placeOnAxis(state.part);
+  state.hovered = -1;
+  state.kept = -1;
+  state.keptOrder = -1;
   view.top = 0;
-  const illegal = view.part.culprit !== null;
+  const illegal = state.part.culprit !== null;
   element("culprit").hidden = !illegal;
   for (const each of document.querySelectorAll(".when-illegal")) each.hidden = !illegal;
-  for (const each of document.querySelectorAll(".when-partial")) each.hidden = view.part.verdict === "ok";
+  for (const each of document.querySelectorAll(".when-partial")) each.hidden = state.part.verdict === "ok";
   const select = element("partial");
-  element("partial-label").hidden = view.part.verdict === "ok" || !view.part.orders.length;
-  const left = view.part.left_out ? `; ${view.part.left_out} shorter ones are not on this page` : "";
-  select.replaceChildren(...view.part.orders.slice(0, 200).map((order, nth) =>
-    new Option(`${nth + 1} of ${view.part.orders.length}: ${order.placed.length} of ${view.part.count} operations`, nth)));
+  element("partial-label").hidden = state.part.verdict === "ok" || !state.part.orders.length;
+  const left = state.part.left_out ? `; ${state.part.left_out} shorter ones are not on this page` : "";
+  select.replaceChildren(...state.part.orders.slice(0, 200).map((order, nth) =>
+    new Option(`${nth + 1} of ${state.part.orders.length}: ${order.placed.length} of ${state.part.count} operations`, nth)));
   select.title = `the longest orders in which all results are right${left}`;
-  [view.from, view.to] = firstView(view.part);
+  layOut();
   chooseOrder();
-  hideTip();
-  draw();
+  show(...firstView(state.part));
 }
 
 /**
@@ -28,38 +27,37 @@ function showPartition(number) {
  * is in the way, else the longest.
  */
 function chooseOrder() {
-  const { part } = view;
-  let number = view.keptOrder;
+  const { part } = state;
+  let number = state.keptOrder;
   if (number < 0) number = Math.max(0, part.orders.findIndex((order) => order.refused.has(part.culprit)));
-  if (view.kept < 0 && view.hovered >= 0 && part.verdict !== "ok") {
+  if (state.kept < 0 && state.hovered >= 0 && part.verdict !== "ok") {
     const order = part.orders[number];
     if (order) prepare(part, order);
-    const better = part.longest[view.hovered];
-    if (order && order.place[view.hovered] < 0 && better >= 0) number = better;
+    const better = part.longest[state.hovered];
+    if (order && order.place[state.hovered] < 0 && better >= 0) number = better;
   }
-  view.order = part.orders[number] || null;
-  if (view.order) prepare(part, view.order);
+  state.order = part.orders[number] || null;
+  if (state.order) prepare(part, state.order);
   element("partial").value = String(number);
-  element("previous").disabled = element("next").disabled = !view.order;
+  element("previous").disabled = element("next").disabled = !state.order;
 }
 
 function keep(operation) {
-  view.kept = operation;
-  if (operation >= 0 && view.part.verdict !== "ok") {
-    const shown = view.order && view.order.place[operation] >= 0;
-    view.keptOrder = shown ? view.part.orders.indexOf(view.order) : view.part.longest[operation];
+  state.kept = operation;
+  if (operation >= 0 && state.part.verdict !== "ok") {
+    const shown = state.order && state.order.place[operation] >= 0;
+    state.keptOrder = shown ? state.part.orders.indexOf(state.order) : state.part.longest[operation];
   } else if (operation < 0) {
-    view.keptOrder = -1;
+    state.keptOrder = -1;
   }
   chooseOrder();
   draw();
 }
 
 function operationAt(px, py) {
-  const { part } = view;
-  const number = Math.floor((py - AXIS + view.top) / laneHeight);
-  if (px < gutter || py < AXIS || number < 0 || number >= part.lanes.length) return -1;
-  const lane = part.lanes[number];
+  const { part } = state;
+  if (px < gutter || !laneAt(py)) return -1;
+  const lane = part.lanes[laneAt(py).number];
   let best = -1;
   let distance = 5; // px
   for (let nth = Math.max(0, firstShown(lane) - 1); nth < lane.length; nth++) {
@@ -71,207 +69,114 @@ function operationAt(px, py) {
   return best;
 }
 
-function row(list, term, text) {
-  const dt = document.createElement("dt");
-  const dd = document.createElement("dd");
-  dt.textContent = term;
-  dd.textContent = text;
-  list.append(dt, dd);
-}
-
-function showTip(operation, px, py) {
-  const { part, order } = view;
+function tipParts(operation) {
+  const { part, order } = state;
   const place = order ? order.place[operation] : -1;
-  const title = document.createElement("strong");
-  title.textContent = data.texts[part.text[operation]];
-  const list = document.createElement("dl");
-  row(list, "client", part.clients[part.lane[operation]]);
-  row(list, "called", timeText(part.call[operation], 0));
-  const back = part.return[operation];
-  row(list, "returned", back === null ? "never" : `${timeText(back, 0)}, after ${timeText(back - part.call[operation], 0)}`);
+  const [call, back] = [part.call[operation], part.return[operation]];
+  const stateAfter = (count) => data.texts[count ? order.states[count - 1] : part.initial];
+  const isRefused = order && order.refused.has(operation);
+  const rows = [
+    ["client", part.clients[part.lane[operation]]],
+    ["called", timeText(call, 0)],
+    ["returned", back === null ? "never" : `${timeText(back, 0)}, after ${timeText(back - call, 0)}`],
+  ];
   if (place >= 0) {
-    row(list, "in the order", `${place + 1} of ${order.placed.length}`);
-    row(list, "state before", data.texts[place ? order.states[place - 1] : part.initial]);
-    row(list, "state after", data.texts[order.states[place]]);
+    rows.push(["in the order", `${place + 1} of ${order.placed.length}`]);
+    rows.push(["state before", stateAfter(place)], ["state after", stateAfter(place + 1)]);
   } else if (order) {
-    row(list, "in the order", back === null && part.verdict === "ok" ? "nowhere: it may not have taken effect" : "nowhere");
-    if (order.refused.has(operation)) {
-      const end = order.placed.length;
-      row(list, "state there", data.texts[end ? order.states[end - 1] : part.initial]);
-    }
+    const isOptional = back === null && part.verdict === "ok";
+    rows.push(["in the order", isOptional ? "nowhere: it may not have taken effect" : "nowhere"]);
+    if (isRefused) rows.push(["state there", stateAfter(order.placed.length)]);
   }
-  tip.replaceChildren(title, list);
-  if (part.accused.includes(operation) || (order && order.refused.has(operation))) {
-    const note = document.createElement("p");
-    note.className = "bad";
-    note.textContent = part.accused.includes(operation)
-      ? "✗ part of the contradiction: see the top of the page"
-      : "✗ could come next in time, but its result is not what that state gives";
-    tip.append(note);
-  }
-  tip.hidden = false;
-  const box = tip.getBoundingClientRect();
-  const left = px + 16 + box.width > window.innerWidth ? px - 16 - box.width : px + 16;
-  const top = py + 18 + box.height > window.innerHeight ? py - 12 - box.height : py + 18;
-  tip.style.left = `${Math.max(4, left)}px`;
-  tip.style.top = `${Math.max(4, top)}px`;
+  const note = part.accused.includes(operation) ? "✗ part of the contradiction: see the top of the page"
+    : isRefused && "✗ could come next in time, but its result is not what that state gives";
+  return [node("strong", data.texts[part.text[operation]]), list(rows), ...(note ? [node("p", note, "bad")] : [])];
 }
 
-function hideTip() {
-  tip.hidden = true;
-}
+/** Shows an operation's tooltip, which depends on the order that is drawn. */
+const describe = (operation, px, py) =>
+  showTip(`${operation} in ${state.part.orders.indexOf(state.order)}`, () => tipParts(operation), px, py);
 
 /** Chooses an operation from the keyboard or a button, and says what it is. */
 function goTo(operation) {
   if (operation === null || operation < 0) return;
-  view.hovered = -1;
+  state.hovered = -1;
   keep(operation);
-  reveal(operation);
-  const box = chart.getBoundingClientRect();
-  const at = Math.min(Math.max(x(view.part.begin[operation]), gutter), width - 40);
-  showTip(operation, box.left + at, box.top + dotY(view.part.lane[operation]));
-  draw();
+  const { part, order } = state;
+  const [begin, end] = [part.begin[operation], part.shownEnd[operation]];
+  const place = order ? order.place[operation] : -1;
+  reveal(place >= 0 ? order.points[place] : (begin + end) / 2, laneOf(operation), end - begin);
+  describe(operation, x(begin), dotY(operation));
 }
 
 function step(by) {
-  const { order, kept } = view;
+  const { order, kept } = state;
   if (!order || !order.placed.length) return;
   const place = kept >= 0 ? order.place[kept] : -1;
   const next = place < 0 ? (by > 0 ? 0 : order.placed.length - 1) : place + by;
-  goTo(order.placed[Math.min(Math.max(next, 0), order.placed.length - 1)]);
+  goTo(order.placed[clamp(next, 0, order.placed.length - 1)]);
 }
 
 function setAxis(byTime) {
-  if (view.byTime === byTime) return;
-  view.byTime = byTime;
+  if (state.byTime === byTime) return;
+  state.byTime = byTime;
   element("by-time").setAttribute("aria-pressed", String(byTime));
   element("by-order").setAttribute("aria-pressed", String(!byTime));
-  placeOnAxis(view.part);
-  if (view.order) prepare(view.part, view.order);
+  placeOnAxis(state.part);
+  if (state.order) prepare(state.part, state.order);
   fit();
 }
 
-/** Of several fingers the first one counts. */
-const onChart = (type, act) => chart.addEventListener(type, (event) => event.isPrimary && act(event));
-
-let drag = null;
-onChart("pointerdown", (event) => {
-  if (event.button !== 0) return;
-  chart.setPointerCapture(event.pointerId);
-  drag = { x: event.clientX, y: event.clientY, moved: false };
-});
-onChart("pointermove", (event) => {
-  if (drag) {
-    const [dx, dy] = [event.clientX - drag.x, event.clientY - drag.y];
-    if (drag.moved || Math.abs(dx) + Math.abs(dy) > 4) {
-      drag = { x: event.clientX, y: event.clientY, moved: true };
-      chart.classList.add("dragging");
-      hideTip();
-      move(-dx, -dy);
-    }
-    return;
-  }
-  point(event);
-});
-onChart("pointerup", (event) => {
-  if (drag && !drag.moved) {
-    keep(operationAt(event.offsetX, event.offsetY));
-    drag = null;
-    point(event);
-  }
-  drag = null;
-  chart.classList.remove("dragging");
-});
-onChart("pointercancel", () => {
-  drag = null;
-  chart.classList.remove("dragging");
-});
-onChart("pointerleave", (event) => {
-  if (event.pointerType === "touch") return; // a finger leaves after every tap
-  view.hovered = -1;
-  hideTip();
-  chooseOrder();
-  draw();
-});
-
-function point(event) {
-  const operation = operationAt(event.offsetX, event.offsetY);
+function point(px, py) {
+  const operation = operationAt(px, py);
   chart.classList.toggle("over", operation >= 0);
-  if (operation !== view.hovered) {
-    view.hovered = operation;
+  if (operation !== state.hovered) {
+    state.hovered = operation;
     chooseOrder();
     draw();
   }
-  if (operation >= 0) showTip(operation, event.clientX, event.clientY);
+  if (operation >= 0) describe(operation, px, py);
   else hideTip();
 }
 
-chart.addEventListener("wheel", (event) => {
-  event.preventDefault();
-  const unit = event.deltaMode === 1 ? 16 : 1;
-  if (event.shiftKey) move((event.deltaY || event.deltaX) * unit);
-  else if (event.altKey) move(0, event.deltaY * unit);
-  else if (Math.abs(event.deltaX) > Math.abs(event.deltaY)) move(event.deltaX * unit);
-  else zoom(Math.exp(event.deltaY * unit * 0.0015), positionAt(Math.max(event.offsetX, gutter)));
-}, { passive: false });
-
-function slide(event) {
-  const [first, last] = view.part.span;
-  const at = first + ((event.offsetX - gutter) / (overview.clientWidth - gutter)) * (last - first);
-  const size = view.to - view.from;
-  view.from = at - size / 2;
-  view.to = at + size / 2;
-  clampView();
-  draw();
-}
-overview.addEventListener("pointerdown", (event) => {
-  if (event.button !== 0 || !event.isPrimary) return;
-  overview.setPointerCapture(event.pointerId);
-  slide(event);
-});
-overview.addEventListener("pointermove", (event) => {
-  if (event.isPrimary && overview.hasPointerCapture(event.pointerId)) slide(event);
-});
-
-const KEYS = {
-  "+": () => zoom(1 / 1.5),
-  "=": () => zoom(1 / 1.5),
-  "-": () => zoom(1.5),
-  0: fit,
-  ArrowLeft: () => move(-120),
-  ArrowRight: () => move(120),
-  ArrowUp: () => move(0, -laneHeight),
-  ArrowDown: () => move(0, laneHeight),
-  n: () => step(1),
-  p: () => step(-1),
-  c: () => goTo(view.part.culprit),
-  t: () => setAxis(!view.byTime),
-  Escape: () => {
-    hideTip();
-    keep(-1);
+const CHART = {
+  layOut,
+  draw: drawHistory,
+  drawOverview: drawWholeHistory,
+  onView: hideTip,
+  onPoint: point,
+  onClick(px, py) {
+    keep(operationAt(px, py));
+    point(px, py);
+  },
+  onLeave: (event) => event.pointerType === "touch" || point(-1, -1), // a finger leaves after every tap
+  keys: {
+    ArrowLeft: () => move(-120),
+    ArrowRight: () => move(120),
+    ArrowUp: () => move(0, -LANE_LEAST),
+    ArrowDown: () => move(0, LANE_LEAST),
+    n: () => step(1),
+    p: () => step(-1),
+    c: () => goTo(state.part.culprit),
+    t: () => setAxis(!state.byTime),
+    Escape: () => {
+      hideTip();
+      keep(-1);
+    },
   },
 };
-document.addEventListener("keydown", (event) => {
-  if (!view.part || event.ctrlKey || event.metaKey || event.altKey || event.target.tagName === "SELECT") return;
-  const action = KEYS[event.key];
-  if (!action) return;
-  event.preventDefault();
-  if (event.key !== "n" && event.key !== "p" && event.key !== "c") hideTip();
-  action();
-});
 
-element("zoom-in").addEventListener("click", () => zoom(1 / 1.5));
-element("zoom-out").addEventListener("click", () => zoom(1.5));
-element("fit").addEventListener("click", fit);
-element("next").addEventListener("click", () => step(1));
-element("previous").addEventListener("click", () => step(-1));
-element("culprit").addEventListener("click", () => goTo(view.part.culprit));
-element("by-time").addEventListener("click", () => setAxis(true));
-element("by-order").addEventListener("click", () => setAxis(false));
+onClicks({
+  next: CHART.keys.n,
+  previous: CHART.keys.p,
+  culprit: CHART.keys.c,
+  "by-time": () => setAxis(true),
+  "by-order": () => setAxis(false),
+});
 element("partition").addEventListener("change", (event) => showPartition(Number(event.target.value)));
 element("partial").addEventListener("change", (event) => {
-  view.kept = -1;
-  view.keptOrder = Number(event.target.value);
+  state.kept = -1;
+  state.keptOrder = Number(event.target.value);
   chooseOrder();
   draw();
 });
@@ -304,11 +209,6 @@ if (!data.partitions.length || !count) {
   }));
   element("partition-label").hidden = data.partitions.length < 2;
   if (data.contradiction) listContradiction();
-  readColours();
   showPartition(numbers[0]);
-  new ResizeObserver(draw).observe(chart);
-  window.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
-    readColours();
-    draw();
-  });
+  startChart(CHART);
 }

@@ -32,27 +32,16 @@ function drawIntervals(c, lane) {
     let drawnTo = -1;
     for (let i = lowerBound(latestEnd, view.from); i < rows.length && intervals.start[rows[i]] <= view.to; i++) {
       const interval = rows[i];
-      const left = Math.max(x(intervals.start[interval]), GUTTER - 12);
-      const right = Math.max(Math.min(x(intervals.end[interval]), width + 12), left + 2);
+      const [left, right] = barEnds(intervals.start[interval], intervals.end[interval]);
       const marked = isMarked("interval", interval);
-      if (right < GUTTER || (right < drawnTo + 1 && !marked)) continue;
+      if (right < gutter || (right < drawnTo + 1 && !marked)) continue;
       drawnTo = Math.max(right, drawnTo);
-      c.fillStyle = colours[right - left > 4 ? "interval" : "interval-edge"];
-      c.fillRect(left, top, right - left, INTERVAL - 2);
-      c.fillStyle = colours["interval-edge"];
-      c.fillRect(left, top, 2, INTERVAL - 2);
-      c.fillRect(left, top + INTERVAL - 3, right - left, 1);
-      if (intervals.by[interval] === "crash" && right < width) {
-        c.fillStyle = colours.bad;
-        c.fillRect(right - 2, top, 2, INTERVAL - 2);
-      }
-      if (marked) {
-        c.strokeStyle = colours.text;
-        c.lineWidth = 1.6;
-        c.strokeRect(left, top, right - left, INTERVAL - 2);
-      }
+      const fill = colours[right - left > 4 ? "interval" : "interval-edge"];
+      drawEdgedBar(c, fill, colours["interval-edge"], left, top, right - left, INTERVAL - 2, marked);
+      const crashed = intervals.by[interval] === "crash";
+      if (crashed && right < width) fillBox(c, colours.bad, right - 2, top, 2, INTERVAL - 2);
       const follows = i + 1 < rows.length ? x(intervals.start[rows[i + 1]]) : width;
-      drawIntervalText(c, interval, [Math.max(left, GUTTER), right, follows], top);
+      drawIntervalText(c, interval, [Math.max(left, gutter), right, follows], top);
     }
   });
 }
@@ -61,11 +50,8 @@ function drawIntervals(c, lane) {
 function drawIntervalText(c, interval, [left, right, follows], top) {
   const room = Math.min(follows, right + 260) - left - 9;
   if (room < 16) return;
-  c.font = `11px ${FONT}`;
-  c.textAlign = "left";
-  c.textBaseline = "middle";
-  c.fillStyle = colours["interval-text"];
-  const text = clipped(c, intervalText(interval).slice(0, 160), room);
+  setText(c, colours["interval-text"], 11);
+  const text = clipped(c, intervalText(interval), room);
   c.fillText(text, left + 5, top + INTERVAL / 2 - 0.5);
   if (text) textBoxes.push([left, top, left + 8 + textWidth(c, text), top + INTERVAL - 2]);
 }

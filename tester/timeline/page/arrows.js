@@ -51,7 +51,6 @@ function lineOf(message) {
   return [x0, y0, x1, y0 + high];
 }
 
-
 function drawMessages(c) {
   const all = messagesInView();
   inView = all.length;
@@ -90,28 +89,22 @@ function labelRank(message) {
 const rank = (look) => (KINDS[look >> 1] === "heartbeat" ? 0 : 1 + (look % 2 ? 0 : 1));
 
 function drawLook(c, rows, colour, dashed, thick, withHeads) {
-  c.strokeStyle = colour;
-  c.fillStyle = colour;
-  c.lineWidth = thick;
-  c.setLineDash(dashed ? [5, 3] : []);
-  c.beginPath();
+  const lines = [];
   const heads = [];
   const losses = [];
   for (const message of rows) {
     const line = lineOf(message);
     if (!line) continue;
-    c.moveTo(line[0], line[1]);
-    c.lineTo(line[2], line[3]);
+    lines.push(line);
     if (messages.state[message] === ARRIVED) heads.push(line);
     else if (messages.state[message] === LOST) losses.push(line);
     for (const at of messages.again.get(message) || []) { // a duplicate
-      c.moveTo(line[0], line[1]);
-      c.lineTo(x(at), line[3]);
-      heads.push([line[0], line[1], x(at), line[3]]);
+      lines.push([line[0], line[1], x(at), line[3]]);
+      heads.push(lines.at(-1));
     }
   }
-  c.stroke();
-  c.setLineDash([]);
+  drawLines(c, colour, thick, lines, dashed ? [5, 3] : []);
+  c.fillStyle = colour;
   if (withHeads) drawHeads(c, heads, thick > 2 ? 10 : 7);
   if (losses.length) drawLosses(c, losses, thick);
 }
@@ -132,17 +125,8 @@ function drawHeads(c, lines, size) {
 function drawLosses(c, lines, thick) {
   const before = c.globalAlpha;
   c.globalAlpha = Math.min(1, before * 1.3);
-  c.strokeStyle = colours.bad;
-  c.lineWidth = Math.max(1.3, thick);
-  const arm = thick > 2 ? 5 : 3.5;
-  c.beginPath();
-  for (const [, , x1, y1] of lines) {
-    c.moveTo(x1 - arm, y1 - arm);
-    c.lineTo(x1 + arm, y1 + arm);
-    c.moveTo(x1 + arm, y1 - arm);
-    c.lineTo(x1 - arm, y1 + arm);
-  }
-  c.stroke();
+  const crosses = lines.flatMap(([, , x1, y1]) => cross(x1, y1, thick > 2 ? 5 : 3.5));
+  drawLines(c, colours.bad, Math.max(1.3, thick), crosses);
   c.globalAlpha = before;
 }
 
@@ -150,9 +134,7 @@ const labelOf = (message) => texts[messages.label[message]];
 
 /** What messages say, beside their lines, wherever no other text is. */
 function drawLabels(c, rows, always = false) {
-  c.font = `${always ? 600 : 400} 11px ${FONT}`;
-  c.textAlign = "left";
-  c.textBaseline = "middle";
+  setText(c, colours.text, 11, always ? 600 : 400);
   const taken = [...textBoxes];
   for (const message of rows) {
     const line = lineOf(message);
@@ -163,19 +145,13 @@ function drawLabels(c, rows, always = false) {
     for (const share of [0.5, 0.3, 0.7, 0.15, 0.85]) {
       const left = line[0] + (line[2] - line[0]) * share + 5;
       const y = line[1] + (line[3] - line[1]) * share;
-      if (left < GUTTER + 2 || left + wide > width - 4 || y < AXIS + 8) continue;
+      if (left < gutter + 2 || left + wide > width - 4 || y < AXIS + 8) continue;
       const box = [left - 3, y - 7, left + wide + 3, y + 7];
       const free = !taken.some((other) => overlap(box, other)) && !overRole(box);
       if (!free && !(always && share === 0.85)) continue;
       taken.push(box);
-      c.lineWidth = 3.5;
-      c.lineJoin = "round";
-      c.strokeStyle = colours.page;
-      c.globalAlpha = 0.85;
-      c.strokeText(text, left, y);
-      c.globalAlpha = 1;
       c.fillStyle = colours[KINDS[messages.kind[message]]];
-      c.fillText(text, left, y);
+      rimmedText(c, text, left, y);
       break;
     }
   }
@@ -197,7 +173,7 @@ function overRole(box) {
 /** The message pointed at or kept, with the replies or the request that go with it. */
 function chosenMessages() {
   const chosen = new Set();
-  for (const thing of [view.kept, view.hovered]) {
+  for (const thing of [state.kept, state.hovered]) {
     if (!thing || thing.type !== "message") continue;
     chosen.clear();
     chosen.add(thing.row);

@@ -1,20 +1,12 @@
-// Unpacks the run's data, which page_data.py has made, into typed arrays. All scripts of the page form one module.
+// Unpacks the run's data, which page_data.py has made, into typed arrays. The page's scripts form one module with
+// those of tester/pages.
 
-const element = (id) => document.getElementById(id);
-
-async function unpacked() {
-  const letters = atob(element("run").textContent);
-  const bytes = new Uint8Array(letters.length);
-  for (let i = 0; i < letters.length; i++) bytes[i] = letters.charCodeAt(i);
-  const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate"));
-  return JSON.parse(await new Response(stream).text());
-}
-
-const data = await unpacked();
+const data = await pageData();
 const { texts, hosts } = data;
 const END = Math.max(data.end, 1);
 const SERVERS = data.servers;
 const isServer = (host) => host >= 0 && host < SERVERS;
+const servers = [...hosts.keys()].filter(isServer);
 
 function hostName(host) {
   if (host < 0) return "the run";
@@ -34,30 +26,6 @@ function summed(differences) {
 function ordersOf(table) {
   const order = summed(table.order);
   return { order, endOrder: order.map((begun, i) => begun + table.end_order[i]) };
-}
-
-/** The first position of an ascending array whose value is not below `value`. */
-function lowerBound(ascending, value) {
-  let low = 0;
-  let high = ascending.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (ascending[middle] < value) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-/** The last position of an ascending array whose value is not above `value`; -1 if there is none. */
-function lastUpTo(ascending, value) {
-  let low = 0;
-  let high = ascending.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (ascending[middle] <= value) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
 }
 
 const messages = (() => {

@@ -104,24 +104,24 @@ function eventText(event) {
 
 /** Moves to the next (`by` 1) or the previous (-1) event that is shown, in the selected lane if there is one. */
 function step(by) {
-  let event = view.event;
-  if (event < 0) event = by > 0 ? lowerBound(events.at, view.cursor) : lastUpTo(events.at, view.cursor);
+  let event = state.event;
+  if (event < 0) event = by > 0 ? lowerBound(events.at, state.cursor) : lastUpTo(events.at, state.cursor);
   else event += by;
-  while (event >= 0 && event < events.count && !(eventShown(event) && concerns(event, view.lane))) event += by;
+  while (event >= 0 && event < events.count && !(eventShown(event) && concerns(event, state.lane))) event += by;
   if (event >= 0 && event < events.count) goTo(event);
 }
 
 function goTo(event) {
   const thing = thingOf(event);
-  view.event = event;
-  view.cursor = events.at[event];
-  view.kept = thing;
-  view.hovered = null;
+  state.event = event;
+  state.cursor = events.at[event];
+  state.kept = thing;
+  state.hovered = null;
   const span = { message: [messages.sent, messages.end], interval: [intervals.start, intervals.end] }[thing.type];
   const length = span ? span[1][thing.row] - span[0][thing.row] : 0;
-  reveal(view.cursor, events.host[event], length);
+  reveal(state.cursor, laneOf[events.host[event]], length);
   showPanel();
-  requestAnimationFrame(() => requestAnimationFrame(() => view.event === event && showKept())); // after it is drawn
+  requestAnimationFrame(() => requestAnimationFrame(() => state.event === event && showKept())); // after it is drawn
 }
 
 /** Goes to the call of the operation that has no place in any order, if there is one. */
@@ -134,8 +134,8 @@ function showCulprit() {
 
 /** Moves the cursor to a time. No event is selected afterwards. */
 function moveCursor(time) {
-  view.cursor = Math.min(Math.max(time, 0), END);
-  view.event = -1;
+  state.cursor = clamp(time, 0, END);
+  state.event = -1;
   showPanel();
   draw();
   writeLink();

@@ -1,15 +1,5 @@
 // Draws what is in a lane: roles, indices, faults and notes. If several things fall on one pixel, only one is drawn.
 
-let colours = {};
-function readColours() {
-  const style = getComputedStyle(document.documentElement);
-  const names = ["page", "lane", "line", "text", "soft", "bad", "bad-fill", "bad-text", "good", "placed", "placed-edge",
-    "placed-text", "path", "f", "f-text", "c", "c-text", "l", "l-edge", "l-text", "down", "down-text", "vote", "append",
-    "heartbeat", "snapshot", "client", "other", "fault", "fault-fill", "last-line", "commit-line", "applied-fill",
-    "cursor", "hit", "rest", "rest-edge", "rest-text", "panel", "interval", "interval-edge", "interval-text"];
-  colours = Object.fromEntries(names.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
-}
-
 const ROLES = {
   L: { fill: "l", text: "l-text", word: "leader" },
   C: { fill: "c", text: "c-text", word: "candidate" },
@@ -19,44 +9,19 @@ const ROLES = {
 };
 
 let textBoxes = []; // px, where texts are in the lanes, so that labels of messages do not cover them
-const widths = new Map(); // font and text -> width, because measuring is slow
-function textWidth(c, text) {
-  const key = c.font + text;
-  let found = widths.get(key);
-  if (found === undefined) {
-    if (widths.size > 20000) widths.clear();
-    widths.set(key, (found = c.measureText(text).width));
-  }
-  return found;
+
+function hatch(c, left, top, wide, high, colour, gap) {
+  const lines = [];
+  for (let px = left - (left % gap) - high; px < left + wide; px += gap) lines.push([px, top + high, px + high, top]);
+  within(c, left, top, wide, high, () => drawLines(c, colour, 1, lines));
 }
 
-function clipped(c, text, room) {
-  const line = text.replace(/\s*\n\s*/g, " ⏎ ");
-  if (textWidth(c, line) <= room) return line;
-  let low = 0;
-  let high = Math.min(line.length, Math.ceil(room / 3));
-  while (low < high) {
-    const middle = (low + high + 1) >> 1;
-    if (c.measureText(`${line.slice(0, middle)}…`).width <= room) low = middle;
-    else high = middle - 1;
-  }
-  return low ? `${line.slice(0, low)}…` : "";
-}
-
-function hatch(c, left, top, wide, high, colour, gap = 7) {
-  c.save();
-  c.beginPath();
-  c.rect(left, top, wide, high);
-  c.clip();
-  c.strokeStyle = colour;
-  c.lineWidth = 1;
-  c.beginPath();
-  for (let px = left - (left % gap) - high; px < left + wide; px += gap) {
-    c.moveTo(px, top + high);
-    c.lineTo(px + high, top);
-  }
-  c.stroke();
-  c.restore();
+/** Draws a bar that has a stronger left and lower edge, and a frame if it is `marked`. */
+function drawEdgedBar(c, fill, edgeColour, left, top, wide, high, marked = false) {
+  fillBox(c, fill, left, top, wide, high);
+  fillBox(c, edgeColour, left, top, 2, high);
+  fillBox(c, edgeColour, left, top + high - 1.5, wide, 1.5);
+  if (marked) frameBox(c, colours.text, 1.6, left, top, wide, high);
 }
 
 // -------------------------------------------------------------- roles
@@ -66,53 +31,39 @@ function drawRoles(c, lane) {
   const top = laneTop(lane) + 3;
   let drawnTo = -1;
   for (let i = Math.max(0, lastUpTo(all.start, view.from)); i < all.start.length && all.start[i] <= view.to; i++) {
-    const left = Math.max(x(all.start[i]), GUTTER);
-    const right = Math.min(x(all.end[i]), width);
-    if (right < GUTTER || right < drawnTo + 0.5 || !all.role[i]) continue;
+    const [left, right] = visibleEnds(all.start[i], all.end[i]);
+    if (right < gutter || right < drawnTo + 0.5 || !all.role[i]) continue;
     drawnTo = right;
     const look = ROLES[all.role[i]];
     const wide = Math.max(right - left, 1);
     if (all.role[i] === "-") {
       hatch(c, left, top, wide, ROLE, colours["down-text"], 6);
-      c.strokeStyle = colours["down-text"];
-      c.lineWidth = 1;
-      c.strokeRect(left + 0.5, top + 0.5, wide - 1, ROLE - 1);
+      frameBox(c, colours["down-text"], 1, left + 0.5, top + 0.5, wide - 1, ROLE - 1);
     } else {
-      c.fillStyle = colours[look.fill];
-      c.fillRect(left, top, wide, ROLE);
+      fillBox(c, colours[look.fill], left, top, wide, ROLE);
       if (all.role[i] === "L") { // a leader also has a frame: colours alone are not enough
-        c.fillStyle = colours["l-edge"];
-        c.fillRect(left, top, wide, 2.5);
-        c.fillRect(left, top + ROLE - 2.5, wide, 2.5);
+        for (const y of [top, top + ROLE - 2.5]) fillBox(c, colours["l-edge"], left, y, wide, 2.5);
       }
     }
-    if (wide > 3) { // a gap before the next role
-      c.fillStyle = colours.page;
-      c.fillRect(right - 1, top, 1, ROLE);
-    }
+    if (wide > 3) fillBox(c, colours.page, right - 1, top, 1, ROLE); // a gap before the next role
   }
 }
 
 function drawRoleTexts(c, lane) {
   const all = roles[lane.host];
   const middle = laneTop(lane) + 3 + ROLE / 2 + 0.5;
-  c.textBaseline = "middle";
-  c.textAlign = "left";
   for (let i = Math.max(0, lastUpTo(all.start, view.from)); i < all.start.length && all.start[i] <= view.to; i++) {
-    const left = Math.max(x(all.start[i]), GUTTER);
+    const left = Math.max(x(all.start[i]), gutter);
     const room = Math.min(x(all.end[i]), width) - left - 6;
     if (room < 7 || !all.role[i]) continue;
     const { role, term } = { role: all.role[i], term: all.term[i] };
     const down = role === "-";
-    c.font = `${role === "F" || down ? 500 : 700} 12px ${FONT}`;
+    setText(c, colours.text, 12, role === "F" || down ? 500 : 700);
     const long = down ? "down" : `${role} · term ${term}`;
     const short = down ? "-" : `${role}${term}`;
     const text = [long, short, role].find((each) => textWidth(c, each) <= room);
     if (!text) continue;
-    if (down) {
-      c.fillStyle = lane.number % 2 ? colours.page : colours.lane;
-      c.fillRect(left + 3, middle - 7, textWidth(c, text) + 6, 14);
-    }
+    if (down) fillBox(c, laneColour(lane), left + 3, middle - 7, textWidth(c, text) + 6, 14);
     c.fillStyle = colours[ROLES[role].text];
     c.fillText(text, left + 5, middle);
   }
@@ -157,7 +108,7 @@ function drawProgress(c, lane, [low, high]) {
   const first = Math.max(0, lastUpTo(all.at, view.from));
   const steps = []; // [px, row]: for each pixel its last row
   for (let i = first; i < all.at.length && all.at[i] <= view.to; i++) {
-    const px = Math.max(x(all.at[i]), GUTTER);
+    const px = Math.max(x(all.at[i]), gutter);
     if (steps.length && px - steps[steps.length - 1][0] < 1) steps[steps.length - 1][1] = i;
     else steps.push([px, i]);
   }
@@ -177,35 +128,25 @@ function drawProgress(c, lane, [low, high]) {
   trace(all.applied, false);
   c.lineTo(right, bottom);
   c.fill();
-  for (const [values, colour, thick] of [[all.last, "last-line", 1], [all.commit, "commit-line", 1.8]]) {
-    c.strokeStyle = colours[colour];
-    c.lineWidth = thick;
+  for (const [values, colour, thick] of [[all.last, "last-line", 1], [all.commit, "append", 1.8]]) {
     c.beginPath();
     trace(values, true);
-    c.stroke();
+    stroke(c, colours[colour], thick);
   }
   drawIndexTexts(c, all, steps, y, top, bottom);
 }
 
 /** Writes the last index where it changes, if there is room, and the commit index if it differs. */
 function drawIndexTexts(c, all, steps, y, top, bottom) {
-  c.font = `10px ${FONT}`;
-  c.textAlign = "left";
-  c.textBaseline = "alphabetic";
-  let room = GUTTER;
+  setText(c, colours.soft, 10);
+  let room = gutter;
   let before = -1;
   for (const [px, i] of steps) {
     const last = all.last[i];
     if (last === before || px < room || last === 0) continue;
     const text = all.commit[i] === last ? `${last}` : `${last}, commit ${all.commit[i]}`;
-    const level = Math.min(Math.max(y(last) - 2, top + 8), bottom - 1);
-    c.lineWidth = 3;
-    c.strokeStyle = colours.page;
-    c.globalAlpha = 0.8;
-    c.strokeText(text, px + 3, level);
-    c.globalAlpha = 1;
-    c.fillStyle = colours.soft;
-    c.fillText(text, px + 3, level);
+    const level = clamp(y(last) - 2, top + 8, bottom - 1); // of the text's baseline
+    rimmedText(c, text, px + 3, level - 3);
     room = px + 12 + textWidth(c, text);
     textBoxes.push([px, level - 9, room, level + 2]);
     before = last;
@@ -230,24 +171,18 @@ function drawFaults(c, lane) {
   const server = isServer(lane.host);
   const top = laneTop(lane);
   const strip = top + lane.height - FAULTS - 1;
-  let textFrom = GUTTER;
+  let textFrom = gutter;
   const one = (start, end, text, whole) => {
-    const left = Math.max(x(start), GUTTER);
-    const right = Math.min(x(end), width);
-    if (right < GUTTER || left > width) return;
+    const [left, right] = visibleEnds(start, end);
+    if (right < gutter || left > width) return;
     const wide = Math.max(right - left, start === end ? 2 : 1);
-    c.fillStyle = colours["fault-fill"];
-    if (whole) c.fillRect(left, top, wide, lane.height);
+    if (whole) fillBox(c, colours["fault-fill"], left, top, wide, lane.height);
     if (whole && wide > 3) hatch(c, left, top + 3 + ROLE, wide, lane.height - 3 - ROLE, colours["fault-fill"], 9);
-    c.fillStyle = colours.fault;
-    if (server) c.fillRect(left, strip + FAULTS - 1.5, wide, 2);
-    else c.fillRect(left, top + lane.height - 3, wide, 2);
-    c.font = `600 10.5px ${FONT}`;
+    fillBox(c, colours.fault, left, server ? strip + FAULTS - 1.5 : top + lane.height - 3, wide, 2);
+    setText(c, colours.fault, 10.5, 600);
     const from = Math.max(left + 3, textFrom);
     const room = right - from - 3;
     if (server && room > 26) {
-      c.textAlign = "left";
-      c.textBaseline = "middle";
       const label = clipped(c, text, room);
       c.fillText(label, from, strip + FAULTS / 2 - 1);
       textFrom = from + textWidth(c, label) + 12;
@@ -268,20 +203,13 @@ const isMinority = (group) => group.filter(isServer).length <= SERVERS / 2;
 
 function drawNetwork(c, lane) {
   const top = laneTop(lane) + 3;
-  c.textBaseline = "middle";
-  c.textAlign = "left";
   for (const band of runBands) {
-    const left = Math.max(x(band.start), GUTTER);
-    const right = Math.min(x(band.end), width);
-    if (right < GUTTER || left > width) continue;
+    const [left, right] = visibleEnds(band.start, band.end);
+    if (right < gutter || left > width) continue;
     const y = top + bandRow.get(band) * BAND;
     const wide = Math.max(right - left, 2);
-    c.fillStyle = colours["fault-fill"];
-    c.fillRect(left, y, wide, BAND - 2);
-    c.fillStyle = colours.fault;
-    c.fillRect(left, y, 2, BAND - 2);
-    c.fillRect(left, y + BAND - 3.5, wide, 1.5);
-    c.font = `600 11px ${FONT}`;
+    drawEdgedBar(c, colours["fault-fill"], colours.fault, left, y, wide, BAND - 2);
+    setText(c, colours.fault, 11, 600);
     if (wide > 22) c.fillText(clipped(c, bandText(band), wide - 8), left + 6, y + BAND / 2 - 1);
   }
   drawMarks(c, runNotes, picked(notes.at, runNotes), top + rowEnds.length * BAND + BAND / 2 - 1);
@@ -301,15 +229,13 @@ const SIGNS = {
   boot: ["▲", "good", "starts"], crash: ["✖", "bad", "crashes"], shutdown: ["■", "soft", "is shut down"],
   save: ["▿", "soft", "hands its state to its disk"], saved: ["▾", "soft", "its state is durable"],
   apply: ["●", "append", "applies an entry"], snapshot: ["◆", "snapshot", "takes a snapshot"],
-  print: ["»", "text", "prints"], annotate: ["¶", "path", "annotates"], report: ["!", "bad", "is reported"],
+  print: ["»", "text", "prints"], annotate: ["¶", "accent", "annotates"], report: ["!", "bad", "is reported"],
   call: ["▸", "other", "the test calls it"],
 };
 const WORDED = new Set(["print", "annotate", "report"]); // kinds with their text beside the sign
 const WEIGHT = { crash: 3, report: 3, boot: 2, shutdown: 2, snapshot: 2, annotate: 2, print: 1 };
 
 function drawMarks(c, rows, ats, y) {
-  c.textBaseline = "middle";
-  c.textAlign = "center";
   let room = -Infinity; // px, where the next small sign may start
   let strongRoom = -Infinity;
   const labels = [];
@@ -326,19 +252,17 @@ function drawMarks(c, rows, ats, y) {
     if (weight > 1) strongRoom = px + 6;
     room = px + 5;
     if (WORDED.has(kind)) labels.push({ note, from: px + 7, to: width, kind });
-    if (px >= GUTTER - 4) drawSign(c, kind, px, y);
+    if (px >= gutter - 4) drawSign(c, kind, px, y);
   }
-  c.textAlign = "left";
   for (const { note, from, to, kind } of labels) {
-    const left = Math.max(from, GUTTER + 2);
+    const left = Math.max(from, gutter + 2);
     const report = kind === "report";
     const after = to - left;
     if (after < 24 && !report) continue;
-    c.font = `${report ? 600 : 400} 11px ${FONT}`;
-    c.fillStyle = colours[report ? "bad" : "soft"];
+    setText(c, colours[report ? "bad" : "soft"], 11, report ? 600 : 400);
     const topic = kind === "annotate" && notes.topic[note] ? `${texts[notes.topic[note]]}: ` : "";
-    const before = report ? from - 14 - GUTTER : 0; // most reports are at the end of a run, with room only on the left
-    const text = clipped(c, (topic + texts[notes.text[note]]).slice(0, 200), Math.min(Math.max(before, after), 420));
+    const before = report ? from - 14 - gutter : 0; // most reports are at the end of a run, with room only on the left
+    const text = clipped(c, topic + texts[notes.text[note]], Math.min(Math.max(before, after), 420));
     const leftwards = textWidth(c, text) > after;
     c.fillText(text, leftwards ? from - 14 - textWidth(c, text) : left, y + 0.5);
   }
@@ -346,16 +270,10 @@ function drawMarks(c, rows, ats, y) {
 
 function drawSign(c, kind, px, y) {
   const [sign, colour] = SIGNS[kind];
-  c.fillStyle = colours[colour];
-  if (kind === "apply") {
-    c.beginPath();
-    c.arc(px, y, 2.4, 0, 2 * Math.PI);
-    c.fill();
-    return;
-  }
+  if (kind === "apply") return fillDot(c, colours[colour], px, y, 2.4);
   const strong = (WEIGHT[kind] || 0) > 1;
-  c.font = `${strong ? 700 : 500} ${strong ? 12 : 10.5}px ${FONT}`;
-  c.fillText(sign, px, y + 0.5);
+  setText(c, colours[colour], strong ? 12 : 10.5, strong ? 700 : 500, "center");
+  return c.fillText(sign, px, y + 0.5);
 }
 
 /** The test's calls on a server: a tick where each begins. */
@@ -364,8 +282,6 @@ function drawServerCalls(c, lane) {
   const rows = callRows[lane.host];
   const ats = callTimes[lane.host];
   const y = marksY(lane);
-  c.textAlign = "center";
-  c.textBaseline = "middle";
   let room = -Infinity;
   for (let nth = lowerBound(ats, view.from); nth < rows.length && ats[nth] <= view.to; nth++) {
     const px = x(ats[nth]);

@@ -19,38 +19,24 @@ function drawLocks(c, lane) {
   const top = locksTop(lane);
   let drawnTo = -1;
   for (const hold of lockRows[lane.host]) {
-    const left = Math.max(x(locks.start[hold]), GUTTER - 12);
-    const right = Math.max(Math.min(x(locks.end[hold]), width + 12), left + 2);
-    if (right < GUTTER || left > width || (right < drawnTo + 1 && !locks.shared[hold])) continue;
+    const [left, right] = barEnds(locks.start[hold], locks.end[hold]);
+    if (right < gutter || left > width || (right < drawnTo + 1 && !locks.shared[hold])) continue;
     drawnTo = right;
-    c.fillStyle = colours.l;
-    c.fillRect(left, top, right - left, HOLD - 3);
-    c.fillStyle = colours["l-edge"];
-    c.fillRect(left, top, 2, HOLD - 3);
-    c.fillRect(left, top + HOLD - 4.5, right - left, 1.5);
-    if (isMarked("hold", hold)) {
-      c.strokeStyle = colours.text;
-      c.lineWidth = 1.6;
-      c.strokeRect(left, top, right - left, HOLD - 3);
-    }
-    c.font = `11px ${FONT}`;
-    c.textAlign = "left";
-    c.textBaseline = "middle";
-    c.fillStyle = colours["l-text"];
+    drawEdgedBar(c, colours.l, colours["l-edge"], left, top, right - left, HOLD - 3, isMarked("hold", hold));
+    setText(c, colours["l-text"], 11);
     const shared = locks.shared[hold] ? locks.shared[hold].map(x) : [right, right];
-    const room = Math.min(right, shared[0]) - Math.max(left, GUTTER);
-    if (room > 24) c.fillText(clipped(c, lockText(hold), room - 8), Math.max(left, GUTTER) + 5, top + HOLD / 2 - 1);
+    const room = Math.min(right, shared[0]) - Math.max(left, gutter);
+    if (room > 24) c.fillText(clipped(c, lockText(hold), room - 8), Math.max(left, gutter) + 5, top + HOLD / 2 - 1);
     if (locks.shared[hold]) drawShared(c, shared, top);
   }
 }
 
 /** A run often ends as soon as two clerks hold a lock: that moment must be seen, too. */
 function drawShared(c, [from, to], top) {
-  const left = Math.max(from, GUTTER);
+  const left = Math.max(from, gutter);
   const right = Math.max(to, left + 6);
-  c.fillStyle = colours.bad;
-  c.fillRect(left, top, right - left, HOLD - 3);
-  c.font = `600 11px ${FONT}`;
+  fillBox(c, colours.bad, left, top, right - left, HOLD - 3);
+  setText(c, colours.bad, 11, 600);
   c.fillText("✗ shared", right + 4, top + HOLD / 2 - 1);
 }
 

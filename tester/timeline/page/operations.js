@@ -14,73 +14,61 @@ function drawOperations(c, lane) {
   for (let nth = Math.max(0, lastUpTo(ats, view.from)); nth < rows.length && ats[nth] <= view.to; nth++) {
     const call = rows[nth];
     const next = nth + 1 < rows.length ? ats[nth + 1] : END;
-    const left = Math.max(x(calls.start[call]), GUTTER - 12);
-    const right = Math.max(Math.min(x(Math.min(shownEnd(call), next)), width + 12), left + 2);
-    const row = orderRow[call];
-    const culprit = order && order.culprit === call;
+    const [left, right] = barEnds(calls.start[call], Math.min(shownEnd(call), next));
+    const look = lookOf(call);
     const marked = isMarked("call", call);
-    if (right < GUTTER || (right < drawnTo + 1 && !culprit && !marked && !named.has(call))) continue;
+    if (right < gutter || (right < drawnTo + 1 && !look.isStrong && !marked)) continue;
     drawnTo = right;
-    const never = calls.end[call] === Infinity;
-    const out = order && (row < 0 || order.place[row] === 0);
-    const [fill, edgeColour, ink] = culprit ? ["bad-fill", "bad", "bad-text"]
-      : out ? ["rest", "rest-edge", "rest-text"] : ["placed", "placed-edge", "placed-text"];
-    const wide = right - left > 5;
-    c.beginPath();
-    c.roundRect(left, top, right - left, BAR, wide ? (never ? [4, 0, 0, 4] : 4) : 0);
-    c.fillStyle = colours[wide ? fill : edgeColour];
-    c.fill();
-    if (wide || culprit || marked || named.has(call)) {
-      c.strokeStyle = colours[marked ? "text" : named.has(call) ? "bad" : edgeColour];
-      c.lineWidth = culprit || named.has(call) ? 2.5 : marked ? 2 : 1;
-      c.setLineDash(out && !culprit && !named.has(call) ? [4, 3] : []);
-      c.stroke();
-      c.setLineDash([]);
-    }
+    drawOperation(c, look, [left, right], top, BAR, { marked, never: calls.end[call] === Infinity });
     const follows = nth + 1 < rows.length ? x(next) : width;
-    drawOperationText(c, call, [Math.max(left, GUTTER), right, follows], top, ink);
+    drawOperationText(c, call, [Math.max(left, gutter), right, follows], top, look);
   }
 }
 
+function lookOf(call) {
+  if (order && order.culprit === call) return LOOKS.culprit;
+  const look = order && !order.place[orderRow[call]] ? LOOKS.rest : LOOKS.placed;
+  return named.has(call) ? { ...look, edge: "bad", dash: [], isStrong: true } : look;
+}
+
 /** Its text is in the bar, or goes on to the next one's; the culprit's is left of it if it must. */
-function drawOperationText(c, call, [left, right, follows], top, ink) {
-  const culprit = order && order.culprit === call;
-  c.font = `${culprit ? 700 : 400} 11.5px ${FONT}`;
-  c.textBaseline = "middle";
-  c.fillStyle = colours[ink];
-  const text = `${culprit ? "✗ " : ""}${callText(call).slice(0, 160)}`;
-  const room = Math.max(right, Math.min(follows - 4, right + 240)) - left - 10;
-  c.textAlign = "left";
-  if (culprit && textWidth(c, text) > room) {
-    c.textAlign = "right";
-    c.fillText(text, left - 6, top + BAR / 2 + 0.5);
-  } else if (room > 14) {
-    c.fillText(clipped(c, text, room), left + 5, top + BAR / 2 + 0.5);
-  }
+function drawOperationText(c, call, [left, right, follows], top, look) {
+  const culprit = look === LOOKS.culprit;
+  const room = clamp(follows - 4, right, right + 240) - left - 10;
+  if (!culprit && room <= 14) return;
+  setText(c, colours[look.text], 11.5, culprit ? 700 : 400);
+  const text = `${culprit ? look.symbol : ""}${callText(call).slice(0, 160)}`;
+  if (culprit && textWidth(c, text) > room) c.fillText(text, left - 6 - textWidth(c, text), top + BAR / 2 + 0.5);
+  else c.fillText(clipped(c, text, room), left + 5, top + BAR / 2 + 0.5);
 }
 
 const dotY = (lane) => laneTop(lane) + (CLERK + BAR) / 2;
 
-/** The rows of those that took effect, in that order; the table has one key after the other. */
-const effects = order ? [...order.point.keys()].filter((row) => order.point[row] !== null) : [];
-effects.sort((a, b) => order.point[a] - order.point[b]);
+/** Row of the order -> when its operation takes effect, if it does. */
+const effectAt = new Map();
+if (order) {
+  const partitions = order.partitions.map(() => []);
+  order.partition.forEach((partition, row) => partitions[partition].push(row));
+  for (const rows of partitions) {
+    const place = rows.map((row) => order.place[row]);
+    const placed = [...rows.keys()].filter((nth) => place[nth]).sort((a, b) => place[a] - place[b]);
+    const begin = rows.map((row) => calls.start[order.call[row]]);
+    const points = linearizationPoints(placed, begin, rows.map((row) => order.deadline[row]), data.end);
+    placed.forEach((nth, i) => effectAt.set(rows[nth], Math.round(points[i])));
+  }
+}
+const effects = [...effectAt].sort(([, a], [, b]) => a - b);
 
 /** Where operations took effect: a dot on the lower edge of each, with its place in the order. */
 function drawOrder(c) {
   const room = new Map();
-  for (const row of effects) {
+  for (const [row, time] of effects) {
     const call = order.call[row];
     const lane = laneOf[calls.host[call]];
-    if (!lane || !isInView(order.point[row])) continue;
-    const [px, y] = [x(order.point[row]), dotY(lane)];
+    if (!lane || !isInView(time)) continue;
+    const [px, y] = [x(time), dotY(lane)];
     if (px < (room.get(lane) || 0)) continue;
     room.set(lane, px + 3);
-    c.beginPath();
-    c.arc(px, y, isMarked("call", call) ? 5 : 3.5, 0, 2 * Math.PI);
-    c.fillStyle = colours.path;
-    c.fill();
-    c.lineWidth = 1.4;
-    c.strokeStyle = colours.page;
-    c.stroke();
+    drawEffect(c, px, y, isMarked("call", call));
   }
 }

@@ -10,13 +10,13 @@ function cell(text, className = "") {
 const numbers = (servers) => servers.map(shortName).join(" ");
 
 function standing(host) {
-  const { to, from } = cutOff(host, view.cursor);
+  const { to, from } = cutOff(host, state.cursor);
   const both = new Set([...to].filter((other) => from.has(other)));
   const parts = [];
-  if (isPaused(host, view.cursor)) parts.push("paused");
+  if (isPaused(host, state.cursor)) parts.push("paused");
   if (both.size && both.size === SERVERS - 1) parts.push("cut off from all others");
   else {
-    const others = [...both].filter((other) => !isDisconnected(other, view.cursor)); // those say it in their own row
+    const others = [...both].filter((other) => !isDisconnected(other, state.cursor)); // those say it in their own row
     if (others.length) parts.push(`cut off from ${numbers(others)}`);
   }
   const oneWay = [...to].filter((other) => !both.has(other));
@@ -27,57 +27,55 @@ function standing(host) {
 }
 
 function stateRows(host) {
-  const role = roleAt(host, view.cursor);
-  const known = progressAt(host, view.cursor);
-  const row = document.createElement("tr");
+  const role = roleAt(host, state.cursor);
+  const known = progressAt(host, state.cursor);
+  const row = node("tr");
   row.dataset.host = hosts[host];
   const letter = role ? role.role : "";
   const chip = node("span", role ? letter || "up" : "?", `chip chip-${letter === "-" ? "down" : letter}`);
   chip.title = role ? ROLES[letter].word : "has not started";
-  const holder = cell("");
-  holder.append(chip);
   const { last, lastTerm, commit, applied } = known || {};
   const lastCell = cell(known ? `${last} (t${lastTerm})` : "");
   lastCell.title = known ? `index ${last} of term ${lastTerm}` : "";
-  row.append(cell(hosts[host]), holder, cell(letter ? role.term : ""), lastCell, cell(known ? commit : ""),
-    cell(known ? applied : ""));
+  row.append(cell(hosts[host]), around("td", chip), cell(letter ? role.term : ""), lastCell,
+    cell(known ? commit : ""), cell(known ? applied : ""));
   const rows = [row];
   const trouble = standing(host);
   if (trouble) {
-    const more = document.createElement("tr");
     const text = cell(`⚠ ${trouble}`, "status");
     text.colSpan = 6;
-    more.append(text);
-    rows.push(more);
+    rows.push(around("tr", text));
   }
   for (const each of rows) {
-    each.classList.toggle("chosen", host === view.lane);
-    each.addEventListener("click", () => choose(view.lane === host ? -1 : host));
+    each.classList.toggle("chosen", host === state.lane);
+    each.addEventListener("click", () => choose(state.lane === host ? -1 : host));
   }
   return rows;
 }
 
+const timedItem = (time, host, text) =>
+  around("li", node("time", seconds(time, 1000)), node("b", shortName(host)), node("span", text));
+
 function eventItem(event) {
-  const item = document.createElement("li");
   const host = events.host[event];
   const text = eventText(event);
-  item.append(node("time", seconds(events.at[event], 1000)), node("b", shortName(host)), node("span", text));
+  const item = timedItem(events.at[event], host, text);
   item.title = `${hostName(host)} at ${at(events.at[event])}: ${text}`;
-  item.classList.toggle("here", event === view.event);
+  item.classList.toggle("here", event === state.event);
   item.addEventListener("click", () => goTo(event));
   return item;
 }
 
 /** The list of events around the cursor: those of the selected lane that pass the filters, and the selected event. */
 function eventItems() {
-  const middle = view.event >= 0 ? view.event : lowerBound(events.at, view.cursor);
-  const wanted = (event) => event === view.event || (eventShown(event) && concerns(event, view.lane));
+  const middle = state.event >= 0 ? state.event : lowerBound(events.at, state.cursor);
+  const wanted = (event) => event === state.event || (eventShown(event) && concerns(event, state.lane));
   const before = [];
   for (let event = middle - 1; event >= 0 && before.length < AROUND; event--) if (wanted(event)) before.push(event);
   const after = [];
   for (let event = middle; event < events.count && after.length < AROUND; event++) if (wanted(event)) after.push(event);
   const items = before.reverse().map(eventItem);
-  if (view.event < 0) items.push(node("li", "", "now"));
+  if (state.event < 0) items.push(node("li", "", "now"));
   items.push(...after.map(eventItem));
   return before.length + after.length ? items : [node("li", "nothing", "none")];
 }
@@ -103,43 +101,33 @@ function printedText({ type, row }) {
 
 function printedItems() {
   const rows = [];
-  for (let nth = lastUpTo(printedTimes, view.cursor); nth >= 0 && rows.length < PRINTED; nth--) {
-    if (view.lane < 0 || printed[nth][1].host === view.lane) rows.push(printed[nth]);
+  for (let nth = lastUpTo(printedTimes, state.cursor); nth >= 0 && rows.length < PRINTED; nth--) {
+    if (state.lane < 0 || printed[nth][1].host === state.lane) rows.push(printed[nth]);
   }
   const nothing = printed.length ? "nothing up to here" : "no server printed or annotated anything";
   if (!rows.length) return [node("li", nothing, "none")];
   return rows.reverse().map(([time, thing]) => {
-    const item = document.createElement("li");
-    item.append(node("time", seconds(time, 1000)), node("b", shortName(thing.host)), node("span", printedText(thing)));
+    const item = timedItem(time, thing.host, printedText(thing));
     item.addEventListener("click", () => {
-      view.kept = thing;
+      state.kept = thing;
       moveCursor(time);
-      reveal(view.cursor, thing.host);
+      reveal(state.cursor, laneOf[thing.host]);
     });
     return item;
   });
 }
 
-let panelWaiting = false;
-function showPanel() {
-  if (panelWaiting) return;
-  panelWaiting = true;
-  requestAnimationFrame(() => {
-    panelWaiting = false;
-    fillPanel();
-  });
-}
+const showPanel = oncePerFrame(fillPanel);
 
 function fillPanel() {
   if (element("panel").offsetParent === null) return;
-  element("cursor-time").textContent = `${seconds(view.cursor)} s`;
-  const servers = hosts.map((_, host) => host).filter(isServer);
+  element("cursor-time").textContent = `${seconds(state.cursor)} s`;
   document.querySelector("#states tbody").replaceChildren(...servers.flatMap(stateRows));
-  const faults = runBands.filter((band) => holds(band, view.cursor));
+  const faults = runBands.filter((band) => holds(band, state.cursor));
   element("network").textContent = faults.map((band) => `⚠ ${bandText(band)}`).join("\n");
-  const of = view.lane >= 0 ? `of ${hostName(view.lane)}` : "around the cursor";
+  const of = state.lane >= 0 ? `of ${hostName(state.lane)}` : "around the cursor";
   element("events-of").textContent = of;
-  element("printed-of").textContent = `${view.lane >= 0 ? `by ${hostName(view.lane)}, ` : ""}up to the cursor`;
+  element("printed-of").textContent = `${state.lane >= 0 ? `by ${hostName(state.lane)}, ` : ""}up to the cursor`;
   const list = element("events");
   list.replaceChildren(...eventItems());
   const here = list.querySelector(".here, .now");
@@ -151,8 +139,8 @@ function fillPanel() {
 
 /** Selects a host's lane; -1: none. */
 function choose(host) {
-  view.lane = host;
-  view.event = -1;
+  state.lane = host;
+  state.event = -1;
   showPanel();
   draw();
   writeLink();

@@ -54,7 +54,7 @@ function toggle(filter) {
 
 function filtered() {
   filterMessages();
-  view.hovered = null;
+  state.hovered = null;
   hideTip();
   showPanel();
   draw();
@@ -62,8 +62,7 @@ function filtered() {
 
 function buildLaneList() {
   hosts.forEach((_, host) => {
-    const label = document.createElement("label");
-    const box = document.createElement("input");
+    const box = node("input");
     box.type = "checkbox";
     box.checked = true;
     box.dataset.host = hosts[host];
@@ -72,8 +71,7 @@ function buildLaneList() {
       else hiddenHosts.add(host);
       filtered();
     });
-    label.append(box, ` ${hostName(host)}`);
-    element("lane-list").append(label);
+    element("lane-list").append(around("label", box, ` ${hostName(host)}`));
   });
 }
 
@@ -131,9 +129,9 @@ function sayHits() {
 /** Goes to the next hit after the cursor (`by` 1), or to the previous one (-1). */
 function nextHit(by) {
   if (!hitEvents.length) return;
-  if (hit >= 0 && hitEvents[hit] === view.event) hit += by;
-  else if (by > 0) hit = hitEvents.findIndex((event) => events.at[event] > view.cursor);
-  else hit = hitEvents.findLastIndex((event) => events.at[event] < view.cursor);
+  if (hit >= 0 && hitEvents[hit] === state.event) hit += by;
+  else if (by > 0) hit = hitEvents.findIndex((event) => events.at[event] > state.cursor);
+  else hit = hitEvents.findLastIndex((event) => events.at[event] < state.cursor);
   if (hit < 0 && by > 0) hit = 0;
   hit = (hit + hitEvents.length) % hitEvents.length;
   goTo(hitEvents[hit]);

@@ -20,22 +20,16 @@ const lastHoldingEnd = data.holdings.reduce((latest, each) => Math.max(latest, e
 
 function drawGroupBand(c, band) {
   const top = laneTop(band);
-  c.fillStyle = colours.soft;
-  c.fillRect(0, top, width, 1);
+  fillBox(c, colours.soft, 0, top, width, 1);
   for (const each of data.holdings) {
-    const left = Math.max(x(each.start), GUTTER);
-    const right = Math.min(x(each.end), width);
+    const [left, right] = visibleEnds(each.start, each.end);
     if (each.group !== band.group || right < left) continue;
     c.fillStyle = colours[each.is_frozen ? "c" : "good"];
     c.fillRect(left, top + 4 + each.shard * SHARD_ROW, Math.max(right - left, 1), SHARD_ROW - 1);
   }
-  c.textAlign = "left";
-  c.textBaseline = "middle";
-  c.font = `700 12px ${FONT}`;
-  c.fillStyle = colours.text;
+  setText(c, colours.text, 12, 700);
   c.fillText(`group ${band.group}`, 12, top + 12);
   if (!data.holdings.length) return;
-  c.font = `11px ${FONT}`;
-  c.fillStyle = colours.soft;
-  c.fillText(clipped(c, shardsAt(band.group, view.cursor), GUTTER - 16), 12, top + 29);
+  setText(c, colours.soft, 11);
+  c.fillText(clipped(c, shardsAt(band.group, state.cursor), gutter - 16), 12, top + 29);
 }

@@ -2,8 +2,8 @@
 
 /** The thing at a point as { type, row, host }, or null. Notes come first, then intervals, messages, and so on. */
 function thingAt(px, py) {
-  if (px < GUTTER || py < AXIS) return null;
-  const lane = lanes.find((each) => py >= laneTop(each) && py < laneTop(each) + each.height);
+  if (px < gutter || py < AXIS) return null;
+  const lane = laneAt(py);
   const note = lane ? noteAt(lane, px, py) : -1;
   if (note >= 0) return { type: "note", row: note, host: notes.host[note] };
   const interval = lane ? intervalAt(lane, px, py) : -1;
@@ -80,19 +80,6 @@ function bandAt(lane, px, py) {
 }
 
 // -------------------------------------------------------------- descriptions
-
-function node(name, text, className = "") {
-  const made = document.createElement(name);
-  made.textContent = text;
-  if (className) made.className = className;
-  return made;
-}
-
-function list(rows) {
-  const made = document.createElement("dl");
-  for (const [term, text, className] of rows) made.append(node("dt", term), node("dd", text, className));
-  return made;
-}
 
 const at = (time) => `${seconds(time)} s`;
 
@@ -182,7 +169,7 @@ function callParts(call) {
   const more = order.place[row]
     ? [
       ["in the order", `${order.place[row]} of ${order.of[row]}${several}`],
-      ["takes effect", `about ${at(order.point[row])}`],
+      ["takes effect", `about ${at(effectAt.get(row))}`],
       ["state after", order.state[row]],
     ]
     : [["in the order", end === Infinity && !order.explanation ? "nowhere: it may not have taken effect"
@@ -221,33 +208,10 @@ function partsOf(thing) {
   return roleParts(thing.row, thing.host);
 }
 
-let tipOf = null;
-function showTip(thing, px, py) {
-  if (!tipOf || tip.hidden || tipOf.type !== thing.type || tipOf.row !== thing.row || tipOf.host !== thing.host) {
-    tip.replaceChildren(...partsOf(thing));
-    tipOf = thing;
-  }
-  tip.hidden = false;
-  const box = tip.getBoundingClientRect();
-  const left = px + 18 + box.width > window.innerWidth ? px - 18 - box.width : px + 18;
-  const top = py + 18 + box.height > window.innerHeight ? py - 14 - box.height : py + 18;
-  tip.style.left = `${Math.max(4, left)}px`;
-  tip.style.top = `${Math.max(4, top)}px`;
-}
-
-function hideTip() {
-  tip.hidden = true;
-}
+const describe = (thing, px, py) => showTip(`${thing.type} ${thing.row} ${thing.host}`, () => partsOf(thing), px, py);
 
 /** Shows the tooltip of the selected thing, beside it. */
-function showKept() {
-  const thing = view.kept;
-  if (!thing) return hideTip();
-  const [px, py] = pointOf(thing);
-  const box = chart.getBoundingClientRect();
-  const inside = Math.min(Math.max(px, GUTTER), box.width - 20);
-  return showTip(thing, box.left + inside, box.top + Math.min(Math.max(py, AXIS), box.height - 20));
-}
+const showKept = () => (state.kept ? describe(state.kept, ...pointOf(state.kept)) : hideTip());
 
 function pointOf(thing) {
   if (thing.type === "message") {
@@ -261,5 +225,5 @@ function pointOf(thing) {
   if (thing.type === "hold") return [x(locks.start[thing.row]), laneOf[thing.host] ? locksTop(laneOf[thing.host]) : AXIS];
   if (thing.type === "interval") return [x(intervals.start[thing.row]), intervalY(thing.row) ?? AXIS];
   if (thing.type === "note") return [x(notes.at[thing.row]), noteY(thing.row) ?? AXIS];
-  return [x(view.cursor), AXIS + 10];
+  return [x(state.cursor), AXIS + 10];
 }

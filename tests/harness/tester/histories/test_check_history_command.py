@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.harness.pages import data_of
+
 DATA = Path(__file__).parent / "data"
 
 
@@ -100,9 +102,9 @@ def test_the_page_is_written(tester, tmp_path):
     code, out, _ = tester(DATA / "kv-stale-read.jsonl", "--html", tmp_path / "page.html")
     assert code == 1
     assert out.endswith(f"The history as a page: {tmp_path / 'page.html'}\n")
-    text = (tmp_path / "page.html").read_text(encoding="utf-8")
-    assert "'old' (version 1)" in text
-    assert '"time_unit":"ns"' in text
+    data = data_of((tmp_path / "page.html").read_text(encoding="utf-8"))
+    assert any("'old' (version 1)" in text for text in data["texts"])
+    assert data["time_unit"] == "ns"
 
 
 def test_no_verdict_in_time_ends_with_2_and_says_so(tester):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import json
 from collections.abc import Iterator
 from importlib import resources
 from typing import Any
@@ -23,7 +22,7 @@ from tester.porcupine.ready_models import (
     string_kv_model,
 )
 from tester.porcupine.visualize import visualize, visualize_html
-from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, Page, assert_loads_nothing, settle
+from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, Page, assert_loads_nothing, data_of, settle
 
 
 def write(client: Any, value: Any, call: Any, back: Any, key: Any = None) -> Operation:
@@ -48,11 +47,6 @@ STALE = [
 
 def checked(history: list[Operation], model: Model | None = None) -> LinearizationInfo:
     return check_operations_verbose(model or register_model(), history)[1]
-
-
-def data_of(page: str) -> dict[str, Any]:
-    (text,) = [text for attributes, text in Page(page).scripts if attributes.get("id") == "history"]
-    return json.loads(text)
 
 
 def orders_of(partition: dict[str, Any]) -> Iterator[tuple[list[int], list[int]]]:
@@ -227,7 +221,8 @@ def show(open_in_browser, tmp_path):
         path = tmp_path / "page.html"
         visualize(model or register_model(), info, path, time_unit="ns")
         page = open_in_browser(path)
-        page.wait_for_function("document.getElementById('chart').width > 0")
+        page.wait_for_selector("#verdict:not(:empty)")
+        settle(page)
         return page
 
     return open_page
@@ -307,8 +302,21 @@ def test_keys_zoom_and_the_axis_changes(show):
     assert page.locator("#by-order").get_attribute("aria-pressed") == "true"
 
 
+BETWEEN_DOTS = """async () => {
+    const drawing = CanvasRenderingContext2D.prototype;
+    const { arc } = drawing;
+    const dots = [];
+    drawing.arc = function (...where) { dots.push(where[0]); return arc.apply(this, where); };
+    document.getElementById("chart").dispatchEvent(new WheelEvent("wheel"));
+    await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
+    drawing.arc = arc;
+    return dots[1] - dots[0];
+}"""
+"""The px from the first linearization point to the second, in the next frame."""
+
+
 @pytest.mark.slow
-def test_a_tap_shows_an_operation_and_neither_a_second_finger_nor_the_right_button_moves(show):
+def test_a_tap_shows_an_operation_two_fingers_zoom_and_the_right_button_does_not_move(show):
     page = show(checked([write(0, 1, 0, 10), read(1, 1, 5, 20)]))
     fingers = page.context.new_cdp_session(page)
 
@@ -329,9 +337,11 @@ def test_a_tap_shows_an_operation_and_neither_a_second_finger_nor_the_right_butt
     page.locator("#overview").click(button="right", position={"x": 300, "y": 10})
     settle(page)
     assert page.locator("#chart").screenshot() == before
+    apart = page.evaluate(BETWEEN_DOTS)
     touch("Start", bar, (700, bar[1]))
     touch("Move", bar, (800, bar[1]))
-    assert page.locator("#chart").screenshot() == before
+    touch("End")
+    assert page.evaluate(BETWEEN_DOTS) == pytest.approx(apart * 400 / 300, abs=1)
 
 
 @pytest.mark.slow

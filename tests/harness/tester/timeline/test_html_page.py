@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import base64
 import itertools
-import json
 import re
-import zlib
 from importlib import resources
 from typing import Any
 
@@ -22,13 +19,8 @@ from tester.trace.journal_reader import read
 from tester.trace.message_text import call_text, fields_of, label_of, words
 from tester.trace.run_elements import Message, Reading
 from tests.harness.journals import MS
-from tests.harness.pages import HOSTILE, Page, assert_loads_nothing
+from tests.harness.pages import HOSTILE, Page, assert_loads_nothing, data_of
 from tests.harness.tester.timeline.runs_for_pages import OPERATIONS, journal, lasting, synthetic
-
-
-def data_of(page: str) -> dict[str, Any]:
-    (text,) = [text for attributes, text in Page(page).scripts if attributes.get("id") == "run"]
-    return json.loads(zlib.decompress(base64.b64decode(text)))
 
 
 def host_names(data: dict[str, Any], column: list[int]) -> list[str]:
@@ -55,7 +47,7 @@ def test_texts_are_data_and_nothing_else(value):
     page = Page(text)
     assert page.tags.count("script") == len(page.scripts) == 2
     assert "b" not in page.tags
-    shown = re.sub("[\ud800\x00]", "\N{REPLACEMENT CHARACTER}", value)
+    shown = re.sub("[\ud800\x00\u2028\u2029]", "\N{REPLACEMENT CHARACTER}", value)
     assert page.texts.count(shown) == 5  # the title twice, the verdict, a fact and its name
     data = data_of(text)
     assert texts_of(data, data["notes"]["text"]).count(value) == 2
@@ -162,7 +154,7 @@ def test_the_order_of_the_operations_is_in_it():
     order = data_of(page_html(read(journal()), title="a run", operations_verdict=(kv_model(), info)))["order"]
     assert order["call"] == [0, 2]
     assert order["place"][0] == 1
-    assert 140 * MS < order["point"][0] < 180 * MS
+    assert order["deadline"] == [180 * MS, 250 * MS]
     assert order["partitions"] == ["key 'x'"]
     assert order["culprit"] is None
 

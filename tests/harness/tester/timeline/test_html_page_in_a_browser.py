@@ -128,6 +128,7 @@ def test_pointing_at_an_operation_a_role_and_a_fault_shows_them(show):
     operation = hover(page, "put('x', '1', 0) → 'OK'")
     assert "in the order" in operation
     assert "state after" in operation
+    assert "about 0.160000000 s" in operation  # between its call and its return
     assert "leader of term 1" in hover(page, "server 2: leader")
     assert "the end of the run, 50 ms" in hover(page, "partition 0 1")
     assert "reaches nobody" in hover(page, "server 1: disconnected")

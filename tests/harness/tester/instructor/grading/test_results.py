@@ -26,8 +26,9 @@ from labrpc.errors import HarnessError, UsageError
 from tester.grade.course_rules import LateRule
 from tester.grade.jobs_and_outcomes import Refusal
 from tester.instructor.grading.results_folder import MADE, Tree
-from tester.instructor.grading.safe_text import cell, plain, tag
+from tester.instructor.grading.safe_text import cell, plain
 from tester.instructor.grading.write_results import write
+from tester.pages.markup import tag
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK
 from tests.harness.tester.grade.made_up import (
     COURSE,

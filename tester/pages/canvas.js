@@ -1,0 +1,141 @@
+// Draws shapes and texts on a canvas, in the colours of the style sheets. `c` is a 2D context, and lengths are CSS px.
+
+/** Clears a canvas, and gives it one pixel for each of the screen's. Returns its context. */
+function context(canvas, wide = canvas.clientWidth, high = canvas.clientHeight) {
+  const ratio = window.devicePixelRatio || 1;
+  const pixels = [Math.round(wide * ratio), Math.round(high * ratio)];
+  if (canvas.width !== pixels[0] || canvas.height !== pixels[1]) [canvas.width, canvas.height] = pixels;
+  const c = canvas.getContext("2d");
+  c.setTransform(ratio, 0, 0, ratio, 0, 0);
+  c.clearRect(0, 0, wide, high);
+  c.textBaseline = "middle";
+  return c;
+}
+
+// -------------------------------------------------------------- colours
+
+/** `colours.bad` is the style sheets' `--bad`. Each is read once for a theme. */
+const themeColours = () => new Proxy({}, {
+  get: (known, name) => (known[name] ??= getComputedStyle(document.body).getPropertyValue(`--${name}`).trim()),
+});
+let colours = themeColours();
+
+const systemIsDark = window.matchMedia("(prefers-color-scheme: dark)");
+const darkRules = [...document.styleSheets].flatMap((sheet) => [...sheet.cssRules])
+  .filter((rule) => rule instanceof CSSMediaRule && rule.media.mediaText.includes("prefers-color-scheme"));
+
+/** The dark colours are in a media query. To choose the other theme, this changes when the query holds. */
+function toggleTheme() {
+  const { style } = document.documentElement;
+  const wasDark = style.colorScheme ? style.colorScheme === "dark" : systemIsDark.matches;
+  for (const rule of darkRules) rule.media.mediaText = wasDark ? "not all" : "all";
+  style.colorScheme = wasDark ? "light" : "dark";
+  recolour();
+}
+
+// -------------------------------------------------------------- shapes
+
+/** Runs `drawing`, of which only what is inside a box is seen. */
+function within(c, left, top, wide, high, drawing) {
+  c.save();
+  c.beginPath();
+  c.rect(left, top, wide, high);
+  c.clip();
+  drawing();
+  c.restore();
+}
+
+function fillBox(c, colour, left, top, wide, high, alpha = 1) {
+  c.fillStyle = colour;
+  c.globalAlpha = alpha;
+  c.fillRect(left, top, wide, high);
+  c.globalAlpha = 1;
+}
+
+function frameBox(c, colour, thick, left, top, wide, high) {
+  c.strokeStyle = colour;
+  c.lineWidth = thick;
+  c.strokeRect(left, top, wide, high);
+}
+
+/** Fills a box with round corners. It stays the current path, for `stroke`. */
+function fillRound(c, colour, left, top, wide, high, radii, alpha = 1) {
+  c.beginPath();
+  c.roundRect(left, top, wide, high, radii);
+  c.fillStyle = colour;
+  c.globalAlpha = alpha;
+  c.fill();
+  c.globalAlpha = 1;
+}
+
+/** Fills a circle. It stays the current path, for `stroke`. */
+function fillDot(c, colour, px, py, radius) {
+  c.beginPath();
+  c.arc(px, py, radius, 0, 2 * Math.PI);
+  c.fillStyle = colour;
+  c.fill();
+}
+
+/** Strokes the current path. */
+function stroke(c, colour, thick, dash = []) {
+  c.strokeStyle = colour;
+  c.lineWidth = thick;
+  c.setLineDash(dash);
+  c.stroke();
+  c.setLineDash([]);
+}
+
+/** Draws straight lines, each [x0, y0, x1, y1], as one path. */
+function drawLines(c, colour, thick, lines, dash = []) {
+  c.beginPath();
+  for (const [x0, y0, x1, y1] of lines) {
+    c.moveTo(x0, y0);
+    c.lineTo(x1, y1);
+  }
+  stroke(c, colour, thick, dash);
+}
+
+/** The two lines of a ✗. */
+const cross = (px, py, arm) => [[px - arm, py - arm, px + arm, py + arm], [px + arm, py - arm, px - arm, py + arm]];
+
+// -------------------------------------------------------------- text
+
+const FONT = getComputedStyle(document.body).fontFamily;
+
+/** Chooses how the next texts are written and measured. */
+function setText(c, colour, size, weight = 400, align = "left") {
+  c.fillStyle = colour;
+  c.font = `${weight} ${size}px ${FONT}`;
+  c.textAlign = align;
+}
+
+/** Writes a text with a rim in the background's colour, so that it can be read over lines. */
+function rimmedText(c, text, px, py, background = colours.page) {
+  c.lineWidth = 3.5;
+  c.lineJoin = "round";
+  c.strokeStyle = background;
+  c.globalAlpha = 0.85;
+  c.strokeText(text, px, py);
+  c.globalAlpha = 1;
+  c.fillText(text, px, py);
+}
+
+const widths = new Map(); // font and text -> width, because measuring is slow
+function textWidth(c, text) {
+  const key = c.font + text;
+  let found = widths.get(key);
+  if (found === undefined) {
+    if (widths.size > 20000) widths.clear();
+    widths.set(key, (found = c.measureText(text).width));
+  }
+  return found;
+}
+
+/** `text` as one line that fits into `room` px. An ellipsis marks a cut. */
+function clipped(c, text, room) {
+  const line = text.slice(0, 300).replace(/\s*\n\s*/g, " ⏎ ");
+  if (textWidth(c, line) <= room) return line;
+  const most = Math.min(line.length, Math.ceil(room / 3));
+  const kept = firstWhere(most, (length) => c.measureText(`${line.slice(0, length + 1)}…`).width > room);
+  return kept > 0 ? `${line.slice(0, kept)}…` : "";
+}

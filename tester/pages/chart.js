@@ -1,0 +1,232 @@
+// A chart of lanes over a time axis, on the page's canvases #chart and #overview. The page says what is in the lanes.
+//
+//             gutter
+//            +-------+--------------------------+
+//            |       | axis                     |  AXIS
+//     #chart | name  | lane                     |  the lanes scroll by view.top
+//            | name  | lane                     |
+//            +-------+--------------------------+
+//                    view.from            view.to
+//  #overview | title |    [ in view ]           |  all of view.span
+//
+// A page sets `view.span`, and calls `startChart`. After that it calls `draw` whenever something that it shows changes.
+
+const chart = element("chart");
+const overview = element("overview");
+const tip = element("tip");
+
+const AXIS = 28; // px
+
+const view = {
+  span: [0, 1], // all that there is to see, in the page's unit of time
+  least: 0, // the shortest time that the user can zoom to
+  from: 0, // the start and the end of the visible time
+  to: 1,
+  top: 0, // px that the lanes are scrolled
+  box: null, // px, while the user draws a box to zoom to: [left, right]
+};
+
+let width = 0; // px, of both canvases
+let height = 0; // px, of the chart
+let gutter = 114; // px
+let lanes = []; // from the top down: { number, top, height }, and what the page adds; `top` is without scrolling
+
+/** What the page gives to `startChart`. The first three are required. */
+const page = {
+  layOut: null, // (): sets `lanes` for the current `height`, before each frame
+  draw: null, // (c, the lanes in view): draws over the lanes' backgrounds, with `drawAxis`, `inLanes` and `drawNames`
+  drawOverview: null, // (c, its height): draws all of `view.span`, with `overviewX`
+  overviewTitle: "all",
+  glance: 0, // while nearly all is in view, a click on the overview zooms to this much time; 0: it does not zoom
+  anchor: () => null, // the time that keys and buttons zoom around if it is in view; else they use the middle
+  onView() {}, // (): the view was zoomed or moved
+  onPoint() {}, // (px, py): the pointer is there, and no button is down
+  onClick() {}, // (px, py)
+  onLeave() {}, // (event): the pointer has left the chart
+  keys: {}, // as for `onKeys`, in addition to the chart's own
+};
+
+function startChart(given) {
+  Object.assign(page, given);
+  layOutChart();
+  listenToChart();
+  new ResizeObserver(draw).observe(chart);
+  systemIsDark.addEventListener("change", recolour);
+  document.documentElement.dataset.ready = "true";
+}
+
+function layOutChart() {
+  [width, height] = [chart.clientWidth, chart.clientHeight];
+  page.layOut();
+  clampView();
+}
+
+// -------------------------------------------------------------- places
+
+const x = (time) => gutter + ((time - view.from) / (view.to - view.from)) * (width - gutter);
+const timeAt = (px) => view.from + ((px - gutter) / (width - gutter)) * (view.to - view.from);
+const isInView = (time) => time !== null && time >= view.from && time <= view.to;
+const wholeTime = () => view.span[1] - view.span[0];
+const overviewX = (time) => gutter + ((time - view.span[0]) / wholeTime()) * (width - gutter);
+
+/** The px of two times, cut off at the edges of the view. If nothing between them is in view, left is beyond right. */
+const visibleEnds = (start, end) => [Math.max(x(start), gutter), Math.min(x(end), width)];
+
+/** The px of a bar's ends. It is at least 2 px long, and an end that is out of view lies just beyond the edge. */
+function barEnds(start, end) {
+  const left = Math.max(x(start), gutter - 12);
+  return [left, Math.max(Math.min(x(end), width + 12), left + 2)];
+}
+
+const laneTop = (lane) => AXIS + lane.top - view.top;
+const laneAt = (py) => lanes.find((lane) => py >= Math.max(laneTop(lane), AXIS) && py < laneTop(lane) + lane.height);
+const lanesHeight = () => (lanes.length ? lanes.at(-1).top + lanes.at(-1).height : 0);
+const laneColour = (lane) => (lane.number % 2 ? colours.page : colours.lane);
+
+// -------------------------------------------------------------- moving the view
+
+const allowedSize = (size) => clamp(size, view.least, wholeTime());
+
+function clampView() {
+  const size = allowedSize(view.to - view.from);
+  view.from = clamp(view.from, view.span[0], view.span[1] - size);
+  view.to = view.from + size;
+  view.top = clamp(view.top, 0, Math.max(0, AXIS + lanesHeight() - height));
+}
+
+function show(from, to) {
+  [view.from, view.to] = [from, to];
+  clampView();
+  draw();
+  page.onView();
+}
+
+const fit = () => show(...view.span);
+
+/** Shows `factor` times as much time. The time `fixed` stays where it is. */
+function zoom(factor, fixed = isInView(page.anchor()) ? page.anchor() : (view.from + view.to) / 2) {
+  const size = allowedSize((view.to - view.from) * factor);
+  const from = fixed - ((fixed - view.from) / (view.to - view.from)) * size;
+  show(from, from + size);
+}
+
+function move(px, lanesPx = 0) {
+  const by = (px / (width - gutter)) * (view.to - view.from);
+  view.top += lanesPx;
+  show(view.from + by, view.to + by);
+}
+
+/** Scrolls to a time and a lane, and zooms in if something that lasts for `length` would be too small to read. */
+function reveal(time, lane = null, length = 0) {
+  if (lane) view.top = Math.max(Math.min(view.top, lane.top), AXIS + lane.top + lane.height - height);
+  const before = view.to - view.from;
+  const size = length > 0 && before > length * 30 ? length * 10 : before;
+  if (size === before && time >= view.from + size * 0.05 && time <= view.to - size * 0.1) show(view.from, view.to);
+  else show(time - size * 0.4, time + size * 0.6);
+}
+
+// -------------------------------------------------------------- drawing
+
+const draw = oncePerFrame(() => {
+  layOutChart();
+  const c = context(chart);
+  if (width < gutter + 20) return;
+  const visible = lanes.filter((lane) => laneTop(lane) + lane.height > AXIS && laneTop(lane) < height);
+  for (const lane of visible) fillBox(c, laneColour(lane), 0, laneTop(lane), width, lane.height);
+  page.draw(c, visible);
+  drawMoreLanes(c);
+  if (view.box) fillBox(c, colours.cursor, view.box[0], AXIS, view.box[1] - view.box[0], height - AXIS, 0.15);
+  drawOverview(context(overview), overview.clientHeight);
+});
+
+function recolour() {
+  colours = themeColours();
+  draw();
+}
+
+/** Runs `drawing`, which then reaches neither the names nor the axis. */
+const inLanes = (c, drawing) => within(c, gutter, AXIS, width - gutter, height - AXIS, drawing);
+
+/** Draws the axis and its grid, and returns their step. `label(time, step)` is a tick's text; "": it has no tick. */
+function drawAxis(c, label, leastStep = 0) {
+  const least = Math.max(leastStep, (view.to - view.from) / Math.max(2, (width - gutter) / 115));
+  const ten = 10 ** Math.floor(Math.log10(least));
+  const step = [1, 2, 5, 10].map((n) => n * ten).find((candidate) => candidate >= least * 0.999);
+  fillBox(c, colours.page, 0, 0, width, AXIS);
+  setText(c, colours.soft, 11, 400, "center");
+  for (let n = Math.ceil(view.from / step); n * step <= view.to; n++) {
+    const px = Math.round(x(n * step)) + 0.5;
+    const text = label(n * step, step);
+    if (!text || px < gutter) continue;
+    drawLines(c, colours.line, 1, [[px, AXIS - 5, px, height]]);
+    if (px - 30 > gutter && px + 34 < width) c.fillText(text, px, AXIS / 2 - 1);
+  }
+  return step;
+}
+
+/** Draws the gutter below its `title`. `drawName(lane)` writes into one lane's part of it. */
+function drawNames(c, visible, title, drawName) {
+  fillBox(c, colours.page, 0, 0, gutter, AXIS);
+  setText(c, colours.soft, 11);
+  c.fillText(title, 12, AXIS / 2 - 1);
+  within(c, 0, AXIS, gutter, height - AXIS, () => {
+    for (const lane of visible) {
+      fillBox(c, laneColour(lane), 0, laneTop(lane), gutter, lane.height);
+      setText(c, colours.text, 12, 600);
+      drawName(lane);
+    }
+  });
+  drawLines(c, colours.line, 1, [[gutter + 0.5, 0, gutter + 0.5, height], [0, AXIS + 0.5, width, AXIS + 0.5]]);
+}
+
+/** Draws a scroll bar for the lanes, and says how many are further down. */
+function drawMoreLanes(c) {
+  const whole = lanesHeight();
+  const room = height - AXIS;
+  if (whole <= room + 1) return;
+  const high = Math.max((room / whole) * room - 4, 5);
+  fillRound(c, colours.soft, width - 8, AXIS + (view.top / whole) * room + 2, 5, high, 2.5, 0.45);
+  const below = lanes.filter((lane) => laneTop(lane) + lane.height / 2 > height).length;
+  if (!below) return;
+  const text = `▾ ${below} more`;
+  setText(c, colours.text, 11, 600);
+  fillRound(c, colours.panel, 8, height - 22, textWidth(c, text) + 12, 18, 9);
+  stroke(c, colours.line, 1);
+  c.fillStyle = colours.text;
+  c.fillText(text, 14, height - 12.5);
+}
+
+/** Draws the page's overview, dims what is out of view, and frames the rest. */
+function drawOverview(c, high) {
+  page.drawOverview(c, high);
+  const [left, right] = [overviewX(view.from), overviewX(view.to)];
+  fillBox(c, colours.page, gutter, 0, left - gutter, high, 0.55);
+  fillBox(c, colours.page, right, 0, width - right, high, 0.55);
+  frameBox(c, colours.text, 1.2, left + 0.5, 1, Math.max(3, right - left - 1), high - 2);
+  setText(c, colours.soft, 11);
+  c.fillText(page.overviewTitle, 12, high / 2);
+}
+
+/** Marks a time in the overview. */
+const markOverview = (c, colour, thick, time) =>
+  fillBox(c, colour, overviewX(time) - thick / 2, 0, thick, overview.clientHeight);
+
+// -------------------------------------------------------------- the tooltip
+
+let tipSubject = null;
+
+/** Shows the tooltip beside a point of the chart. `parts()` makes its elements, unless it shows `subject` already. */
+function showTip(subject, parts, px, py) {
+  if (tip.hidden || subject !== tipSubject) tip.replaceChildren(...parts());
+  tipSubject = subject;
+  tip.hidden = false;
+  const [canvas, box] = [chart.getBoundingClientRect(), tip.getBoundingClientRect()];
+  const left = canvas.left + clamp(px, gutter, width);
+  const top = canvas.top + clamp(py, AXIS, height);
+  tip.style.left = `${Math.max(4, left + 18 + box.width > window.innerWidth ? left - 18 - box.width : left + 18)}px`;
+  tip.style.top = `${Math.max(4, top + 18 + box.height > window.innerHeight ? top - 14 - box.height : top + 18)}px`;
+}
+
+function hideTip() {
+  tip.hidden = true;
+}

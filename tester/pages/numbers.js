@@ -1,0 +1,42 @@
+// Searches in sorted arrays, and writes numbers and durations as text.
+
+const clamp = (value, least, most) => Math.min(Math.max(value, least), most);
+
+/** The first of the positions 0 to `count` - 1 at which `holds`; `count` if none. From there on it must hold at all. */
+function firstWhere(count, holds) {
+  let low = 0;
+  let high = count;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (holds(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+/** The first position of an ascending array whose value is not below `value`. */
+const lowerBound = (ascending, value) => firstWhere(ascending.length, (i) => ascending[i] >= value);
+
+/** The last position of an ascending array whose value is not above `value`; -1 if there is none. */
+const lastUpTo = (ascending, value) => firstWhere(ascending.length, (i) => ascending[i] > value) - 1;
+
+/** A number's text without zeros at the end of its fraction. */
+const tidy = (number) => (number.includes(".") ? number.replace(/\.?0+$/, "") : number);
+
+/** How many digits after the point tell apart numbers that differ by `step`; at most 9. */
+const digitsFor = (step) => clamp(Math.ceil(-Math.log10(step) - 1e-9), 0, 9);
+
+const SECOND = 1e9; // ns
+const UNITS = [[SECOND, "s"], [1e6, "ms"], [1e3, "µs"], [1, "ns"]];
+
+/** The unit that fits a time in ns, as [its ns, its name]. */
+const unitOf = (time) => UNITS.find(([size]) => Math.abs(time) >= size) || UNITS.at(-1);
+
+/** A time in ns as seconds, with digits for steps of `step` ns. */
+const seconds = (time, step = 1) => (time / SECOND).toFixed(digitsFor(step / SECOND));
+
+/** A duration in ns with a fitting unit. */
+function lengthText(time) {
+  const [scale, unit] = unitOf(time);
+  return `${tidy((time / scale).toPrecision(4))} ${unit}`;
+}
