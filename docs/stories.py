@@ -111,13 +111,13 @@ class Story:
     Attributes:
         name: the name of a mutant in tests/mutants, or of a program beside the handouts.
         test: the name of a graded test; for a program, of the test in test_programs.py.
-        says: a text that the verdict must contain, so that the run still shows the failure that the page explains.
+        rule: the name of the rule that must break, so that the run still shows the failure that the page explains.
     """
 
     name: str
     test: str
     seed: int
-    says: str
+    rule: str
     blocks: Sequence[Block] = field(default_factory=list)
 
     @property
@@ -161,7 +161,7 @@ def test_of(story: Story) -> GradedTest:
 
 
 def _fails(story: Story, error: Exception | None) -> bool:
-    return isinstance(error, AssertionError) and story.says in Verdict.of(error).text
+    return isinstance(error, AssertionError) and Verdict.of(error).rule == story.rule
 
 
 def told(story: Story) -> dict[str, str]:
@@ -359,7 +359,7 @@ def _search() -> None:
                 print(f"{story.name}: seed {seed}{'' if seed == story.seed else ', which is new'}")
                 break
         else:
-            print(f"{story.name}: no seed up to {SEEDS} fails with: {story.says}")
+            print(f"{story.name}: no seed up to {SEEDS} breaks the rule {story.rule}")
 
 
 def main() -> int:

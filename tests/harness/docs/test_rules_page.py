@@ -1,0 +1,18 @@
+"""The page of rules is what the declarations say."""
+
+from __future__ import annotations
+
+import re
+import runpy
+
+from tests.harness.conftest import ROOT
+
+
+def test_the_page_is_up_to_date_and_lists_every_rule_once():
+    page = (ROOT / "docs" / "rules.md").read_text(encoding="utf-8")
+    assert page == runpy.run_path(str(ROOT / "docs" / "rules.py"))["page"](), "run: python docs/rules.py"
+    files = [*(ROOT / "labrpc").rglob("*.py"), *(ROOT / "tester").rglob("*.py"), *(ROOT / "tests/labs").glob("*.py")]
+    declared = [
+        name for file in files for name in re.findall(r'^\w+ = Rule\(\s*"([\w-]+)"', file.read_text("utf-8"), re.M)
+    ]
+    assert sorted(re.findall(r"^\| `([\w-]+)`", page, re.M)) == sorted(declared)
