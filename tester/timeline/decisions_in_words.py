@@ -18,6 +18,7 @@ from labrpc.virtual.scheduler import GIVE_WAY_NS
 from tester.text import listed, shortened
 from tester.trace.faults import fault_of
 from tester.trace.payload_decoding import message_body
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
 __all__ = ["COMMANDS", "Origin", "Sentence", "origin_of", "tell", "tell_how_many"]
 
@@ -167,21 +168,11 @@ def _message(message: Sent, request: Sent | None) -> str:
 
 
 def _noun(request: Sent) -> str:
-    match request.method:
-        case "Raft.request_vote":
-            return "vote request"
-        case "Raft.install_snapshot":
-            return "snapshot"
-        case "Raft.append_entries":
-            entries = _entries(request.payload)
-            return f"append of {len(entries)}" if entries else "heartbeat"
-    return request.method.rpartition(".")[2]
-
-
-def _entries(payload: bytes) -> list[Any]:
-    body = message_body(payload)
-    entries = None if body is None else body.fields.get("entries")
-    return entries if isinstance(entries, list) else []
+    if request.method == APPEND:
+        body = message_body(request.payload)
+        entries = None if body is None else body.fields.get("entries")
+        return f"append of {len(entries)}" if entries and isinstance(entries, list) else "heartbeat"
+    return {VOTE: "vote request", INSTALL: "snapshot"}.get(request.method, request.method.rpartition(".")[2])
 
 
 def _span(ns: int) -> str:

@@ -21,6 +21,7 @@ from tester.timeline.lock_holds import Hold, holds_of
 from tester.trace.faults import fault_drawn_as
 from tester.trace.message_text import call_text, kind_of, request_text, result_text, words
 from tester.trace.payload_decoding import err_of
+from tester.trace.raft_exchanges import APPEND, INSTALL
 from tester.trace.run_elements import Call, Message, Note, Reading
 from tester.trace.shard_moves import shard_in
 
@@ -158,7 +159,7 @@ def _heard(reading: Reading) -> dict[str, list[tuple[int, str]]]:
     """server -> (time, leader) of each message that it received from a leader, in order"""
     heard: dict[str, list[tuple[int, str]]] = {}
     for message in reading.messages.values():
-        if not message.reply_to and message.method in ("Raft.append_entries", "Raft.install_snapshot"):
+        if not message.reply_to and message.method in (APPEND, INSTALL):
             heard.setdefault(message.target, []).extend((at, message.source) for at in message.arrivals)
     for each in heard.values():
         each.sort()

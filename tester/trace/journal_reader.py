@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from labrpc.codec import Record
 from labrpc.host_names import host_order, is_clerk
 from labrpc.journal import (
     Annotated,
@@ -33,7 +32,7 @@ from labrpc.virtual.untrusted_child import harmless
 from tester.trace.annotations import End, OpenAnnotations
 from tester.trace.faults import NOT_DRAWN, Fault, fault_of
 from tester.trace.message_text import words
-from tester.trace.payload_decoding import message_body, value_of
+from tester.trace.payload_decoding import apply_msg, message_body, value_of
 from tester.trace.raft_roles import RaftRoles
 from tester.trace.run_elements import (
     LEFT_OUT,
@@ -221,13 +220,12 @@ class _Reader:
         self._note(event.at, event.host, "saved", f"save {event.number} is durable", value=event.number)
 
     def _applied(self, event: Applied) -> None:
-        body = value_of(event.payload)
-        fields = body.fields if isinstance(body, Record) else {}
-        index = fields.get("command_index")
-        kind, text = "apply", f"applies {index}: {_shown(fields.get('command'))}"
-        if fields.get("snapshot_valid"):
-            index = fields.get("snapshot_index")
+        applied = apply_msg(event.payload)
+        index = applied.index
+        if applied.is_snapshot:
             kind, text = "snapshot", f"takes the snapshot of index {index}"
+        else:
+            kind, text = "apply", f"applies {index}: {_shown(applied.content)}"
         self._note(event.at, event.host, kind, text, value=index)
         self._roles.applied(event, index)
 

@@ -17,7 +17,8 @@ from labrpc.codec import Record
 from labrpc.host_names import is_clerk
 from tester.text import shortened
 from tester.trace.payload_decoding import member_name
-from tester.trace.run_elements import RAFT, Message
+from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
+from tester.trace.run_elements import Message
 
 __all__ = ["KINDS", "call_text", "fields_of", "kind_of", "label_of", "request_text", "result_text", "words"]
 
@@ -46,7 +47,7 @@ _STORED = ("key", "value", "version")
 _MOST_ITEMS = 6
 """Of a longer list, tuple or dict, and of more log entries in a message, only the first ones are shown."""
 
-_RAFT_KINDS = {"request_vote": "vote", "append_entries": "append", "install_snapshot": "snapshot"}
+_RAFT_KINDS = {VOTE: "vote", APPEND: "append", INSTALL: "snapshot"}
 
 
 def kind_of(message: Message, request: Message | None) -> str:
@@ -56,10 +57,9 @@ def kind_of(message: Message, request: Message | None) -> str:
         request: what `message` replies to, if it is a reply.
     """
     asked = request or message
-    name = asked.method.rpartition(".")[2]
-    if name in _RAFT_KINDS and asked.service == RAFT:
+    if asked.method in _RAFT_KINDS:
         entries = asked.body.fields.get("entries") if isinstance(asked.body, Record) else None
-        return "heartbeat" if name == "append_entries" and entries == [] else _RAFT_KINDS[name]
+        return "heartbeat" if asked.method == APPEND and entries == [] else _RAFT_KINDS[asked.method]
     return "client" if is_clerk(asked.source) or is_clerk(asked.target) else "other"
 
 
