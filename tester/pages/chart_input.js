@@ -1,4 +1,4 @@
-// Zooms and moves the chart: by pointer, wheel, pinch and keys, and by the page's buttons #zoom-in, #zoom-out and #whole.
+// Zooms and moves the chart: by pointer, wheel, pinch, keys, and the buttons #zoom-in, #zoom-out and #whole.
 
 function listenToChart() {
   chart.addEventListener("pointerdown", press);

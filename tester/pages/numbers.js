@@ -2,7 +2,7 @@
 
 const clamp = (value, least, most) => Math.min(Math.max(value, least), most);
 
-/** The first of the positions 0 to `count` - 1 at which `holds`; `count` if none. From there on it must hold at all. */
+/** The first position below `count` at which `holds`, or `count`. It must also hold at every later position. */
 function firstWhere(count, holds) {
   let low = 0;
   let high = count;
