@@ -20,7 +20,7 @@ SECTIONS = {
     "Clerks and stores": ("tester.clerks", "tester.judge.clerk_rules", "tester.judge.linearizability"),
     "Shards": ("tester.judge.shard_rules",),
     "What single tests check": ("tester.judge.graded_rules",),
-    "Other failures": ("labrpc.verdict", "tester.old_verdicts"),
+    "Other failures": ("labrpc.verdict", "tester.grade.run_jobs", "tester.old_verdicts"),
 }
 """Heading -> the modules that declare its rules."""
 
