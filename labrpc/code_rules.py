@@ -41,5 +41,5 @@ NOT_PAUSED = Rule("not-paused", "A test waits for no host that it has paused.")
 ENDS_AFTER_KILL = Rule("ends-after-kill", "All threads of a server return after `kill()`.")
 PROCESS_WORKS = Rule("process-works", "A host's process stays alive, answers, and keeps the limits of its sandbox.")
 RUN_BUDGET = Rule("run-budget", "All hosts together send no more bytes, and take no more wall time, than a run may.")
-"""Facts: `of`, "bytes" or "wall time". The host is the one that used most."""
+"""Facts: `resource`, "bytes" or "wall time". The host is the one that used most."""
 RUN_LIMIT = Rule("run-limit", "A run ends within its limit of time on its own clock.")

@@ -18,7 +18,7 @@ from tester.clerks import Clerk, Clerks
 from tester.cluster import Cluster
 from tester.judge.control_results import RESULT_TYPES, checked
 from tester.judge.graded_rules import CHANGE_SUCCEEDS, NOT_LEFT_FROZEN, RIGHT_CONFIGURATION
-from tester.judge.group_rafts import GroupRafts
+from tester.judge.raft_judge import RaftJudge
 from tester.judge.shard_rules import ShardRules
 from tester.run import Run
 from tester.service_cluster import WithClerks
@@ -117,11 +117,14 @@ class ShardCluster(WithClerks, Cluster):
     protocol = "shards"
 
     def __init__(self, run: Run, groups: int = 2, *, max_raft_state: int = -1, **options: Any) -> None:
-        sizes = {str(group): GROUP_SIZE for group in range(1, groups + 1)}
-        names = [STORE, *(f"{group}.{number}" for group in sizes for number in range(GROUP_SIZE))]
+        numbers = [str(group) for group in range(1, groups + 1)]
+        names = [STORE, *(f"{group}.{number}" for group in numbers for number in range(GROUP_SIZE))]
         super().__init__(run, names, program="tester.programs.shard_server", **{"time_limit": 600.0, **options})
         self._max_raft_state = max_raft_state
-        self._rafts = GroupRafts(self.coordinator, self.machines, sizes)
+        self._rafts = [
+            RaftJudge(self.coordinator, self.machines, GROUP_SIZE, opaque_snapshots=True, group=each)
+            for each in numbers
+        ]
         self.rules = ShardRules(self.coordinator)
         self.journal.subscribe(self.rules.observe, self.rules.observes)
         self.journal.subscribe(self._tell_controller, [Sent])
@@ -136,7 +139,8 @@ class ShardCluster(WithClerks, Cluster):
         self.controller.call("start", str(self.configuration))
 
     def close(self) -> None:
-        self._rafts.close()
+        for judge in self._rafts:
+            judge.close()
         super().close()
 
     # -------------------------------------------------------------- groups

@@ -103,17 +103,19 @@ class Budget:
         self._seconds_left -= seconds
         if self._bytes_left < 0:
             worst = max(self._bytes, key=lambda name: self._bytes[name])
-            of, excess = "bytes", f"sent more than {_size(self._bounds.run_bytes)}, and this one sent most"
+            resource, excess = "bytes", f"sent more than {_size(self._bounds.run_bytes)}, and this one sent most"
         elif self._seconds_left < 0:
             worst = max(self._seconds, key=lambda name: self._seconds[name])
-            of, excess = (
+            resource, excess = (
                 "wall time",
                 f"took more than {self._bounds.run_wall_s:g} s of wall time, and this one took most",
             )
         else:
             return None
-        verdict = RUN_BUDGET.broken(f"{host_title(worst)}: the run's servers and clerks {excess}", worst, of=of)
-        return verdict.error(CodeFault, is_of_the_machine=of == "wall time")
+        verdict = RUN_BUDGET.broken(
+            f"{host_title(worst)}: the run's servers and clerks {excess}", worst, resource=resource
+        )
+        return verdict.error(CodeFault, is_of_the_machine=resource == "wall time")
 
 
 class Claims:

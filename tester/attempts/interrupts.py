@@ -36,7 +36,7 @@ STOPPED = 130
 """The exit code of our commands after Ctrl-C, as shells have it."""
 
 TIME_LIMIT = Rule("time-limit", "A test ends within its limits of wall time and CPU time.")
-"""Facts: `of`, "wall time" or "CPU time"."""
+"""Facts: `resource`, "wall time" or "CPU time"."""
 
 
 class TookTooLong(AssertionError):
@@ -116,7 +116,9 @@ def _limit(seconds: float, kind: str, timer: int, alarm: signal.Signals) -> Call
     def on_alarm(number: int, frame: FrameType | None) -> None:
         site = _site(frame)
         where = f"; a server was at {site}" if site else ""
-        error = TIME_LIMIT.broken(f"the test took more than {seconds:g} s of {kind}{where}", of=kind).error(TookTooLong)
+        error = TIME_LIMIT.broken(f"the test took more than {seconds:g} s of {kind}{where}", resource=kind).error(
+            TookTooLong
+        )
         if any(run.options.is_real for run in _active):
             _print_threads()
         if not interrupt(error):

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+from msgspec.structs import replace
 from rich.console import Console
 from rich.markup import escape
 from rich.rule import Rule
@@ -21,9 +22,13 @@ from rich.text import Text
 
 from labrpc.decision_ledger import Decision
 from labrpc.errors import CodeFault
+from labrpc.host_names import host_title
 from labrpc.journal import Journal
+from labrpc.verdict import Verdict
 from tester.attempts.interrupts import TookTooLong
 from tester.clues.clue import Clue
+from tester.clues.find_clues import find_clues
+from tester.cluster import Cluster
 from tester.failures.last_moments import last_moments
 from tester.failures.shortened_journal import shortened
 from tester.histories.history_file import save_history
@@ -37,7 +42,7 @@ from tester.timeline.html_page import page_html
 from tester.trace.journal_reader import read
 from tester.trace.run_elements import Reading
 
-__all__ = ["JOURNAL", "Evidence", "section", "verdict"]
+__all__ = ["JOURNAL", "Evidence", "section"]
 
 JOURNAL = "run.journal"
 """In the folder of a run that is kept."""
@@ -53,13 +58,6 @@ _OUTPUT_LINES = 20
 _MOST_OUTPUT = 300
 """Characters of a printed line."""
 _MOST_DECISIONS = 40
-
-
-def verdict(error: BaseException) -> str:
-    """What failed, in one sentence."""
-    text = str(error).strip() or type(error).__name__
-    first = text.splitlines()[0]
-    return first if isinstance(error, AssertionError) else f"{type(error).__name__}: {first}"
 
 
 @dataclass(frozen=True)
@@ -82,14 +80,23 @@ class Evidence:
     unnamed: str = ""
 
     @cached_property
-    def verdict(self) -> str:
-        """What failed, in one sentence; "": nothing."""
+    def verdict(self) -> Verdict | None:
+        """What failed; None: nothing. Its events have their numbers in `journal`."""
         if self.error is None:
-            return ""
-        text = verdict(self.error)
+            return None
+        verdict = Verdict.of(self.error)
+        text, unnamed = verdict.text, self.unnamed or "\0"
         if self._was_stopped and (isinstance(self.error, TookTooLong) or self.reading.gap is not None):
             text = "; ".join(filter(None, (text, last_moments(self.reading))))
-        return text.replace(self.unnamed or "\0", "")
+        text, place = text.replace(unnamed, ""), verdict.place.replace(unnamed, "")
+        return replace(verdict, text=text, place=place, events=self._as_kept(verdict.events))
+
+    def _as_kept(self, events: tuple[int, ...]) -> tuple[int, ...]:
+        """The numbers of `events` in `journal`. If that lacks its middle, only of those that come after the gap."""
+        if not events or not self.run.clusters or self.journal is self.run.clusters[-1].journal:
+            return events
+        gap, fewer = self.reading.gap, len(self.run.clusters[-1].journal) - len(self.journal)
+        return tuple(order - fewer for order in events if gap is not None and order - fewer > gap.order)
 
     @property
     def seconds(self) -> float:
@@ -118,8 +125,12 @@ class Evidence:
     @cached_property
     def clues(self) -> list[Clue]:
         """What else the failed run tells about the cause."""
-        has_failed = self.error is not None and self.run.clusters
-        return self.run.clusters[-1].clues(self.reading, self.verdict) if has_failed else []
+        if self.verdict is None or not self.run.clusters:
+            return []
+        cluster = self.run.clusters[-1]
+        if type(cluster).clues is not Cluster.clues:
+            return cluster.clues(self.reading, self.verdict.text)
+        return find_clues(self.reading, self.verdict, cluster.protocol)
 
     @cached_property
     def history(self) -> tuple[Model, LinearizationInfo] | None:
@@ -153,14 +164,15 @@ class Evidence:
             symptoms: verdicts on what follows.
             shrunk_from: the decisions of the run that this one, which is recorded, was shrunk from.
         """
-        run, error = self.run, self.error
+        run, error, verdict = self.run, self.error, self.verdict
         assert error is not None
+        assert verdict is not None
         width = max(40, min(shutil.get_terminal_size((110, 40)).columns, 160))
         out = io.StringIO()
         console = Console(
             file=out, width=width, force_terminal=colour, no_color=not colour, highlight=False, legacy_windows=False
         )
-        console.print(Text(self.verdict, style="bold red"), soft_wrap=True)
+        console.print(Text(verdict.text, style="bold red"), soft_wrap=True)
         for line in _more(error):
             console.print(Text(line), soft_wrap=True)
         for warning in run.warnings:
@@ -178,7 +190,7 @@ class Evidence:
             console.print(f"[bold]{title:>12}[/]  {escape(text)}", soft_wrap=True)
         console.print(f"[bold]{'replay':>12}[/]  ", Text(self.replay, style="bold"), sep="", soft_wrap=True)
         if isinstance(error, CodeFault) and error.detail:
-            section(console, f"where it happened: {str(error).partition(':')[0]}")
+            section(console, ": ".join(["where it happened", *map(host_title, verdict.hosts[:1])]))
             console.print(Text(error.detail), soft_wrap=True)
         if shrunk_from is not None:
             _print_story(console, run, shrunk_from)
@@ -187,7 +199,7 @@ class Evidence:
             shown = terminal.lines(
                 self.reading,
                 width=width,
-                verdict=self.verdict,
+                verdict=verdict,
                 marked=[at for clue in self.clues for at in clue.orders],
             )
             for row in shown:
@@ -205,7 +217,7 @@ class Evidence:
         return page_html(
             self.reading,
             title=title or f"{self.test}, seed {self.run.seed}",
-            verdict=self.verdict or None,
+            verdict=self.verdict,
             facts=facts,
             operations_verdict=self.history,
         )

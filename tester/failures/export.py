@@ -64,7 +64,7 @@ def _lines(file_format: str, journal: Journal, run: KeptRun, progress: Progress)
         lines = export_jsonl.lines(journal, run.failure)
         return progress.track(lines, total=len(journal) + 1, description="writing")
     reading = read(progress.track(journal, total=len(journal), description="reading"))
-    return perfetto.trace_lines(reading, title=run.title, verdict=run.failure.text if run.failure else None)
+    return perfetto.trace_lines(reading, title=run.title, verdict=run.failure.verdict if run.failure else None)
 
 
 def _write(path: Path | None, lines: Iterable[bytes]) -> None:

@@ -14,7 +14,6 @@ from typing import Any, TypeVar
 import msgspec
 
 from labrpc.verdict import Verdict
-from tester.old_verdicts import read_old_verdict
 from tester.terminal_excerpt import clipped
 
 __all__ = ["FailedRun", "Kind", "alike", "reported", "summary", "tell_apart", "test_of", "told_apart"]
@@ -115,14 +114,3 @@ def summary(kinds: Mapping[str, Sequence[Kind]], runs: Counter[str]) -> Iterator
         for kind in found:
             yield from kind.lines()
     yield "the first run of each kind is reported above; tester failures lists the runs that are kept"
-
-
-Likeness = tuple[str, str]
-
-
-def likeness(error: BaseException) -> Likeness:
-    return type(error).__name__, pattern(Verdict.of(error).text)
-
-
-def pattern(text: str) -> str:
-    return read_old_verdict(text).place

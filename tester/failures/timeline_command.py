@@ -64,10 +64,10 @@ def show_timeline(
         how = "--to T shows the part before T" if reading.left_out else "tester replay with --until T shows any moment"
         err.print(Text(f"{reading.what_is_left_out}; {how}"), soft_wrap=True)
     failure = found.failure
-    verdict = failure.text if failure else ""
+    verdict = failure.verdict if failure else None
     if html is not None:
         try:
-            write_page(reading, html, title=found.title, verdict=verdict or None)
+            write_page(reading, html, title=found.title, verdict=verdict)
         except OSError as error:
             raise UsageError(f"cannot write {html}: {error.strerror or error}") from None
         out.print(Text(f"{html} shows {found.title}"), soft_wrap=True)

@@ -11,7 +11,7 @@ from tester.porcupine import CheckResult, Model, Operation, check_operations, ch
 from tester.porcupine.explain import where
 from tester.trace.run_elements import Reading
 
-__all__ = ["LINEARIZABLE", "NotLinearizable", "Refutation", "events_of", "host_of", "refutation_of"]
+__all__ = ["LINEARIZABLE", "NotLinearizable", "Refutation", "events_of", "host_of", "refutation_of", "time_of_failure"]
 
 LINEARIZABLE = Rule("linearizable", "The history of the clients' operations is linearizable.", "§8")
 """The hosts and events are those of the operations that the checker names; first the one without a place.
@@ -30,7 +30,7 @@ class Refutation(NamedTuple):
     Attributes:
         why: the checker's explanation, with times in seconds.
         named: the operations in it, in the order of the history and with times in ns.
-        culprit: the one that has no place in any order, if the checker has found one.
+        culprit: the one that it begins with, which has no place in any order.
     """
 
     why: str
@@ -51,12 +51,16 @@ def refutation_of(model: Model, history: Sequence[Operation]) -> Refutation | No
     if check_operations(model, history) is CheckResult.OK:
         return None
     shown = [_in_seconds(operation) for operation in history]
-    info = check_operations_verbose(model, shown)[1]
-    why = info.explanation or ""
-    stuck = None if info.culprit is None else info.partitions[info.culprit[0]][info.culprit[1]]
-    pairs = list(zip(history, shown, strict=True))
-    named = [each for each, twin in pairs if where(twin, model.describe_operation) in why]
-    return Refutation(why, named, next((each for each, twin in pairs if twin is stuck), None))
+    why = check_operations_verbose(model, shown)[1].explanation or ""
+    places = (why.find(where(each, model.describe_operation)) for each in shown)
+    named = {place: each for place, each in zip(places, history, strict=True) if place >= 0}
+    return Refutation(why, list(named.values()), named[min(named)] if named else None)
+
+
+def time_of_failure(verdict: Verdict) -> int | None:
+    """When the operation without a place returned, in ns; None for a failure that showed at once."""
+    returned = verdict.facts.get("returned_ns")
+    return returned if type(returned) is int else None
 
 
 def host_of(operation: Operation) -> str:

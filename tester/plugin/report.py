@@ -130,7 +130,7 @@ def _explain(
     shown = excerpt(text)
     if run.clusters and not (config.option.keep_no_failures or was_stopped):
         shown += _keep(config, evidence, text, is_shrunk=known.shrunk_file is not None, is_longer=shown != text)
-    return _PrintedReport(shown, clipped(evidence.verdict), place)
+    return _PrintedReport(shown, clipped(str(evidence.verdict)), place)
 
 
 def wants_colour(config: pytest.Config) -> bool:

@@ -10,16 +10,16 @@ are computed here, and the page only draws them. It is built with the kit in `te
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any
 
+from labrpc.verdict import Verdict
+from tester.judge.linearizability import LINEARIZABLE, time_of_failure
 from tester.pages.document import chart_page, source
 from tester.pages.markup import filled, join, tag
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
-from tester.timeline.named_events import NamedEvents
 from tester.timeline.page_data import data_of
 from tester.trace.run_elements import Reading
 
@@ -31,16 +31,13 @@ _SCRIPTS = (
 )  # fmt: skip
 """The page's scripts in the order in which they run. Together they are one JavaScript module."""
 
-_TIMES = re.compile(r"\(called at [^)]*\)")
-"""Of an operation in a sentence. Some sentences give them in ns, others in seconds."""
-
 
 def write_page(
     reading: Reading,
     path: str | os.PathLike[str],
     *,
     title: str,
-    verdict: str | None = None,
+    verdict: Verdict | None = None,
     verdict_at: int | None = None,
     facts: Mapping[str, str] = MappingProxyType({}),
     operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
@@ -62,7 +59,7 @@ def page_html(
     reading: Reading,
     *,
     title: str,
-    verdict: str | None = None,
+    verdict: Verdict | None = None,
     verdict_at: int | None = None,
     facts: Mapping[str, str] = MappingProxyType({}),
     operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
@@ -71,7 +68,7 @@ def page_html(
 
     Args:
         title: names the run, for example by its test.
-        verdict: the sentence that a failed run ended with; None: the run passed.
+        verdict: what a failed run ended with; None: the run passed.
         verdict_at: ns since the run began. The page opens just before it. By default it is the end of a failed run, or
             the return of the operation that the verdict blames.
         facts: more about the run, such as its seed and the command that replays it.
@@ -81,17 +78,17 @@ def page_html(
     Raises:
         ValueError: `verdict_at` is not a time of the run.
     """
-    named = NamedEvents.of(verdict or "", reading)
     if verdict_at is None and verdict is not None:
-        verdict_at = reading.end if named.at is None else named.at
+        verdict_at = min(time_of_failure(verdict) or reading.end, reading.end)
     if verdict_at is not None and not 0 <= verdict_at <= reading.end:
         raise ValueError(f"verdict_at {verdict_at} is not in 0..{reading.end}; give ns since the run began")
-    data = data_of(reading, verdict_at=verdict_at, named=named.orders, operations_verdict=operations_verdict)
+    named = frozenset(verdict.events if verdict else ())
+    data = data_of(reading, verdict_at=verdict_at, named=named, operations_verdict=operations_verdict)
     body = filled(
         source("tester.timeline", "page.html"),
         title=title,
-        verdict=verdict or "",
-        history=_history(data, verdict or "", operations_verdict),
+        verdict=verdict.text if verdict else "",
+        history=_history(data, verdict, operations_verdict),
         facts=join(join([tag("dt", name), tag("dd", fact)]) for name, fact in facts.items()),
     )
     css, js = source("tester.timeline", "page.css"), source("tester.timeline", *_SCRIPTS)
@@ -100,11 +97,11 @@ def page_html(
 
 def _history(
     data: dict[str, Any],
-    verdict: str,
+    verdict: Verdict | None,
     operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None,
 ) -> str:
     """Why the clerks' history is not linearizable; "" if it is, or if the verdict says it already."""
     why = operations_verdict and operations_verdict[1].explanation
-    if not why or _TIMES.sub("", why) in _TIMES.sub("", verdict):
+    if not why or (verdict is not None and verdict.breaks(LINEARIZABLE)):
         return ""
     return f"The clerks' history is not linearizable: {data['order']['explanation']}"

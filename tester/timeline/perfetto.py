@@ -35,7 +35,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+import msgspec
+
 from labrpc.host_names import host_order, host_title, is_clerk
+from labrpc.verdict import Verdict
 from tester.trace.message_text import call_text, fields_of, kind_of, label_of, words
 from tester.trace.run_elements import Message, Reading
 
@@ -59,14 +62,14 @@ _NOTE_ROWS: Final = {
 """Kind of note -> its row. Other kinds are on the row `notes`."""
 
 
-def trace_lines(reading: Reading, *, title: str = "", verdict: str | None = None) -> Iterator[bytes]:
+def trace_lines(reading: Reading, *, title: str = "", verdict: Verdict | None = None) -> Iterator[bytes]:
     """The lines of the file in UTF-8, one for each event.
 
     Args:
         title: names the run.
         verdict: as for `trace_events`.
     """
-    other = {"title": title, "verdict": verdict, "events": reading.events}
+    other = {"title": title, "verdict": verdict and verdict.text, "events": reading.events}
     yield f'{{"displayTimeUnit":"ns","otherData":{_json(other)},"traceEvents":['.encode()
     comma = "\n"
     for event in trace_events(reading, verdict=verdict):
@@ -75,11 +78,11 @@ def trace_lines(reading: Reading, *, title: str = "", verdict: str | None = None
     yield b"\n]}\n"
 
 
-def trace_events(reading: Reading, *, verdict: str | None = None) -> list[dict[str, Any]]:
+def trace_events(reading: Reading, *, verdict: Verdict | None = None) -> list[dict[str, Any]]:
     """The trace's events: first those that name processes and threads, then the others in the order of time.
 
     Args:
-        verdict: the sentence that a failed run ended with; None: the run passed.
+        verdict: what a failed run ended with; None: the run passed.
     """
     return _Trace(reading, verdict).events()
 
@@ -108,7 +111,7 @@ class _Slice:
 
 
 class _Trace:
-    def __init__(self, reading: Reading, verdict: str | None) -> None:
+    def __init__(self, reading: Reading, verdict: Verdict | None) -> None:
         self._reading = reading
         self._slices: list[_Slice] = []
         self._arrows = 0
@@ -122,7 +125,8 @@ class _Trace:
         self._notes()
         self._faults()
         if verdict is not None:
-            self._add(_RUN, "verdict", reading.end, None, verdict, "verdict")
+            fields = {name: value for name, value in msgspec.to_builtins(verdict).items() if name != "text"}
+            self._add(_RUN, "verdict", reading.end, None, verdict.text, "verdict", **fields)
 
     def events(self) -> list[dict[str, Any]]:
         _spread(self._slices)

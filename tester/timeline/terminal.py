@@ -19,7 +19,10 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from rich.text import Span, Text
 
 from labrpc.host_names import is_clerk
-from tester.timeline.terminal_row_selection import Cited, Gap, between, near, quieten_groups, single_out
+from labrpc.verdict import Verdict
+from tester.judge.linearizability import time_of_failure
+from tester.text import shortened
+from tester.timeline.terminal_row_selection import Gap, between, names, near, quieten_groups, single_out
 from tester.timeline.terminal_rows import DETAIL, Row, rows_of
 from tester.trace.run_elements import RAFT, STORE, Band, Reading, RoleSpan
 
@@ -63,7 +66,7 @@ def lines(
     start: int | None = None,
     end: int | None = None,
     hosts: Collection[str] = (),
-    verdict: str = "",
+    verdict: Verdict | None = None,
     marked: Collection[int] = (),
     focus: int | None = None,
 ) -> Iterator[Text]:
@@ -76,16 +79,16 @@ def lines(
         full: also show heartbeats, replies, saves, lost messages, and the test's calls that only read state.
         start, end: ns; show everything between them.
         hosts: show only what these hosts did, what was sent to them, and faults.
-        verdict: of the run. Rows about the servers, terms, indices and operations that it names are marked with *.
+        verdict: of the run. Rows about the hosts, term, index and events that it names are marked with *.
         marked: more events to mark, by their numbers in the journal.
         focus: the time of the failure in ns. By default it is the return of the operation that `verdict` blames, or
             the end of the run if it blames none.
     """
-    cited = Cited.of(verdict, reading)
-    focus = cited.events.at if focus is None else focus
     rows = rows_of(reading)
     quieten_groups(rows, verdict)
-    single_out(rows, cited)
+    if verdict is not None:
+        focus = time_of_failure(verdict) if focus is None else focus
+        single_out(rows, verdict)
     for row in rows:
         if row.order in marked:
             row.cited, row.weight = True, max(row.weight, DETAIL)
@@ -93,13 +96,13 @@ def lines(
     drawing = _Drawing(reading, width)
     if full or start is not None or end is not None:
         for row in rows:
-            row.cited = row.cited or cited.names(row)
+            row.cited = row.cited or names(verdict, row)
         yield from drawing.draw(rows)
         return
     most = _MOST_LINES
     loops = bool(reading.services - {RAFT, STORE})  # nobody knows which messages of other services are routine
     while True:
-        drawn = list(drawing.draw(near(rows, most=most, focus=focus, cited=cited, loops=loops)))
+        drawn = list(drawing.draw(near(rows, most=most, focus=focus, verdict=verdict, loops=loops)))
         if len(drawn) <= _MOST_LINES + 4 or most <= 4:
             break
         most -= max(1, len(drawn) - _MOST_LINES - 4)
@@ -218,9 +221,7 @@ class _Drawing:
             line.append(left + line_of * (room - 2) + right, style="red" if row.lost else "bold")
 
     def _phrase(self, row: Row) -> Text:
-        text = row.phrase
-        text = text if len(text) <= _MOST_TEXT else f"{text[: _MOST_TEXT - 1]}…"
-        text = " ".join(text.split("\n"))
+        text = " ".join(shortened(row.phrase, _MOST_TEXT).split("\n"))
         if not row.actor:
             return Text(f"== {text}", style="bold magenta")
         actor = row.actor
@@ -251,7 +252,7 @@ class _States:
     """The state of every lane at an event. `advance` moves on to later events."""
 
     def __init__(self, reading: Reading) -> None:
-        self.network_bands = [band for band in reading.bands if not band.hosts]
+        self.network_bands = [band for band in reading.bands if not band.hosts and band.end_order != band.order]
         self._changes = sorted(_changes(reading), key=lambda change: change[0])
         widths = [len(_role_text(span)) for span in reading.roles]
         marks = 2 if any(band.kind in ("disconnected", "paused", "partition") for band in reading.bands) else 0

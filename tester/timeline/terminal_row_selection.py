@@ -10,14 +10,13 @@ from __future__ import annotations
 import re
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 
 from labrpc.host_names import group_of
-from tester.timeline.named_events import NamedEvents
+from labrpc.verdict import Verdict
 from tester.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row
-from tester.trace.run_elements import Reading
 
-__all__ = ["Cited", "Gap", "between", "near", "quieten_groups", "single_out"]
+__all__ = ["Gap", "between", "names", "near", "quieten_groups", "single_out"]
 
 _MERGED_NS = 10_000_000
 _MERGED_ROWS = 4
@@ -32,9 +31,6 @@ _AFTER = 6
 _PRINTED_ROWS = 12
 """How many printed lines are shown of a run that does not fit, so that they do not take the place of events."""
 
-_IN_GROUP = re.compile(r"in group (\d+), ")
-"""How a verdict on the Raft of one group begins."""
-
 _DURATION = re.compile(r"\b(after|for) \d+\.\d{3} s\b")
 """What may differ between rows that are folded into one."""
 
@@ -48,49 +44,24 @@ class Gap:
     end: int
 
 
-@dataclass(frozen=True)
-class Cited:
-    """The servers, terms, log indices and events that a verdict names."""
+def names(verdict: Verdict | None, row: Row) -> bool:
+    """Whether `row` is one of the verdict's events, about its shard, or about one of its hosts at its index.
 
-    servers: frozenset[str]
-    terms: frozenset[int]
-    indices: frozenset[int]
-    events: NamedEvents = field(default_factory=NamedEvents)
-    shards: frozenset[int] = frozenset()
-
-    @classmethod
-    def of(cls, verdict: str, reading: Reading | None = None) -> Cited:
-        """Finds them in the verdict's text: the numbers that follow the words server, term and index.
-
-        Args:
-            reading: of the run, where the events are looked up.
-        """
-
-        def numbers(word: str) -> Iterator[str]:
-            for found in re.findall(rf"\b{word}(?:s|es)? (\d+(?:(?:, | and | or )(?:for )?\d+)*)", verdict):
-                yield from re.findall(r"\d+", found)
-
-        group = _IN_GROUP.match(verdict)
-        return cls(
-            frozenset(f"{group[1]}.{each}" if group else each for each in numbers("(?:server|candidate|leader)")),
-            frozenset(map(int, numbers("term"))),
-            frozenset(map(int, numbers("(?:index|indice)"))),
-            NamedEvents() if reading is None else NamedEvents.of(verdict, reading),
-            frozenset(map(int, numbers("shard"))),
-        )
-
-    def names(self, row: Row) -> bool:
-        """Whether `row` is one of the events, or about one of the servers, at one of the indices.
-
-        If the verdict names no index, the row must be of one of the terms.
-        """
-        if row.order in self.events.orders or (row.shard in self.shards and row.weight > ROUTINE):
-            return True
-        if row.weight == ROUTINE or row.lost or not self.servers.intersection((row.actor, *row.targets)):
-            return False
-        if self.indices:
-            return row.span is not None and any(row.span[0] <= index <= row.span[1] for index in self.indices)
-        return row.term is not None and row.term in self.terms
+    If the verdict has no index, the row must be of its term.
+    """
+    if verdict is None:
+        return False
+    if row.order in verdict.events:
+        return True
+    if row.weight == ROUTINE:
+        return False
+    if row.shard is not None and row.shard == verdict.facts.get("shard"):
+        return True
+    if row.lost or {row.actor, *row.targets}.isdisjoint(verdict.hosts):
+        return False
+    if verdict.index is not None:
+        return row.span is not None and row.span[0] <= verdict.index <= row.span[1]
+    return row.term is not None and row.term == verdict.term
 
 
 def between(
@@ -113,16 +84,16 @@ def between(
     return _merged(found)
 
 
-def quieten_groups(rows: Iterable[Row], verdict: str) -> None:
+def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
     """Makes routine what the Rafts of groups do, but for new leaders, and but for a group that the verdict blames."""
-    blamed = _IN_GROUP.match(verdict)
+    blamed = None if verdict is None else verdict.facts.get("group")
     for row in rows:
         is_rafts = row.weight == DETAIL and (row.term is not None or row.span is not None)
-        if is_rafts and group_of(row.actor) not in ("", blamed and blamed[1]):
+        if is_rafts and group_of(row.actor) not in ("", blamed):
             row.weight = ROUTINE
 
 
-def single_out(rows: Sequence[Row], cited: Cited) -> None:
+def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
     """Marks the events that the verdict names, and shows them even if they are routine.
 
     It also shows routine messages that may explain the failure: those that reached a server between its last two deeds
@@ -130,10 +101,12 @@ def single_out(rows: Sequence[Row], cited: Cited) -> None:
     vote.
     """
     for row in rows:
-        if row.order in cited.events.orders:
+        if row.order in verdict.events:
             row.cited, row.weight = True, max(row.weight, DETAIL)
-    named = [row for row in rows if cited.names(row)]  # before any row is shown on account of another one
-    for server in cited.servers:
+    if verdict.term is None and verdict.index is None:
+        return
+    named = [row for row in rows if names(verdict, row)]  # before any row is shown on account of another one
+    for server in verdict.hosts:
         orders = [row.order for row in named if row.actor == server]
         if len(orders) < 2:
             continue
@@ -148,7 +121,7 @@ def single_out(rows: Sequence[Row], cited: Cited) -> None:
 
 
 def near(
-    rows: Sequence[Row], *, most: int, focus: int | None = None, cited: Cited | None = None, loops: bool = False
+    rows: Sequence[Row], *, most: int, focus: int | None = None, verdict: Verdict | None = None, loops: bool = False
 ) -> list[Row | Gap]:
     """Chooses at most `most` rows: those that led up to `focus`, and of the earlier ones those that are cited or key.
 
@@ -159,9 +132,8 @@ def near(
         focus: ns; None: the end of the run.
         loops: whether to fold rows even if their host did something else in between, as long as that is nothing new.
     """
-    if cited is not None:
-        for row in rows:
-            row.cited = row.cited or cited.names(row)
+    for row in rows:
+        row.cited = row.cited or names(verdict, row)
     rows = _folded(rows, loops)
     place = len(rows) if focus is None else bisect_right(rows, focus, key=lambda row: row.at)
     stop = min(len(rows), place + _AFTER)

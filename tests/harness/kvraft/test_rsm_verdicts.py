@@ -4,78 +4,41 @@ from __future__ import annotations
 
 import pytest
 
-from tester.failures.likeness import pattern
+from labrpc.verdict import ASSERTION, Verdict
+from tester.judge.graded_rules import OWN_RESULT, RIGHT_COUNT
 from tester.judge.replica_records import ReplicaRecord, difference, unrestored
 from tester.run import Options, Run
 from tester.service_cluster import RSMCluster
 from tests.harness.solutions import attempt, plant_mutant
+from tests.harness.verdicts import assert_breaks, golden
 
-COUNTERS = "# counters should show # increments; they show {#: #…: #…: #}: "
-RESTORED = (
-    "server A restored a snapshot at # s and went on with index #, but server B had done fewer inc and dec before that "
-    "index: does the snapshot hold the effects of later commands?"
-)
 EVERY = "every server does each committed command, whether a submit waits for it or not"
 PARTITION = "test_rsm_leader_partition"
-ALONE = "submit('…') returned ('…', {}) on server A, a leader without a majority"
-TOO_LONG = "server A has # bytes of raft state, # are allowed: "
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("mutant", "test", "verdict"),
+    ("mutant", "test", "rule"),
     [
-        ("snapshot-one-too-old", "test_rsm_snapshot", COUNTERS + RESTORED),
-        ("snapshot-beside-the-applying", "test_rsm_snapshot", COUNTERS + RESTORED),
-        (
-            "given-up-request-not-done",
-            "test_rsm_given_up",
-            f"{COUNTERS}from index # on, server A has done fewer inc and dec (#) than servers #… (#): {EVERY}",
-        ),
-        (
-            "only-the-asked-server-does-it",
-            "test_rsm_basic",
-            f"{COUNTERS}from index # on, server A has done more inc and dec (#) than servers #… (#): {EVERY}",
-        ),
-        (
-            "answered-before-agreed",
-            "test_rsm_basic",
-            f"{COUNTERS}server A has done more inc and dec (#) than servers #… (#); server A did some before any "
-            "command came out of apply_ch",
-        ),
-        (
-            "snapshot-without-restore",
-            "test_rsm_snapshot",
-            "the counter is # after # increments: server A has restored no snapshot, but its first command was index #",
-        ),
-        (
-            "lost-submits-are-ok",
-            PARTITION,
-            ALONE.format("None") + ", and no server has done a dec: a submit that is given up returns WRONG_LEADER",
-        ),
-        (
-            "submit-without-check-of-id",
-            PARTITION,
-            ALONE.format("#")
-            + ", and no server has done a dec: is this the result of another request, which took its place?",
-        ),
-        (
-            "submit-knows-its-entry-by-the-request",
-            PARTITION,
-            ALONE.format("#") + ": is this the result of another request, which took its place?",
-        ),
-        ("no-snapshots", "test_rsm_snapshot", TOO_LONG + "it has saved no snapshot"),
-        (
-            "snapshot-every-hundred-requests",
-            "test_rsm_snapshot",
-            TOO_LONG + "the state was last shortened at # s, to # bytes; the next snapshot was due at # bytes",
-        ),
+        ("snapshot-one-too-old", "test_rsm_snapshot", RIGHT_COUNT),
+        ("snapshot-beside-the-applying", "test_rsm_snapshot", RIGHT_COUNT),
+        ("given-up-request-not-done", "test_rsm_given_up", RIGHT_COUNT),
+        ("only-the-asked-server-does-it", "test_rsm_basic", RIGHT_COUNT),
+        ("answered-before-agreed", "test_rsm_basic", RIGHT_COUNT),
+        ("snapshot-without-restore", "test_rsm_snapshot", RIGHT_COUNT),
+        ("lost-submits-are-ok", PARTITION, OWN_RESULT),
+        ("submit-without-check-of-id", PARTITION, OWN_RESULT),
+        ("submit-knows-its-entry-by-the-request", PARTITION, OWN_RESULT),
+        ("no-snapshots", "test_rsm_snapshot", ASSERTION),
+        ("snapshot-every-hundred-requests", "test_rsm_snapshot", ASSERTION),
     ],
+    ids=lambda value: getattr(value, "name", value),
 )
-def test_a_verdict_leads_to_the_cause(tmp_path, mutant, test, verdict):
+def test_a_verdict_leads_to_the_cause(tmp_path, mutant, test, rule):
     seed = 7 if mutant == "snapshot-beside-the-applying" else 1  # the first that shows it
-    told = str(attempt(test, seed, solution=plant_mutant(mutant, tmp_path))).split("; ")
-    assert "; ".join(map(pattern, told)) == verdict
+    error = attempt(test, seed, solution=plant_mutant(mutant, tmp_path))
+    assert_breaks(Verdict.of(error), rule)
+    golden(str(error))
 
 
 # ------------------------------------------------------------------ records of replicas

@@ -6,12 +6,22 @@ from pathlib import Path
 
 import pytest
 
+from labrpc.code_rules import (
+    CALLS_RETURN,
+    ENDS_AFTER_KILL,
+)
 from labrpc.codec import decode_record
 from labrpc.errors import CodeFault, UsageError
 from labrpc.journal import Applied
+from labrpc.verdict import ASSERTION, Verdict
+from tester.clerks import RIGHT_RESULT
+from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, ONE_HOLDER, TOLD_RESULT
+from tester.judge.graded_rules import FAST_PUTS, RIGHT_COUNT
+from tester.judge.linearizability import LINEARIZABLE
 from tester.run import Options, Run
 from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
+from tests.harness.verdicts import assert_breaks, breaks, golden
 
 
 @pytest.fixture
@@ -131,7 +141,7 @@ def test_a_client_that_gets_no_answer_is_named(run):
     with KVCluster(run) as cluster:
         clerk = cluster.clerk()
         cluster.network.disconnect(0)
-        with pytest.raises(CodeFault, match=r"clerk 0 did not answer get\(\) within 30 s"):
+        with breaks(CALLS_RETURN, "c0", call="get"):
             clerk.get("k")
 
 
@@ -140,37 +150,39 @@ def test_a_client_that_gets_no_answer_is_named(run):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("mutant", "test", "verdict"),
+    ("mutant", "test", "rule"),
     [
-        ("put-ignores-version", "test_reliable_put", "does nothing"),
-        ("put-without-lock", "test_put_concurrent", "version"),
-        ("never-maybe", "test_unreliable_put", "may have taken effect (the result must be MAYBE)"),
-        ("always-maybe", "test_reliable_put", "its only attempt was refused"),
-        ("maybe-taken-for-ok", "test_linearizable", "no server answered OK"),
-        ("no-resend", "test_unreliable_put", "no server answered VERSION"),
-        ("lock-not-tested-after-maybe", "test_lock_many_clients_unreliable", "held"),
-        ("lock-retakes-blindly", "test_lock_many_clients_unreliable", "did not answer acquire"),
-        ("submit-waits-for-ever", "test_rsm_leader_partition", "did not answer submit"),
-        ("submit-hangs-after-kill", "test_rsm_shutdown", "still runs"),
-        ("reader-stops-after-kill", "test_rsm_restart_submit", "still runs"),
-        ("answered-before-agreed", "test_rsm_basic", "the counter is"),
-        ("no-snapshots", "test_rsm_snapshot", "2000 are allowed"),
-        ("get-from-own-state", "test_one_partition", "'14' (version 2) was put before; it was answered by server"),
-        ("clerk-waits-for-a-dead-leader", "test_one_partition", "did not answer get"),
-        ("applies-twice-after-failover", "test_concurrent", "put"),
-        ("slow-submit", "test_speed", "ms on average"),
-        ("snapshot-holds-history", "test_snapshot_size", "bytes of a store with one key"),
-        ("snapshot-misses-versions", "test_snapshot_recover", "which had restarted from a snapshot at"),
-        ("snapshot-from-leader-ignored", "test_snapshot_rpc", "had been given the snapshot of index"),
-        ("lease-longer-than-an-election", "test_old_leader", "not linearizable"),
-        ("empty-values-not-in-snapshot", "test_snapshot_rpc", "was put; it was answered by"),
-        ("lock-without-pause", "test_lock_many_clients", "400 are allowed"),
-        ("clerk-without-pause", "test_no_majority", "400 are allowed"),
+        ("put-ignores-version", "test_reliable_put", RIGHT_RESULT),
+        ("put-without-lock", "test_put_concurrent", LINEARIZABLE),
+        ("never-maybe", "test_unreliable_put", CERTAIN_VERSION),
+        ("always-maybe", "test_reliable_put", JUSTIFIED_MAYBE),
+        ("maybe-taken-for-ok", "test_linearizable", TOLD_RESULT),
+        ("no-resend", "test_unreliable_put", TOLD_RESULT),
+        ("lock-not-tested-after-maybe", "test_lock_many_clients_unreliable", ONE_HOLDER),
+        ("lock-retakes-blindly", "test_lock_many_clients_unreliable", CALLS_RETURN),
+        ("submit-waits-for-ever", "test_rsm_leader_partition", CALLS_RETURN),
+        ("submit-hangs-after-kill", "test_rsm_shutdown", ENDS_AFTER_KILL),
+        ("reader-stops-after-kill", "test_rsm_restart_submit", ENDS_AFTER_KILL),
+        ("answered-before-agreed", "test_rsm_basic", RIGHT_COUNT),
+        ("no-snapshots", "test_rsm_snapshot", ASSERTION),
+        ("get-from-own-state", "test_one_partition", RIGHT_RESULT),
+        ("clerk-waits-for-a-dead-leader", "test_one_partition", CALLS_RETURN),
+        ("applies-twice-after-failover", "test_concurrent", TOLD_RESULT),
+        ("slow-submit", "test_speed", FAST_PUTS),
+        ("snapshot-holds-history", "test_snapshot_size", ASSERTION),
+        ("snapshot-misses-versions", "test_snapshot_recover", ASSERTION),
+        ("snapshot-from-leader-ignored", "test_snapshot_rpc", RIGHT_RESULT),
+        ("lease-longer-than-an-election", "test_old_leader", LINEARIZABLE),
+        ("empty-values-not-in-snapshot", "test_snapshot_rpc", RIGHT_RESULT),
+        ("lock-without-pause", "test_lock_many_clients", ASSERTION),
+        ("clerk-without-pause", "test_no_majority", ASSERTION),
     ],
+    ids=lambda value: getattr(value, "name", value),
 )
-def test_the_graded_tests_catch_it(tmp_path, mutant, test, verdict):
-    """test_verdicts.py and test_rsm_verdicts.py have more mutants, with their whole verdicts."""
+def test_the_graded_tests_catch_it(tmp_path, mutant, test, rule):
+    """test_verdicts.py and test_rsm_verdicts.py have more mutants."""
     seed = 2 if mutant == "applies-twice-after-failover" else 1  # the first that shows it
     error = attempt(test, seed, solution=plant_mutant(mutant, tmp_path), schedule="uniform")
     assert isinstance(error, AssertionError), error
-    assert verdict in str(error)
+    assert_breaks(Verdict.of(error), rule)
+    golden(str(error))

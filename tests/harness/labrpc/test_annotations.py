@@ -8,10 +8,13 @@ from typing import Any
 import pytest
 
 from labrpc import Annotation, annotate
-from labrpc.errors import CodeFault
+from labrpc.code_rules import (
+    OUTPUT_LIMIT,
+)
 from labrpc.journal import Annotated, AnnotationEnded, Booted, Printed, Stopped
 from tester.trace.journal_reader import read
 from tester.trace.run_elements import Interval, Reading
+from tests.harness.verdicts import breaks
 
 # ------------------------------------------------------------------ outside a host
 
@@ -158,7 +161,7 @@ def test_they_do_not_change_the_run(lab, world, seed):
 
 def test_too_many_are_too_much_output(lab, world):
     cluster = lab(SERVER + '    def go(self):\n        while True:\n            with annotate("x", "y" * 1000): pass\n')
-    with pytest.raises(CodeFault, match="server 0: it printed and annotated more than 1048576 bytes"):
+    with breaks(OUTPUT_LIMIT, 0):
         cluster.server(0).call("go")
     assert sum(isinstance(event, Annotated) for event in cluster.journal) == (1 << 20) // 1003
 

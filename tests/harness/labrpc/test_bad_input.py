@@ -7,11 +7,21 @@ import signal
 
 import pytest
 
+from labrpc.code_rules import (
+    NO_MISUSE,
+    NO_SPIN,
+    OUTPUT_LIMIT,
+    PROCESS_WORKS,
+    STARTS,
+    THREADS_SURVIVE,
+)
 from labrpc.errors import CodeFault, UsageError
+from labrpc.verdict import Verdict
 from tester.run import Options, parse_seed
 from tests.harness.conftest import REACH, header_line
 from tests.harness.labrpc.long_spin import SPIN
 from tests.harness.labrpc.server_processes import is_running, wait_until_gone
+from tests.harness.verdicts import assert_breaks, golden
 
 BASE = """
 class Server:
@@ -74,9 +84,10 @@ CALLS = {
 def test_misuse_names_server_file_and_line(lab, world, name):
     method, expected = CALLS[name]
     error = error_of(lab, world, BASE + method)
-    assert "server 0" in str(error)
+    verdict = Verdict.of(error)
+    assert verdict.breaks(NO_MISUSE, THREADS_SURVIVE)
+    assert (verdict.hosts, verdict.place) == (("0",), line_of(BASE + method, "def go"))
     assert expected in str(error)
-    assert line_of(BASE + method, "def go") in str(error)
 
 
 def test_a_misuse_that_is_swallowed_still_fails_the_test(lab, world):
@@ -89,7 +100,7 @@ def test_a_misuse_that_is_swallowed_still_fails_the_test(lab, world):
 """
     error = error_of(lab, world, BASE + method)
     assert "Server.ping takes Ping, not Pong" in str(error)
-    assert line_of(BASE + method, "# here") in str(error)
+    assert_breaks(Verdict.of(error), NO_MISUSE, 0, place=line_of(BASE + method, "# here"))
 
 
 BOOTS = {
@@ -123,7 +134,10 @@ def test_code_that_does_not_start_names_server_file_and_line(lab, world, name):
     cluster = lab(snippet, world=world)
     with pytest.raises(CodeFault) as caught:
         cluster.sleep(1)
-    assert str(caught.value).startswith("server 0: it did not start:")
+    verdict = Verdict.of(caught.value)
+    assert_breaks(verdict, STARTS, 0)
+    is_import_error = verdict.facts["type"] in ("ImportError", "ModuleNotFoundError", "SyntaxError")
+    assert verdict.facts.get("is_import_error", False) is is_import_error
     assert expected in str(caught.value)
     assert "raft/__init__.py:" in str(caught.value)
 
@@ -133,8 +147,8 @@ def test_a_handler_that_raises_names_server_handler_file_and_line(lab, world):
         '    def go(self): self.ends[1].call("Server.ping", Ping(1))\n'
     )
     error = error_of(lab, world, snippet)
-    assert "server 1: thread Server.ping died: ZeroDivisionError" in str(error)
-    assert line_of(snippet, "/ 0") in str(error)
+    place = line_of(snippet, "/ 0")
+    assert_breaks(Verdict.of(error), THREADS_SURVIVE, 1, thread="Server.ping", type="ZeroDivisionError", place=place)
 
 
 def test_a_handler_that_returns_the_wrong_type_is_named(lab, world):
@@ -142,15 +156,15 @@ def test_a_handler_that_returns_the_wrong_type_is_named(lab, world):
         '    def go(self): self.ends[1].call("Server.ping", Ping(1))\n'
     )
     error = error_of(lab, world, snippet)
-    said = "server 1: handler Server.ping returned nothing (is a return missing?), its annotation says Pong"
-    assert said in str(error)
-    assert "raft/__init__.py:" in str(error)
+    assert_breaks(Verdict.of(error), NO_MISUSE, 1)
+    golden(str(error))
 
 
 def test_a_server_that_prints_without_end_is_stopped(lab, world):
     error = error_of(lab, world, BASE + '    def go(self):\n        while True: print("x" * 1000)\n')
-    assert "server 0: it printed and annotated more than 1048576 bytes" in str(error)
-    assert line_of(BASE + "    def go(self):\n        while True: print()", "while True") in str(error)
+    place = line_of(BASE + "    def go(self):\n        while True: print()", "while True")
+    assert_breaks(Verdict.of(error), OUTPUT_LIMIT, 0, place=place)
+    golden(str(error))
 
 
 def test_a_handler_cannot_swallow_ctrl_c(lab):
@@ -205,7 +219,7 @@ def test_a_child_process_that_fails_is_named_and_leaves_nothing_behind(lab, name
         cluster.server(0).call("go")
         cluster.sleep(1)
     cluster.close()
-    assert "server 0: its process" in str(caught.value)
+    assert_breaks(Verdict.of(caught.value), PROCESS_WORKS, 0)
     assert expected in str(caught.value)
     wait_until_gone(pids)
 
@@ -217,8 +231,8 @@ def test_a_child_that_hangs_in_c_code_is_named_with_its_line(lab):
     with pytest.raises(CodeFault) as caught:
         cluster.server(0).call("go")
     cluster.close()
-    assert "server 0: its process did not come back from a step within 3 s" in str(caught.value)
-    assert line_of(snippet, "re.match") in str(caught.value)
+    assert_breaks(Verdict.of(caught.value), PROCESS_WORKS, 0, place=line_of(snippet, "re.match"))
+    golden(str(caught.value))
     wait_until_gone(pids)
 
 
@@ -297,10 +311,11 @@ class Server:
 """
     error = error_of(lab, world, snippet)
     assert "SystemExit: 3" in str(error)
-    assert line_of(snippet, exits) in str(error)
+    assert (Verdict.of(error).facts["type"], Verdict.of(error).place) == ("SystemExit", line_of(snippet, exits))
 
 
 def test_a_module_that_spins_while_it_is_imported_is_reported(lab, world):
     cluster = lab(REACH + SPIN + "class Server: pass\n", world=world)
-    with pytest.raises(CodeFault, match="without blocking once"):
+    with pytest.raises(CodeFault) as caught:
         cluster.sleep(10)
+    assert_breaks(Verdict.of(caught.value), NO_SPIN, in_constructor=True)

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import pytest
 
+from labrpc.code_rules import (
+    ENDS_AFTER_KILL,
+)
 from labrpc.codec import encode
-from labrpc.errors import CodeFault, UsageError
+from labrpc.errors import UsageError
 from labrpc.journal import Dropped, Saved, Sent, Stopped
 from tests.harness.conftest import FixedDisturbance
+from tests.harness.verdicts import breaks
 
 COUNTER = """
 shared = []
@@ -219,7 +223,7 @@ def test_a_thread_that_does_not_return_after_kill_is_named(lab, world):
     cluster.sleep(0.5)
     shutdown = cluster.shutdown(0)
     assert shutdown.remaining_threads() == ["hanger"]
-    with pytest.raises(CodeFault, match=r"server 0 still runs 1 threads 11 s after kill\(\): hanger"):
+    with breaks(ENDS_AFTER_KILL, 0):
         shutdown.assert_all_returned()
 
 

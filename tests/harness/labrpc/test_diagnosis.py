@@ -4,8 +4,17 @@ from __future__ import annotations
 
 import pytest
 
+from labrpc.code_rules import (
+    CALLS_RETURN,
+    IS_IMPLEMENTED,
+    NO_DEADLOCK,
+    NO_SPIN,
+    THREADS_SURVIVE,
+)
 from labrpc.errors import CodeFault
+from labrpc.verdict import Verdict
 from tests.harness.conftest import header_line
+from tests.harness.verdicts import assert_breaks, breaks, golden
 
 BASE = """
 class Server:
@@ -30,6 +39,11 @@ def fault(lab, world: str, methods: str, call: str = "go", seconds: float = 10) 
     return caught.value
 
 
+def check(error: CodeFault, rule, *hosts, **fields) -> None:
+    assert_breaks(Verdict.of(error), rule, *hosts, **fields)
+    golden(str(error))
+
+
 def line_of(methods: str, text: str) -> str:
     """raft/__init__.py:N of the line of BASE + methods that contains `text`."""
     lines = (BASE.lstrip("\n") + methods).splitlines()
@@ -44,9 +58,7 @@ def test_acquiring_ones_own_lock_is_a_deadlock_named_with_its_line(lab, world):
     def again(self):
         self.mu.acquire()
 """
-    error = fault(lab, world, methods)
-    assert "server 0: thread test calls go acquires Server.mu, which it holds already" in str(error)
-    assert line_of(methods, "self.mu.acquire()") in str(error)
+    check(fault(lab, world, methods), NO_DEADLOCK, 0, place=line_of(methods, "self.mu.acquire()"))
 
 
 def test_a_cycle_of_locks_names_both_threads_and_both_locks(lab, world):
@@ -64,11 +76,7 @@ def test_a_cycle_of_locks_names_both_threads_and_both_locks(lab, world):
                 pass
 """
     error = fault(lab, world, methods)
-    text = str(error)
-    assert "waits for Server.mu, held by" in text
-    assert "waits for Server.log_mu, held by" in text
-    assert "other" in text
-    assert "raft/__init__.py:" in text
+    check(error, NO_DEADLOCK, 0)
     assert "in other" in error.detail
     assert "in go" in error.detail
 
@@ -85,7 +93,7 @@ def test_waiting_two_seconds_for_a_lock_is_reported_with_its_holder(lab, world):
             time.sleep(60)  # here
 """
     error = fault(lab, world, methods)
-    assert "has waited 2 s for Server.mu, held by holder" in str(error)
+    check(error, NO_DEADLOCK, 0, place=line_of(methods, "with self.mu"))
     assert line_of(methods, "# here") in str(error)
 
 
@@ -103,7 +111,8 @@ def test_a_function_that_ends_without_a_release_is_named(lab, world):
         self.mu.release()
 """
     error = fault(lab, world, methods)
-    assert f"held by looker (which took it in look ({line_of(methods, '# here')}) and did not release it)" in str(error)
+    check(error, NO_DEADLOCK, 0, place=line_of(methods, "self.mu.acquire()"))
+    assert line_of(methods, "# here") in str(error)
 
 
 def test_a_lock_used_as_a_signal_is_no_deadlock_but_a_warning(lab, world):
@@ -133,8 +142,8 @@ def test_a_spin_is_reported_with_its_line_instead_of_hanging(lab, world):
             pass
 """
     error = fault(lab, world, methods)
-    assert "used 1.0 s of CPU without blocking once" in str(error)
-    assert line_of(methods, "while not self.flag") in str(error) or line_of(methods, "pass") in str(error)
+    assert_breaks(Verdict.of(error), NO_SPIN, 0, thread="test calls go", in_constructor=None)
+    assert Verdict.of(error).place in (line_of(methods, "while not self.flag"), line_of(methods, "pass"))
 
 
 def test_a_busy_wait_lets_other_threads_of_the_host_go_on(lab, world):
@@ -160,8 +169,7 @@ def test_a_thread_that_dies_fails_the_test_with_file_and_line(lab, world):
         {}["missing"]  # here
 """
     error = fault(lab, world, methods)
-    assert "server 0: thread doomed died: KeyError: 'missing'" in str(error)
-    assert line_of(methods, "# here") in str(error)
+    check(error, THREADS_SURVIVE, 0, thread="doomed", type="KeyError", place=line_of(methods, "# here"))
     assert "Traceback" in error.detail or "File" in error.detail
 
 
@@ -186,8 +194,22 @@ def test_a_control_call_that_blocks_fails_after_ten_seconds_and_names_the_place(
         queue.Queue().get()  # here
 """
     error = fault(lab, world, methods, seconds=20)
-    assert "server 0 did not answer go() within 10 s" in str(error)
-    assert line_of(methods, "# here") in str(error)
+    check(error, CALLS_RETURN, 0, call="go", in_constructor=False, place=line_of(methods, "# here"))
+
+
+def test_of_many_calls_that_block_alike_the_line_is_named_too(lab):
+    methods = "    def go(self): queue.Queue().get()\n"
+    cluster = lab(BASE + methods)
+    for _ in range(3):
+        cluster.spawn(cluster.server(0).call, "go")
+    with breaks(CALLS_RETURN, 0, place=line_of(methods, "def go")):
+        cluster.sleep(20)
+
+
+def test_a_call_that_waits_for_the_constructor_says_so(lab, world):
+    cluster = lab(BASE.replace("self.flag = False", "queue.Queue().get()"), world=world)
+    with breaks(CALLS_RETURN, 0, call="go", in_constructor=True, place=line_of("", "self.flag = False")):
+        cluster.server(0).call("go")
 
 
 def test_a_slow_handler_is_slow_in_virtual_time(lab, world):
@@ -222,7 +244,7 @@ def test_what_is_not_implemented_yet_is_named_with_its_line_and_its_words(lab, w
 """
     error = fault(lab, world, methods)
     line = line_of(methods, "raise NotImplementedError")
-    assert str(error) == f"Server.missing is not implemented yet; 2A: write this ({line})"
+    check(error, IS_IMPLEMENTED, place=line)
 
 
 def test_what_the_standard_library_does_not_do_is_no_task_of_the_servers_author(lab, world):
@@ -231,12 +253,12 @@ def test_what_the_standard_library_does_not_do_is_no_task_of_the_servers_author(
         random.SystemRandom().getstate()
 """
     error = fault(lab, world, methods)
-    assert "thread test calls go died: NotImplementedError: System entropy source" in str(error)
+    assert_breaks(Verdict.of(error), THREADS_SURVIVE, 0, thread="test calls go", type="NotImplementedError")
 
 
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 def test_a_server_whose_constructor_is_not_implemented_yet_is_no_riddle(lab, clock):
     snippet = BASE.replace("        self.flag = False\n", "        raise NotImplementedError\n")
     cluster = lab(snippet, clock=clock)
-    with pytest.raises(CodeFault, match=r"^Server\.__init__ is not implemented yet \(raft/__init__\.py:\d+\)$"):
+    with breaks(IS_IMPLEMENTED, place=line_of("", "self.flag = False")):
         cluster.sleep(5)

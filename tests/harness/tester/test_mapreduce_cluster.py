@@ -25,7 +25,7 @@ def first_failure(solution, tests) -> str:
                 if made.error is not None:
                     assert isinstance(made.error, AssertionError), made.error
                     evidence = Evidence(made.run, made.error, test.name)
-                    return "; ".join([evidence.verdict, *(clue.text for clue in evidence.clues)])
+                    return "; ".join([str(evidence.verdict), *(clue.text for clue in evidence.clues)])
     return ""
 
 

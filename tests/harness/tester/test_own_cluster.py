@@ -11,11 +11,12 @@ import pytest
 
 from labrpc.errors import CodeFault, UsageError
 from tester.failures.evidence import Evidence
-from tester.judge.linearizability import NotLinearizable
+from tester.judge.linearizability import LINEARIZABLE, NotLinearizable
 from tester.own.find_project import ProjectSettings
 from tester.own_cluster import OwnCluster
 from tester.run import Options, Run
 from tests.harness.docs.documents import DOCS, ROOT, run
+from tests.harness.verdicts import assert_breaks
 
 NODES = """
 import json, logging, sqlite3, threading, time
@@ -202,9 +203,12 @@ def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in
     client.write(shop.Lease(7))
     cluster.sleep(0.1)
     client.read(1)
-    with pytest.raises(NotLinearizable, match=r"read\(1\) -> 0") as raised:
+    with pytest.raises(NotLinearizable) as raised:
         cluster.assert_linearizable(Register)
     evidence = Evidence(cluster.run, raised.value, "test")
+    write, read = evidence.reading.calls
+    events = read.order, read.end_order, write.order, write.end_order
+    assert_breaks(evidence.verdict, LINEARIZABLE, "c0", events=events, called_ns=read.start, returned_ns=read.end)
     evidence.keep(tmp_path)
     report = evidence.report(place="")
     assert "0 answers c0's request_vote(Lease(term=7)): '0'" in report

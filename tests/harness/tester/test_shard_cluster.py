@@ -7,9 +7,21 @@ import shutil
 
 import pytest
 
+from labrpc.verdict import ASSERTION, Verdict
 from tester.failures.evidence import Evidence
 from tester.grade.course_rules import load_course
 from tester.instructor.planted_changes import Change, ChangedSolution
+from tester.judge.clerk_rules import CERTAIN_VERSION
+from tester.judge.graded_rules import NOT_LEFT_FROZEN
+from tester.judge.shard_rules import (
+    DELETE_AFTER_INSTALL,
+    FROZEN_REFUSES,
+    INSTALLS_WHAT_FROZE,
+    NO_LOST_PUT,
+    OLD_IS_REFUSED,
+    ONE_OWNER,
+    ONLY_OLD_IS_OLD,
+)
 from tester.run import Options, Run
 from tester.sandboxed import sandboxed_run
 from tester.shard_cluster import ShardCluster
@@ -17,34 +29,41 @@ from tester.shard_traffic import Keys
 from tester.timeline import perfetto
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, plant_mutant
+from tests.harness.verdicts import assert_breaks, golden
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("mutant", "test", "verdict"),
+    ("mutant", "test", "rule"),
     [
-        ("frozen-shard-answers-gets", "test_requests_come_again", "though it had answered the freeze of shard 7"),
-        ("refused-freeze-installed", "test_controller_dies_at_each_request", "with a state that no freeze"),
-        ("install-again-overwrites", "test_requests_come_again", "group 1 last answered the install of shard 5"),
-        ("deleted-before-installed", "test_group_joins", "before any group had answered its install"),
-        ("number-deleted-with-its-shard", "test_requests_come_again", "an older number gets OLD"),
-        ("install-again-is-old", "test_requests_come_again", "the same number again is not old"),
-        ("current-read-before-next", "test_controller_returns_at_each_request", "or a controller has skipped one"),
-        ("published-before-deleted", "test_controller_dies_at_each_request", "still keeps shard"),
-        ("shard-shares-its-dictionary-with-messages", "test_server_misses_changes", "in group 2, server 1 sent diff"),
-        (
-            "maybe-forgotten-between-groups",
-            "test_put_across_a_move",
-            "may have taken effect (the result must be MAYBE)",
-        ),
-        ("deleted-shard-keeps-its-keys", "test_moved_shards_are_freed", "does delete drop the keys?"),
-        ("whole-group-frozen", "test_shards_answer_while_others_move", "shards that stay in group 1 got no answer"),
-        ("clerk-never-pauses", "test_waiting_clerk_is_patient", "400 are allowed"),
-        ("same-number-taken-for-won", "test_rival_controllers", "change_to returned True for configuration 2"),
+        ("frozen-shard-answers-gets", "test_requests_come_again", FROZEN_REFUSES),
+        ("refused-freeze-installed", "test_controller_dies_at_each_request", INSTALLS_WHAT_FROZE),
+        ("install-again-overwrites", "test_requests_come_again", NO_LOST_PUT),
+        ("deleted-before-installed", "test_group_joins", DELETE_AFTER_INSTALL),
+        ("number-deleted-with-its-shard", "test_requests_come_again", OLD_IS_REFUSED),
+        ("install-again-is-old", "test_requests_come_again", ONLY_OLD_IS_OLD),
+        ("current-read-before-next", "test_controller_returns_at_each_request", ONE_OWNER),
+        ("published-before-deleted", "test_controller_dies_at_each_request", NOT_LEFT_FROZEN),
+        ("maybe-forgotten-between-groups", "test_put_across_a_move", CERTAIN_VERSION),
+        ("deleted-shard-keeps-its-keys", "test_moved_shards_are_freed", ASSERTION),
+        ("whole-group-frozen", "test_shards_answer_while_others_move", ASSERTION),
+        ("clerk-never-pauses", "test_waiting_clerk_is_patient", ASSERTION),
+        ("same-number-taken-for-won", "test_rival_controllers", ASSERTION),
     ],
+    ids=lambda value: getattr(value, "name", value),
 )
-def test_a_mistake_is_named(tmp_path, mutant, test, verdict):
-    assert verdict in str(attempt(test, 1, solution=plant_mutant(mutant, tmp_path)))
+def test_a_mistake_is_named(tmp_path, mutant, test, rule):
+    error = attempt(test, 1, solution=plant_mutant(mutant, tmp_path))
+    assert_breaks(Verdict.of(error), rule)
+    golden(str(error))
+
+
+@pytest.mark.slow
+def test_the_raft_of_a_group_is_judged(tmp_path):
+    solution = plant_mutant("shard-shares-its-dictionary-with-messages", tmp_path)
+    error = attempt("test_server_misses_changes", 1, solution=solution)
+    assert (Verdict.of(error).hosts[0], Verdict.of(error).facts["group"]) == ("2.1", "2")
+    golden(str(error))
 
 
 @pytest.mark.slow
@@ -66,9 +85,7 @@ def test_a_clerk_may_have_missed_a_wrong_group_that_was_delivered(tmp_path):
 
 def test_the_disks_of_a_group_are_probed(tmp_path):
     shutil.copytree(ROOT / "shardkv", plant_mutant("vote-not-saved", tmp_path) / "shardkv")
-    verdict = str(attempt("test_one_group", 1, solution=tmp_path))
-    assert verdict.startswith("in group 1, server ")
-    assert "answered before it had saved" in verdict
+    golden(str(attempt("test_one_group", 1, solution=tmp_path)))
 
 
 def test_an_older_file_of_messages_is_told_what_it_lacks(tmp_path):
@@ -108,7 +125,7 @@ def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
         cluster.start_group(2)
         Keys(cluster, [7])
         cluster.change_to(cluster.moved([7], 2))
-    evidence = Evidence(cluster.run, AssertionError("look at shard 7"), "test")
+    evidence = Evidence(cluster.run, NOT_LEFT_FROZEN.failed("look", shard=7), "test")
     served, frozen, moved = (each for each in evidence.reading.holdings if each.shard == 7)
     assert [(each.group, each.is_frozen) for each in (served, frozen, moved)] == [("1", 0), ("1", 1), ("2", 0)]
     assert served.end == frozen.start < moved.start < frozen.end < moved.end

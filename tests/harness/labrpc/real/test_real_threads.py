@@ -14,8 +14,12 @@ import time
 import pytest
 
 from labrpc import context
+from labrpc.code_rules import (
+    THREADS_SURVIVE,
+)
 from labrpc.errors import CodeFault, HarnessStalled, InvariantViolation, UsageError
 from labrpc.journal import Annotated, Applied, Journal, Printed, Saved, Saving
+from labrpc.verdict import Verdict
 from tester.attempts import interrupts
 from tester.attempts.slow_machine import fair_verdict
 from tester.raft_cluster import RaftCluster
@@ -23,6 +27,7 @@ from tester.run import Options, Run
 from tester.timeline import terminal
 from tester.trace.journal_reader import read
 from tests.harness.conftest import ROOT, FixedDisturbance, header_line
+from tests.harness.verdicts import assert_breaks
 
 
 @pytest.fixture
@@ -313,7 +318,8 @@ def test_a_thread_that_dies_fails_the_test_with_its_line(lab):
     with pytest.raises(CodeFault) as caught:
         cluster.server(0).call("die")
         cluster.sleep(1)
-    assert str(caught.value) == f"server 0: thread applier died: ValueError: no such entry at raft/__init__.py:{line}"
+    verdict = Verdict.of(caught.value)
+    assert_breaks(verdict, THREADS_SURVIVE, 0, thread="applier", type="ValueError", place=f"raft/__init__.py:{line}")
     assert 'raise ValueError("no such entry")' in caught.value.detail
 
 

@@ -17,10 +17,14 @@ import psutil
 import pytest
 
 from labrpc import fork_server as fork_server_module
+from labrpc.code_rules import (
+    PROCESS_WORKS,
+)
 from labrpc.errors import CodeFault, HarnessError, UsageError
 from labrpc.fork_server import shared_fork_server
 from labrpc.random_streams import Streams
 from labrpc.sandbox import bubblewrap
+from labrpc.verdict import Verdict
 from labrpc.virtual.untrusted_child import Bounds
 from tester.attempts.graded import graded_test
 from tester.run import Options, Run, protections, reference_root
@@ -29,6 +33,7 @@ from tests.harness.conftest import REACH, Lab
 from tests.harness.labrpc.long_spin import SPIN
 from tests.harness.labrpc.server_processes import is_running
 from tests.harness.solutions import changed_reference
+from tests.harness.verdicts import assert_breaks, breaks, golden
 
 LACKS = {name: reason for name, reason in protections().items() if reason}
 
@@ -252,7 +257,7 @@ def test_a_hostile_server_is_stopped_and_named(lab, name, has_namespaces):
     error = hostile(lab, body, step_s=1.5 if "did not come back" in sentence else 20.0)
     assert error is not None
     assert sentence in str(error)
-    assert str(error).startswith("server 0: ")
+    assert Verdict.of(error).hosts == ("0",)
     assert "\n" not in str(error)
 
 
@@ -282,9 +287,11 @@ def test_what_is_done_at_import_is_stopped_and_named(lab, name, has_namespaces):
     assert sentence in str(error)
 
 
-def test_the_sentence_names_the_line(lab):
+def test_the_verdict_names_the_line(lab):
     error = hostile(lab, "real('posix').fork()")
-    assert re.search(r"tried to start a process at raft/__init__\.py:\d+$", str(error))
+    assert_breaks(Verdict.of(error), PROCESS_WORKS, 0)
+    assert Verdict.of(error).place.startswith("raft/__init__.py:")
+    golden(str(error))
 
 
 def test_a_traceback_shows_lines_of_files_that_the_child_cannot_read(lab):
@@ -297,7 +304,7 @@ def test_a_handler_that_exits_names_its_server(lab):
     cluster = lab(
         REACH + SERVER.replace("return Pong(args.number)", "real('posix')._exit(1)"), world="processes", sandbox=True
     )
-    with cluster, pytest.raises(CodeFault, match=r"^server 1: its process died \(exit status 1\)"):
+    with cluster, breaks(PROCESS_WORKS, 1):
         cluster.server(0).call("greet")
 
 

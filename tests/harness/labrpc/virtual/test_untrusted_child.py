@@ -19,6 +19,10 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
+from labrpc.code_rules import (
+    PROCESS_WORKS,
+    RUN_BUDGET,
+)
 from labrpc.codec import EnumRecord, Record, decode_record, encode
 from labrpc.errors import CodeFault
 from labrpc.frames import (
@@ -39,6 +43,7 @@ from labrpc.frames import (
     Saved,
 )
 from labrpc.socket_messages import receive, send
+from labrpc.verdict import Verdict
 from labrpc.virtual.in_process_machines import InProcessMachines
 from labrpc.virtual.processes import ProcessMachine, ProcessMachines
 from labrpc.virtual.step_machine import Step
@@ -48,6 +53,7 @@ from tester.failures import export_jsonl
 from tester.run import Options, Run
 from tester.timeline.html_page import write_page
 from tester.trace.journal_reader import read
+from tests.harness.verdicts import assert_breaks, breaks, golden
 
 SETTINGS = HostSettings("1", 1, b"k" * 16, "host/1/1", [], 0, 0, 0, 1000, False)
 BOOT = Boot("p", ["0", "1", "2"], b"", b"", b"")
@@ -127,8 +133,9 @@ def test_calls_that_were_answered_no_longer_count_as_pending():
 
 
 def test_long_texts_are_cut_and_control_characters_escaped():
-    report = Report(10, "died", "\x1b[2J" + "x" * 20_000, "a\u202eb", "line\n\tline\x07")
+    report = Report(10, "died", "\x1b[2J" + "x" * 20_000, "a\u202eb", "line\n\tline\x07", "t\x07", "E" * 5000)
     check(report)
+    assert (report.thread, len(report.error_type) < 1100) == (r"t\x07", True)
     assert report.text.startswith(r"\x1b[2Jxxx")
     assert report.text.endswith("… (10004 more characters)")
     assert report.site == r"a\u202eb"
@@ -140,9 +147,8 @@ def test_a_run_whose_hosts_send_too_much_fails_and_names_the_worst():
     budget = Budget(Bounds(run_bytes=5 << 20, run_wall_s=3.0))
     assert budget.spend("0", 1 << 20, 0.1) is None
     assert budget.spend("2", 3 << 20, 0.1) is None
-    assert str(budget.spend("1", 2 << 20, 0.1)).startswith(
-        "server 2: the run's servers and clerks sent more than 5 MiB"
-    )
+    with breaks(RUN_BUDGET, 2, resource="bytes"):
+        raise budget.spend("1", 2 << 20, 0.1)
 
 
 def test_a_run_whose_steps_take_too_long_fails_and_names_the_slowest_host():
@@ -151,9 +157,10 @@ def test_a_run_whose_steps_take_too_long_fails_and_names_the_slowest_host():
     assert budget.spend("c1", 1, 1.5) is None
     slow = budget.spend("0", 1, 0.6)
     assert slow is not None
-    assert "3 s of wall time" in str(slow)
+    assert_breaks(Verdict.of(slow), RUN_BUDGET, 0, resource="wall time")
+    golden(str(slow))
     assert slow.is_of_the_machine
-    assert str(budget.spend("c1", 1, 2.0)).startswith("clerk 1: ")
+    assert_breaks(Verdict.of(budget.spend("c1", 1, 2.0)), RUN_BUDGET, "c1")
 
 
 # ------------------------------------------------------------------ bytes
@@ -238,15 +245,15 @@ def mutated(data: bytes, draw: random.Random) -> bytes:
 def steps_or_fails(answer: bytes) -> bool:
     """Whether the answer counts as a step. If not, it must fail the test with a verdict and no other error."""
     child = machine(lambda _: answer)
-    verdict = ""
+    verdict = None
     try:
         done = child.step(10, MS, [BOOT, Request(4, "m", b"")])
     except CodeFault as fault:
-        verdict = str(fault)
+        verdict = Verdict.of(fault)
     finally:
         child.end()
     if verdict:
-        assert verdict.startswith("server 1: ")
+        assert_breaks(verdict, PROCESS_WORKS, 1)
         return False
     assert all(isinstance(effect, msgspec.Struct) for effect in done.effects)
     return True
@@ -310,14 +317,14 @@ def test_a_child_that_does_not_read_fails_after_the_time_limit():
             return 1
 
     machines = ProcessMachines(FakeBundle(), Deaf(lambda _: b""), bounds=Bounds(step_wall_s=0.2))  # type: ignore[arg-type]
-    with pytest.raises(CodeFault, match=r"did not come back from a step within 0\.2 s"):
+    with breaks(PROCESS_WORKS, 1):
         machines.create(SETTINGS).step(10, MS, [Request(4, "m", bytes(8 << 20))])
     held[0].close()
 
 
 def test_an_answer_that_was_not_asked_for_fails_with_a_verdict():
     child = machine(lambda question: framed(b"x") if not question else framed(GOOD))
-    with pytest.raises(CodeFault, match="an answer that was not asked for"):
+    with breaks(PROCESS_WORKS, 1):
         child.collect()
 
 
@@ -494,4 +501,4 @@ def test_lying_servers_fail_with_a_verdict_and_their_run_can_be_drawn(name, per_
             raise error
         reading = read(run.clusters[-1].journal)
         assert sum(1 for _ in export_jsonl.lines(run.clusters[-1].journal)) == 1 + len(run.clusters[-1].journal)
-        write_page(reading, tmp_path / "page.html", title="x", verdict=None if error is None else str(error), facts={})
+        write_page(reading, tmp_path / "page.html", title="x", verdict=error and Verdict.of(error), facts={})

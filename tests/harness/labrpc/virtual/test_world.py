@@ -7,10 +7,15 @@ import time
 
 import pytest
 
+from labrpc.code_rules import (
+    RUN_LIMIT,
+)
 from labrpc.errors import CodeFault, HarnessError, RunLimitExceeded, UsageError
 from labrpc.journal import Delivered, Dropped, Faulted, Printed, Sent
+from labrpc.verdict import Verdict
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
+from tests.harness.verdicts import assert_breaks
 
 SERVER = """
 class Server:
@@ -101,8 +106,11 @@ def test_a_run_that_exceeds_its_time_limit_names_the_line_of_the_task_that_it_wa
             cluster.sleep(0.5)
 
     task = cluster.spawn(never_done)
-    with pytest.raises(RunLimitExceeded, match=r"in never_done \(test_world\.py:\d+\): cluster\.sleep\(0\.5\)"):
+    with pytest.raises(
+        RunLimitExceeded, match=r"in never_done \(test_world\.py:\d+\): cluster\.sleep\(0\.5\)"
+    ) as caught:
         task.join()
+    assert_breaks(Verdict.of(caught.value), RUN_LIMIT)
 
 
 def test_after_the_end_of_a_run_nothing_more_can_happen(lab):

@@ -22,6 +22,7 @@ from labrpc.journal import (
     Saved,
     Stopped,
 )
+from labrpc.verdict import ASSERTION
 from tester.attempts.interrupts import TookTooLong
 from tester.cli import app
 from tester.failures import evidence, folder
@@ -149,7 +150,7 @@ def test_the_verdict_says_what_the_run_did(stopped):
     said = re.fullmatch(
         r"the test took more than 300 s of wall time; "
         r"in the last (0\.0\d+) s of the run server 0 sent ([\d,]+) Server\.echo requests",
-        kept.failure.verdict,
+        kept.failure.text,
     )
     assert said is not None, kept.failure.verdict
     assert int(said[2].replace(",", "")) > 5000 * float(said[1])
@@ -159,8 +160,17 @@ def test_the_verdict_says_what_the_run_did(stopped):
 def test_a_grading_says_it_of_servers_that_took_the_time(stopped):
     found, _ = stopped
     fault = CodeFault("server 0: the run's servers took more than 300 s of wall time", is_of_the_machine=True)
-    assert "s of the run server 0 sent" in Evidence(found.run, fault, "test_flood").verdict
-    assert Evidence(found.run, CodeFault("a thread died"), "test_flood").verdict == "a thread died"
+    assert "s of the run server 0 sent" in Evidence(found.run, fault, "test_flood").verdict.text
+    assert Evidence(found.run, CodeFault("a thread died"), "test_flood").verdict.text == "a thread died"
+
+
+@pytest.mark.slow
+def test_the_events_of_a_verdict_are_numbered_as_in_what_is_kept(stopped, monkeypatch):
+    found, _ = stopped
+    monkeypatch.setattr(evidence, "_MOST_BYTES", BYTES)
+    whole = list(found.run.clusters[-1].journal)
+    late = Evidence(found.run, ASSERTION.broken("late", events=[len(whole) // 2, len(whole) - 5]).error(), "test")
+    assert [list(late.journal)[order - 1] for order in late.verdict.events] == [whole[-6]]
 
 
 @pytest.mark.slow

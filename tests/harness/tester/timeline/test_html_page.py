@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from labrpc.codec import Record
+from labrpc.verdict import ASSERTION
 from tester.kv_traffic import run_traffic
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
 from tester.run import Run
@@ -42,7 +43,7 @@ def test_the_page_loads_nothing():
 
 @pytest.mark.parametrize("value", HOSTILE.values(), ids=HOSTILE.keys())
 def test_texts_are_data_and_nothing_else(value):
-    text = page_html(read(journal(value)), title=value, verdict=value, facts={value: value})
+    text = page_html(read(journal(value)), title=value, verdict=ASSERTION.broken(value), facts={value: value})
     text.encode("utf-8")
     page = Page(text)
     assert page.tags.count("script") == len(page.scripts) == 2
@@ -91,7 +92,7 @@ def test_every_message_is_in_it_with_its_fields_and_its_fate():
 
 def test_everything_else_that_happened_is_in_it():
     run = read(journal())
-    data = data_of(page_html(run, title="a run", verdict="it failed", verdict_at=250 * MS))
+    data = data_of(page_html(run, title="a run", verdict=ASSERTION.broken("it failed"), verdict_at=250 * MS))
     assert data["hosts"] == ["0", "1", "2", "c0"]
     assert data["servers"] == 3
     assert (data["events"], data["end"], data["verdict_at"]) == (len(journal()), 250 * MS, 250 * MS)
@@ -143,10 +144,10 @@ def test_what_nothing_ended_lasts_to_the_end_of_the_run_though_that_is_after_its
 def test_a_failed_runs_verdict_is_at_its_end_unless_it_is_said_where():
     run = read(journal())
     assert data_of(page_html(run, title="a run"))["verdict_at"] is None
-    assert data_of(page_html(run, title="a run", verdict="wrong"))["verdict_at"] == run.end
-    assert data_of(page_html(run, title="a run", verdict="wrong", verdict_at=7))["verdict_at"] == 7
+    assert data_of(page_html(run, title="a run", verdict=ASSERTION.broken("wrong")))["verdict_at"] == run.end
+    assert data_of(page_html(run, title="a run", verdict=ASSERTION.broken("wrong"), verdict_at=7))["verdict_at"] == 7
     with pytest.raises(ValueError, match=r"verdict_at -1 is not in 0\.\.250000000"):
-        page_html(run, title="a run", verdict="wrong", verdict_at=-1)
+        page_html(run, title="a run", verdict=ASSERTION.broken("wrong"), verdict_at=-1)
 
 
 def test_the_order_of_the_operations_is_in_it():
@@ -249,8 +250,8 @@ def test_a_long_run_is_a_page_of_a_few_megabytes():
 
 def test_it_is_written_to_a_path(tmp_path):
     run = read(journal("\ud800"))
-    write_page(run, tmp_path / "page.html", title="a run", verdict="wrong", facts={"seed": "7"})
-    expected = page_html(run, title="a run", verdict="wrong", facts={"seed": "7"})
+    write_page(run, tmp_path / "page.html", title="a run", verdict=ASSERTION.broken("wrong"), facts={"seed": "7"})
+    expected = page_html(run, title="a run", verdict=ASSERTION.broken("wrong"), facts={"seed": "7"})
     assert (tmp_path / "page.html").read_text(encoding="utf-8") == expected
 
 

@@ -18,6 +18,8 @@ from labrpc.journal import (
     Saving,
     Stopped,
 )
+from labrpc.verdict import ASSERTION
+from tester.judge.linearizability import LINEARIZABLE
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
 from tester.timeline.html_page import write_page
 from tester.trace.journal_reader import read
@@ -83,7 +85,7 @@ def picture(page: Any) -> bytes:
 
 @IN_LIGHT_AND_DARK
 def test_a_browser_shows_the_verdict_and_opens_before_it(show):
-    page = show(read(journal()), verdict="server 2 lost an entry", facts={"seed": "7"})
+    page = show(read(journal()), verdict=ASSERTION.broken("server 2 lost an entry"), facts={"seed": "7"})
     assert page.locator("#verdict").inner_text() == "server 2 lost an entry"
     assert "seed" in page.locator("#facts").inner_text()
     assert page.locator("#cursor-time").inner_text() == "0.250000000 s"
@@ -263,10 +265,10 @@ def test_who_holds_a_lock_is_a_bar_that_says_when_another_does_too(show):
 @pytest.mark.slow
 def test_the_page_opens_on_the_last_moments_that_can_be_read(show):
     end = Stopped(5000 * MS, "0", 1, "crash")
-    page = show(read([*journal(), end]), verdict="wrong")
+    page = show(read([*journal(), end]), verdict=ASSERTION.broken("wrong"))
     assert page.locator("#in-view").inner_text().startswith("1 s")
     heartbeats = [sent(4000 + 2 * n, 100 + n, "0", "1", "Raft.append_entries", term=1, entries=[]) for n in range(500)]
-    page = show(read([*journal(), *heartbeats, end]), verdict="wrong")
+    page = show(read([*journal(), *heartbeats, end]), verdict=ASSERTION.broken("wrong"))
     assert page.locator("#in-view").inner_text().startswith("62.5 ms")
     page.locator("#whole").click()
     settle(page)
@@ -428,14 +430,14 @@ def test_an_illegal_history_has_its_culprit(show):
     assert "✗ the culprit" in page.locator("#tip").inner_text()
     assert "nowhere" in page.locator("#tip").inner_text()
     assert page.locator("#history").inner_text().startswith("The clerks' history is not linearizable: client c0's get")
-    page = show(read(journal()), operations_verdict=(kv_model(), info), verdict=f"illegal: {info.explanation}")
+    page = show(read(journal()), operations_verdict=(kv_model(), info), verdict=LINEARIZABLE.broken("illegal"))
     assert page.locator("#history").is_hidden()
 
 
 @pytest.mark.slow
 def test_a_browser_shows_hostile_texts_as_they_are(show):
     value = "".join(HOSTILE.values())
-    page = show(read(journal(value)), verdict=value)
+    page = show(read(journal(value)), verdict=ASSERTION.broken(value))
     shown = page.locator("#printed li span").first.evaluate("element => element.textContent")
     assert shown == value
 

@@ -2,24 +2,20 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import Any
 
-import pytest
-
 from labrpc.codec import encode
-from labrpc.journal import Booted, Controlled, Delivered, Returned, Stopped
+from labrpc.journal import Booted, Controlled, Delivered, Journal, Returned, Stopped
+from labrpc.verdict import ASSERTION
+from tester.judge.clerk_rules import ClerkRules
+from tester.judge.linearizability import refutation_of, time_of_failure
+from tester.judge.shard_rules import NO_LOST_PUT
+from tester.porcupine import KvInput, KvOutput, Operation, kv_model
 from tester.timeline.lock_holds import holds_of
-from tester.timeline.named_events import NamedEvents
 from tester.timeline.terminal import lines
 from tester.trace.journal_reader import read
 from tests.harness.journals import MS, sent
-
-STALE = (
-    "the history is not linearizable: client c0's get('k') -> '0' (version 1) (called at 0.61, returned at 0.615) "
-    "needs version 1 of 'k', but version 2 was there before its call: client c1's put('k', '1', version 1) -> OK "
-    "(called at 0.02, returned at 0.03)"
-)
-TAKEN = "clerk 1 got the lock while clerk 0 held it; clerk 1 wrote '' into lock 'l' while clerk 0 held it"
 
 
 def done(at_ms: int, took_ms: int, host: str, name: str, *args: Any, result: Any = None) -> list[Any]:
@@ -57,8 +53,18 @@ LOCKS = run_of(
 )
 
 
+def stale(events: list[Any]):
+    """The verdict on a get at 610 ms that misses the put of version 2."""
+    history = [
+        Operation("c1", KvInput("put", "k", "0", 0), 1 * MS, KvOutput("OK"), 2 * MS),
+        Operation("c1", KvInput("put", "k", "1", 1), 20 * MS, KvOutput("OK"), 30 * MS),
+        Operation("c0", KvInput("get", "k"), 610 * MS, KvOutput("OK", "0", 1), 615 * MS),
+    ]
+    return refutation_of(kv_model(), history).verdict(read(events))
+
+
 def test_the_operations_that_a_verdict_names_are_marked_and_the_others_folded():
-    shown = [str(line) for line in lines(read(GETS), width=160, verdict=STALE)]
+    shown = [str(line) for line in lines(read(GETS), width=160, verdict=stale(GETS))]
     marked = [line for line in shown if line.startswith("*  ")]
     assert ["c1 put('k', '1', 1) -> 'OK'" in marked[0], "c0 get('k') -> ('0', 1, 'OK')" in marked[1]] == [True, True]
     assert len(marked) == 2
@@ -69,20 +75,17 @@ def test_the_operations_that_a_verdict_names_are_marked_and_the_others_folded():
 
 
 def test_the_failure_was_when_the_operation_returned_that_has_no_place():
-    assert NamedEvents.of(STALE, read(GETS)).at == 615 * MS
-    late = run_of(done(20, 800, "c1", "put", "k", "1", 1, result="MAYBE"), done(610, 5, "c0", "get", "k", result="0"))
-    assert NamedEvents.of(STALE, read(late)).at == 615 * MS
-    assert NamedEvents.of("server 1 voted twice", read(GETS)) == NamedEvents()
-
-
-def test_a_clerk_that_returned_what_nobody_told_it_is_named_with_its_last_operation():
-    reading = read(GETS)
-    (last,) = [call for call in reading.calls if call.start == 880 * MS]
-    assert last.order in NamedEvents.of("clerk 0's get('k') returned OK, but no server told it so", reading).orders
+    assert (time_of_failure(stale(GETS)), stale(GETS).hosts) == (615 * MS, ("c0", "c1"))
+    assert time_of_failure(ASSERTION.broken("returned at 0.615")) is None
 
 
 def test_a_lock_s_holder_and_who_wrote_over_it_are_marked():
-    shown = [str(line) for line in lines(read(LOCKS), width=160, verdict=TAKEN)]
+    journal = Journal()
+    rules = ClerkRules(SimpleNamespace(journal=journal))
+    journal.listeners.append(rules.observe)
+    for event in LOCKS:
+        journal.append(event)
+    shown = [str(line) for line in lines(read(LOCKS), width=160, verdict=rules.lock_taken("", "c0", "l", "c1"))]
     assert [line.split("  ")[-1].strip() for line in shown if line.startswith("*  ")] == [
         "c0 holds lock 'l' from now on",
         "0 answers c1's put('l', '', 3): OK",
@@ -106,7 +109,7 @@ def test_the_answer_of_a_group_that_a_verdict_blames_is_shown_and_marked():
         get(21, 5, "c0", "2.0", "OK"),
         get(22, 7, "c1", "1.0", "OK"),
     )
-    verdict = "group 2 answered clerk 1's get('k') with NO_KEY, though group 1 had answered with version 1"
+    verdict = NO_LOST_PUT.broken("", "2.0", "c1", events=[read(run).messages[4].order])
 
     [marked] = [str(line) for line in lines(read(run), width=160, verdict=verdict) if str(line).startswith("*  ")]
 
@@ -122,9 +125,5 @@ def test_a_lock_is_held_from_the_return_of_acquire_to_the_call_of_release():
     assert second.shared == third.shared == (90 * MS, 120 * MS)
 
 
-@pytest.mark.parametrize(
-    "verdict",
-    [STALE, TAKEN, "clerk 7 got the lock while clerk 8 held it", "clerk 9's get(", "group 3 answered clerk 9's get("],
-)
-def test_what_is_not_in_the_run_is_not_marked(verdict):
-    assert NamedEvents.of(verdict, read(run_of())) == NamedEvents()
+def test_operations_that_are_not_in_the_run_have_no_events():
+    assert stale(run_of()).events == ()

@@ -17,6 +17,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from labrpc.journal import Annotated, AnnotationEnded, Booted, Journal
+from labrpc.verdict import ASSERTION
 from tester.timeline.perfetto import _microseconds, trace_events, trace_lines
 from tester.trace.journal_reader import read
 from tests.harness.journals import journal_of
@@ -48,7 +49,7 @@ def traced(request) -> Journal:
 
 @pytest.mark.slow
 def test_the_trace_keeps_the_rules_of_the_format(traced):
-    events = trace_events(read(traced), verdict="it broke")
+    events = trace_events(read(traced), verdict=ASSERTION.broken("it broke"))
     named = set()
     open_slices: dict[tuple[int, int], list[tuple[int, int]]] = {}  # from outer to inner
     for event in events:
@@ -124,8 +125,17 @@ def drawn(events: list[Any], **options: Any) -> list[str]:
     return texts
 
 
+def test_the_verdict_has_its_fields_as_arguments():
+    verdict = ASSERTION.broken("it broke", 1, term=2, events=[3])
+    [event] = [each for each in trace_events(read(SMALL), verdict=verdict) if each.get("cat") == "verdict"]
+    assert (event["name"], event["args"]) == (
+        "it broke",
+        {"rule": "assertion", "hosts": ("1",), "term": 2, "events": (3,)},
+    )
+
+
 def test_a_small_run_is_drawn_as_it_was():
-    assert drawn(SMALL, verdict="it broke") == [
+    assert drawn(SMALL, verdict=ASSERTION.broken("it broke")) == [
         "server 0/role: follower, term 0, 0 to 1000000",
         "server 1/role: follower, term 0, 0 to 2000001",
         "server 0/life: starts, 0",
@@ -279,8 +289,8 @@ def joined(events: list[dict[str, Any]]) -> list[tuple[str, int, str, int]]:
 @pytest.mark.parametrize("name", ["small", "raft", "store"])
 def test_perfetto_reads_the_trace_as_it_is_meant(perfetto, name):
     reading = read(TRACED[name]())
-    events = trace_events(reading, verdict="it broke")
-    trace = b"".join(trace_lines(reading, verdict="it broke"))
+    events = trace_events(reading, verdict=ASSERTION.broken("it broke"))
+    trace = b"".join(trace_lines(reading, verdict=ASSERTION.broken("it broke")))
     slices, everywhere, arrows, counters, errors = perfetto(trace, SLICES, GLOBAL, ARROWS, COUNTERS, ERRORS)
     assert errors == []
     processes = {event["pid"]: event["args"]["name"] for event in events if event["name"] == "process_name"}

@@ -11,7 +11,6 @@ import pytest
 from rich.cells import cell_len
 from rich.console import Console
 
-from labrpc.code.deterministic_builtins import OrderedSet
 from labrpc.codec import Record, encode
 from labrpc.journal import (
     Annotated,
@@ -30,12 +29,13 @@ from labrpc.journal import (
     Sent,
     Stopped,
 )
+from labrpc.verdict import ASSERTION
 from tester.kv_traffic import run_traffic
 from tester.raft_cluster import RaftCluster
 from tester.run import Run
 from tester.service_cluster import ReplicatedKVCluster
 from tester.timeline.terminal import lines
-from tester.timeline.terminal_row_selection import Cited, Gap, between, near, single_out
+from tester.timeline.terminal_row_selection import Gap, between, names, near, single_out
 from tester.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row, rows_of
 from tester.timeline.terminal_svg import svg
 from tester.trace.journal_reader import read
@@ -149,7 +149,7 @@ def test_a_vote_request_that_is_sent_late_makes_no_candidate_of_a_leader_or_of_w
 def test_the_marks_that_a_timeline_has_are_explained_below_it():
     assert drawn(ELECTION)[-1].endswith("0 leads term 3")
     events = [*ELECTION, Faulted(200, "unreliable", ""), Faulted(201, "disconnect", "0")]
-    assert drawn(events, verdict="server 1 voted twice in term 3")[-1] == (
+    assert drawn(events, verdict=ASSERTION.broken("", 1, term=3))[-1] == (
         "* is about what the verdict names; x cut off; ┃ a fault of the network lasts"
     )
 
@@ -342,11 +342,9 @@ def test_a_failure_before_the_end_is_shown_where_it_is():
 
 
 def test_what_the_verdict_names_is_kept_and_marked():
-    cited = Cited.of("server 1 voted for 0 and for 2 in term 3 (§5.2: at most one vote per term) at 3.214 s")
-    assert (cited.servers, cited.terms, cited.indices) == ({"1"}, {3}, frozenset())
-    kept = near(between(rows_of(read(MANY))), most=12, cited=cited)
+    kept = near(between(rows_of(read(MANY))), most=12, verdict=ASSERTION.broken("", 1, term=3))
     assert [row.phrase for row in kept if not isinstance(row, Gap) and row.cited] == ["votes for 0, term 3"]
-    marked = [line for line in table(MANY, verdict="server 1 voted twice in term 3") if line.startswith("*")]
+    marked = [line for line in table(MANY, verdict=ASSERTION.broken("", 1, term=3)) if line.startswith("*")]
     assert len(marked) == 1
 
 
@@ -364,7 +362,7 @@ def test_what_reached_a_server_between_two_things_that_the_verdict_names_is_show
         sent(31, 11, "0", "1", "append_entries", **heartbeat),
         Delivered(32, 11),
     ]
-    verdict = "server 1 voted for 0 and for 2 in term 3"
+    verdict = ASSERTION.broken("", 1, term=3)
     marked = [line for line in table(events, verdict=verdict, width=120) if line.startswith("*")]
     told = ["1 votes for 0", "0 sends a heartbeat to 1", "2 asks 1 for a vote", "1 votes for 2, term 3, after it voted"]
     assert len(marked) == len(told)
@@ -378,23 +376,27 @@ def test_what_is_shown_does_not_depend_on_which_server_is_looked_at_first():
         ]
         rows += [Row(at, at, "1", "", ROUTINE, targets=("0",), term=1, arrival=at) for at in (4, 8)]
         rows += [Row(7, 7, "0", "", ROUTINE, targets=("1",), term=1, arrival=7)]
-        single_out(rows, Cited(OrderedSet(servers), frozenset({1}), frozenset()))  # type: ignore[arg-type]
+        single_out(rows, ASSERTION.broken("", *servers, term=1))
         return sorted(row.order for row in rows if row.weight == DETAIL)
 
     assert shown("0", "1") == shown("1", "0") == [1, 2, 4, 6, 8, 9]
 
 
 @pytest.mark.parametrize(
-    ("verdict", "servers", "indices"),
+    ("hosts", "fields", "is_named"),
     [
-        ("servers 1 and 6 both lead term 2", {"1", "6"}, set()),
-        ("server 0 applied 12 at index 1, where server 2 had applied 11", {"0", "2"}, {1}),
-        ("the history is not linearizable", set(), set()),
+        (["2.1"], {"term": 3}, True),
+        (["2.0"], {"index": 5}, True),
+        (["2"], {"term": 3}, False),
+        (["2.1"], {"term": 4}, False),
+        (["2.1"], {"term": 3, "index": 7}, False),
+        (["2.1"], {}, False),
+        ([], {"events": [9]}, True),
     ],
 )
-def test_what_a_verdict_names(verdict, servers, indices):
-    cited = Cited.of(verdict)
-    assert (cited.servers, cited.indices) == (servers, indices)
+def test_a_row_is_named_by_the_verdicts_fields_and_not_by_its_words(hosts, fields, is_named):
+    row = Row(9, 9, "2.1", "", DETAIL, targets=("2.0",), term=3, span=(4, 6))
+    assert names(ASSERTION.broken("server 2.1 in term 3 at index 5", *hosts, **fields), row) is is_named
 
 
 @pytest.mark.slow
@@ -463,7 +465,7 @@ def test_a_single_row_between_two_that_matter_is_shown():
 
 
 def test_a_picture_has_each_text_at_its_place_and_loads_nothing():
-    picture = svg(lines(read(ELECTION), width=80, verdict="server 0 in term 3"), width=80, title="a < b")
+    picture = svg(lines(read(ELECTION), width=80, verdict=ASSERTION.broken("", 0, term=3)), width=80, title="a < b")
     root = ElementTree.fromstring(picture)
     texts = {text.text: float(text.get("x") or 0) for text in root.iter("{http://www.w3.org/2000/svg}text")}
     column = drawn(ELECTION)[0].index("what happens")
