@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -19,19 +19,19 @@ from tester.grade.current_score import score
 from tester.grade.github_report import GitHubReport
 from tester.grade.grades_database import Store
 from tester.grade.job_plan import check_runs, jobs_of
-from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Submission
+from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal
 from tester.grade.progress import GradingProgress, announce
 from tester.grade.read_submissions import take_folder
 from tester.grade.run_jobs import do_jobs
 from tester.grade.scores import SubmissionScore, TestScore, shown
 from tester.grade.seeds import PublicSeeds, read_seeds
 from tester.grade.worker import replay_command
-from tester.grade.worker_pool import Limits, LocalPool
+from tester.grade.worker_pool import Limits, LocalPool, Pool
 from tester.parts import PARTS
 from tester.run import reference_root
 from tester.waiting.run_times import RUN_TIMES, RunTimes
 
-__all__ = ["check"]
+__all__ = ["check", "do_with_progress", "warn"]
 
 _RUNS = 20
 
@@ -73,23 +73,21 @@ def check(
     workers = workers or worker_count()
     why_not = grading_options.why_not_sandboxed()
     if why_not:
-        err.print(
-            Text(f"your code runs without the sandbox that the grading uses: {why_not}", style="yellow"), soft_wrap=True
-        )
-    for note in submission.notes:
-        err.print(Text(f"note: {note}", style="yellow"), soft_wrap=True)
+        warn(err, f"your code runs without the sandbox that the grading uses: {why_not}")
+    warn(err, *(f"note: {note}" for note in submission.notes))
     with TemporaryDirectory(prefix="raftlab-check-") as temporary, Store(Path(temporary)) as store, stops_on_sigterm():
         suite = grading_options.suite_digest()
         plan = jobs_of(course, [submission], source)
         store.begin([submission], plan, parts=course.parts, suite=suite, seeds=source.fingerprint)
-        missing = store.missing()
+        missing, names = store.missing(), {submission.digest: [submission.name]}
         times = RunTimes(RUN_TIMES, "graded", workers, folder)
         announce(err, missing, workers, times)
         is_stopped = False
         with LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=wall_limit_s)) as pool:
             for part in course.parts:
                 try:
-                    _do(err, store, pool, course, submission, [job for job in missing if job.part == part], times)
+                    jobs = [job for job in missing if job.part == part]
+                    do_with_progress(err, store, pool, course, names, jobs, times)
                     _show_part(out, score(submission, store, course), part, folder)
                 except KeyboardInterrupt:
                     _show_part(out, score(submission, store, course), part, folder)
@@ -104,16 +102,22 @@ def check(
     return 0 if all(test.points == test.of for test in found.tests) else 1
 
 
-def _do(
+def warn(err: Console, *texts: str) -> None:
+    """Prints each text as a warning."""
+    for text in texts:
+        err.print(Text(text, style="yellow"), soft_wrap=True)
+
+
+def do_with_progress(
     err: Console,
     store: Store,
-    pool: LocalPool,
+    pool: Pool,
     course: Course,
-    submission: Submission,
+    names: Mapping[str, list[str]],
     jobs: Sequence[Job],
     times: RunTimes,
 ) -> None:
-    names = {submission.digest: [submission.name]}
+    """Does `jobs`, shows their progress, and keeps their times. `names` maps digests to the names of submissions."""
     try:
         with GradingProgress(err, names, jobs, workers=pool.size, times=times) as progress:
             do_jobs(

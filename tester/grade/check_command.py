@@ -8,10 +8,14 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-__all__ = ["ALL_RUNS", "PARTS", "names", "register"]
+__all__ = ["ALL_RUNS", "PARTS", "WALL_LIMIT", "WORKERS", "names", "register"]
 
 PARTS = typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in course.toml, or 2A to 4B")
 ALL_RUNS = typer.Option("--all-runs", help="Go on when the points of a test are certain, to see how often it passes.")
+WALL_LIMIT = typer.Option(min=1, help="The most seconds of real time for a run.")
+WORKERS = typer.Option(
+    "--workers", "-n", min=1, help="How many runs at the same time.", show_default="one per CPU, as memory allows"
+)
 
 
 def register(app: typer.Typer) -> None:
@@ -43,17 +47,8 @@ def check_command(
             help="The course's rules.", show_default="course.toml beside the lab; without it, every run must pass"
         ),
     ] = None,
-    workers: Annotated[
-        int | None,
-        typer.Option(
-            "--workers",
-            "-n",
-            min=1,
-            help="How many runs at the same time.",
-            show_default="one per CPU, as memory allows",
-        ),
-    ] = None,
-    wall_limit: Annotated[float, typer.Option(min=1, help="The most seconds of real time for a run.")] = 600.0,
+    workers: Annotated[int | None, WORKERS] = None,
+    wall_limit: Annotated[float, WALL_LIMIT] = 600.0,
     all_runs: Annotated[bool, ALL_RUNS] = False,
     github: Annotated[bool, typer.Option("--github", help="Also report the points to GitHub Actions.")] = False,
 ) -> None:

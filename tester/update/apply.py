@@ -17,7 +17,7 @@ from tester.update.changes import BESIDE, Changes, Release
 from tester.update.marker import MARKER, Marker, marker_of
 from tester.update.student_tree import StudentTree
 
-__all__ = ["KEPT", "apply", "kept_folder", "new_marker"]
+__all__ = ["KEPT", "apply", "kept_folder", "new_marker", "remove"]
 
 KEPT = "kept-edits"
 """The folder in a tree for files that a student edited and an update replaced."""
@@ -46,7 +46,7 @@ def apply(tree: StudentTree, release: Release, changes: Changes) -> None:
         for file in changes.kept_aside:
             _keep(tree.folder / kept_folder(release) / file, tree.files[file])
         for file in changes.removed:
-            _remove(tree.folder, file)
+            remove(tree.folder, file)
         for file in sorted(written, key=lambda file: file.startswith("tester/")):  # they say which parts are new
             (tree.folder / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.move(stage / file, tree.folder / file)
@@ -94,10 +94,10 @@ def _write(path: Path, content: bytes) -> None:
     path.write_bytes(content)
 
 
-def _remove(folder: Path, file: str) -> None:
+def remove(folder: Path, file: str) -> None:
     """Removes a file, and the folders above it that have nothing else in them but compiled Python."""
     (folder / file).unlink(missing_ok=True)
     for parent in (folder / file).parents:
-        if parent == folder or any(path.name != "__pycache__" for path in parent.iterdir()):
+        if parent == folder or not parent.is_dir() or any(path.name != "__pycache__" for path in parent.iterdir()):
             return
         shutil.rmtree(parent)

@@ -17,24 +17,26 @@ from labrpc.errors import UsageError
 from tester.attempts.interrupts import STOPPED, stops_on_sigterm
 from tester.attempts.worker_count import worker_count
 from tester.grade import grading_options
+from tester.grade.check import do_with_progress, warn
 from tester.grade.course_rules import FILE, Course, load_course
 from tester.grade.download_names import Owner, owners_in
 from tester.grade.grades_database import Store
 from tester.grade.job_plan import check_runs, jobs_of
 from tester.grade.jobs_and_outcomes import Refusal, Submission
-from tester.grade.progress import GradingProgress, announce
+from tester.grade.progress import announce
 from tester.grade.read_submissions import Taken, doubtful, passed_over, take_all
-from tester.grade.run_jobs import do_jobs, needed_jobs
+from tester.grade.run_jobs import needed_jobs
 from tester.grade.scores import SubmissionScore, shown
 from tester.grade.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
 from tester.grade.submission_names import safe_name
 from tester.grade.worker_pool import Limits, LocalPool, Pool
 from tester.instructor.grading import lateness
 from tester.instructor.grading.classroom50_names import all_new
-from tester.instructor.grading.safe_text import plain, some
+from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_failures import kinds
 from tester.instructor.grading.students_in_list import read_names
 from tester.instructor.grading.write_results import check_place, write
+from tester.text import some
 from tester.waiting.run_times import RUN_TIMES, RunTimes
 
 __all__ = ["Request", "grade", "table_of"]
@@ -82,9 +84,9 @@ def grade(out: Console, err: Console, request: Request) -> int:
     course = load_course(request.course, parts=request.parts, runs=runs)
     course = course.with_all_runs() if request.all_runs else course
     check_runs(course, seeds)
-    _warn(err, *course.unused)
+    warn(err, *course.unused)
     if request.course is None and Path(FILE).is_file():
-        _warn(err, f"{FILE} in this folder is not used; to grade by its rules, add --course {FILE}")
+        warn(err, f"{FILE} in this folder is not used; to grade by its rules, add --course {FILE}")
     if request.submitted is not None and request.late_by_commit:
         raise UsageError("--submitted and --late-by-commit both say how late a submission is; use only one of them")
     why_not = "" if request.scheduler else _why_not_sandboxed(err, request.allow_unsandboxed)
@@ -119,11 +121,6 @@ def grade(out: Console, err: Console, request: Request) -> int:
         return _show(out, err, store, whole, request, refusals) or (_UNFINISHED if has_namesakes else 0)
 
 
-def _warn(err: Console, *texts: str) -> None:
-    for text in texts:
-        err.print(Text(text, style="yellow"), soft_wrap=True)
-
-
 def _seeds(err: Console, request: Request) -> Seeds:
     given = [each for each in (request.seeds, request.hidden_seed, request.hidden_seed_file) if each is not None]
     if len(given) != 1:
@@ -136,7 +133,7 @@ def _seeds(err: Console, request: Request) -> Seeds:
     if request.hidden_seed_file is not None:
         return read_secret(request.hidden_seed_file)
     text = "everybody on this machine can see --hidden-seed (ps), and it stays in your shell's history; safer: "
-    _warn(err, f"{text}--hidden-seed-file FILE")
+    warn(err, f"{text}--hidden-seed-file FILE")
     return HiddenSeeds((request.hidden_seed or "").encode("utf-8", "surrogateescape"))
 
 
@@ -153,7 +150,7 @@ def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
             "--allow-unsandboxed that they run with your user's rights"
         )
     if why_not:
-        _warn(err, f"not sandboxed: {why_not}")
+        warn(err, f"not sandboxed: {why_not}")
     else:
         err.print(Text(f"sandbox: {grading_options.sandbox()}"), soft_wrap=True)
     return why_not
@@ -167,21 +164,21 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
     added = course.added_since(earlier)
     if added:
         text = f"left out, since this grading began before there were these tests: {', '.join(added)}; "
-        _warn(err, f"{text}to grade by them too, use another --out")
+        warn(err, f"{text}to grade by them too, use another --out")
     return course.without(added)
 
 
 def _taken(err: Console, store: Store, request: Request, course: Course) -> list[Taken]:
-    names = {} if request.names is None else read_names(request.names, lambda text: _warn(err, text))
+    names = {} if request.names is None else read_names(request.names, lambda text: warn(err, text))
     taken = take_all(request.submissions, names, parts=course.parts)
     earlier: list[Submission | Refusal] = [*store.submissions(), *store.refusals()]
     met = {each.result.name for each in taken} | {each.name for each in earlier if {*each.parts} & {*course.parts}}
     if unmet := [plain(student) for student in dict.fromkeys(names.values()) if safe_name(student) not in met]:
-        _warn(err, f"{request.names} names {some(unmet, _MOST_NAMES)}, but no submission has the name in their lines")
+        warn(err, f"{request.names} names {some(unmet, _MOST_NAMES)}, but no submission has the name in their lines")
     beside = passed_over(request.submissions)
     if beside:
         text = f"ignored: {', '.join(beside)}; a submission is a folder, an archive or a repository, "
-        _warn(err, f"{text}but not a hidden one, nor a grading")
+        warn(err, f"{text}but not a hidden one, nor a grading")
     strange: list[str] = []
     if request.submitted is not None:
         taken, strange = lateness.by_file(request.submitted, course, taken, earlier)
@@ -194,7 +191,7 @@ def _taken(err: Console, store: Store, request: Request, course: Course) -> list
     submissions = [each.result for each in taken if isinstance(each.result, Submission)]
     notes = [f"{plain(each.original or each.name)}: {note}" for each in submissions for note in each.notes]
     new = all_new([each.result.name for each in taken], {each.name for each in earlier})
-    _warn(err, *doubtful(taken), *new, *strange, *notes)
+    warn(err, *doubtful(taken), *new, *strange, *notes)
     return taken
 
 
@@ -231,7 +228,7 @@ def _tell_of_replaced(err: Console, store: Store, course: Course, results: Itera
         after = now.get(each.name, before)
         if parts and after != before:
             text = f"{plain(each.original or each.name)}, {', '.join(parts)}: {after} replaces {before}"
-            _warn(err, text)
+            warn(err, text)
 
 
 def _version(each: Submission | Refusal) -> str:
@@ -260,7 +257,7 @@ def _tell_of_earlier(
     if others and changed:
         text = f"{', '.join(changed)} was graded by other rules before, but the new rules now apply to all: "
         text += "use the earlier --course and --runs, or grade everybody again"
-        _warn(err, text)
+        warn(err, text)
     if parts:
         err.print(Text(f"earlier results are kept for part {', '.join(parts)}"), soft_wrap=True)
 
@@ -278,19 +275,7 @@ def _do(err: Console, store: Store, course: Course, request: Request, submission
     with _pool(request) as pool:
         times = RunTimes(RUN_TIMES, "graded" if request.scheduler is None else "graded on Dask", pool.size)
         announce(err, missing, pool.size, times)
-        try:
-            with GradingProgress(err, names, missing, workers=pool.size, times=times) as progress:
-                do_jobs(
-                    store,
-                    missing,
-                    pool,
-                    progress.outcome,
-                    progress.doubt,
-                    rules=course.tests,
-                    on_needless=progress.needless,
-                )
-        finally:
-            times.save()
+        do_with_progress(err, store, pool, course, names, missing, times)
 
 
 @contextlib.contextmanager
@@ -324,7 +309,7 @@ def _show(
     else:
         out.print(table_of(course, scores))
     for file, copy in kept.items():
-        _warn(err, f"{file} was changed by hand, and is written anew without these changes; your version is {copy}")
+        warn(err, f"{file} was changed by hand, and is written anew without these changes; your version is {copy}")
     for refusal in refusals:
         err.print(
             Text(f"refused: {plain(refusal.original or refusal.name)}: {refusal.reason}", style="red"), soft_wrap=True

@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from tester.grade.check_command import ALL_RUNS, PARTS, names
+from tester.grade.check_command import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, names
 
 __all__ = ["register"]
 
@@ -69,23 +69,14 @@ def grade_command(
         bool,
         typer.Option("--late-by-commit", help="Take lateness from the dates of last commits, which students can set."),
     ] = False,
-    workers: Annotated[
-        int | None,
-        typer.Option(
-            "--workers",
-            "-n",
-            min=1,
-            help="How many runs at the same time.",
-            show_default="one per CPU, as memory allows",
-        ),
-    ] = None,
+    workers: Annotated[int | None, WORKERS] = None,
     scheduler: Annotated[
         str | None,
         typer.Option(
             help="Run on the Dask cluster at tcp://HOST:PORT; see docs/grading-at-scale.md.", show_default=False
         ),
     ] = None,
-    wall_limit: Annotated[float, typer.Option(min=1, help="The most seconds of real time for a run.")] = 600.0,
+    wall_limit: Annotated[float, WALL_LIMIT] = 600.0,
     allow_unsandboxed: Annotated[
         bool, typer.Option("--allow-unsandboxed", help="Grade even where submissions cannot be sandboxed.")
     ] = False,

@@ -10,6 +10,7 @@ from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import UsageError
+from tester.grade.check_command import WORKERS
 from tester.grade.check_command import names as split
 
 __all__ = ["register"]
@@ -39,16 +40,7 @@ def gradescope_command(
     minutes: Annotated[
         int, typer.Option(help="Gradescope's time limit for a submission, as in its settings: 3 to 40.")
     ] = 10,
-    workers: Annotated[
-        int | None,
-        typer.Option(
-            "--workers",
-            "-n",
-            min=1,
-            help="How many runs at the same time.",
-            show_default="one per CPU, as memory allows",
-        ),
-    ] = None,
+    workers: Annotated[int | None, WORKERS] = None,
     allow_unsandboxed: Annotated[
         bool, typer.Option("--allow-unsandboxed", help="Grade even where submissions cannot be sandboxed.")
     ] = False,

@@ -17,9 +17,10 @@ from tester.grade.days_late import days_between, depends_on_zone
 from tester.grade.jobs_and_outcomes import Refusal, Submission
 from tester.grade.one_for_each_student import Taken
 from tester.instructor.grading.late_list import LateList, due_of, read_late_lists
-from tester.instructor.grading.safe_text import plain, some
+from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import Row
 from tester.instructor.grading.students_in_list import HandIns, as_taken, name_in, near
+from tester.text import some
 
 __all__ = ["by_commit", "by_file", "by_system"]
 

@@ -7,11 +7,10 @@ cell       text that a spreadsheet does not treat as a formula
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
 
 from tester.pages.markup import visible
 
-__all__ = ["cell", "is_formula", "plain", "plain_lines", "some"]
+__all__ = ["cell", "is_formula", "plain", "plain_lines"]
 
 LONGEST = 600
 """The most characters of a text that are shown; a longer one ends in …."""
@@ -24,12 +23,6 @@ def plain(text: str, longest: int = LONGEST) -> str:
     """`text` as one line of at most `longest` characters, without invisible ones."""
     line = re.sub(r"\s*[\r\n]+\s*", " ", visible(text[: 4 * longest])).strip()
     return line if len(line) <= longest and len(text) <= 4 * longest else line[: longest - 1].rstrip() + "…"
-
-
-def some(names: Sequence[str], most: int = 5) -> str:
-    """The first few names, and the number of the others."""
-    more = f" and {len(names) - most} more" if len(names) > most else ""
-    return f"{', '.join(names[:most])}{more}"
 
 
 def plain_lines(data: bytes, most: int) -> tuple[str, bool]:

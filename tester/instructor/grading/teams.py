@@ -10,9 +10,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.instructor.grading.safe_text import plain, some
+from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import Row, Table, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, HandIns, as_student, name_in
+from tester.text import some
 
 __all__ = ["with_teams"]
 

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import shutil
 import subprocess
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -21,6 +20,7 @@ from tester.instructor.release.tree_checks import check_tree
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
 from tester.run import reference_root
 from tester.text import some
+from tester.update.apply import remove
 from tester.update.marker import MARKER, digest_of, marker_in
 
 __all__ = ["check_place", "checked_tree", "write_release", "write_tree"]
@@ -113,23 +113,16 @@ def _is_changed(file: Path, digest: str) -> bool:
     return file.exists() and (not file.is_file() or digest_of(file.read_bytes()) != digest)
 
 
-def _remove(out: Path, file: str) -> None:
-    path = out / file
-    path.unlink(missing_ok=True)
-    for folder in path.parents:
-        if folder == out or not folder.is_dir() or any(folder.iterdir()):
-            return
-        folder.rmdir()
-
-
 def write_tree(tree: Tree, out: Path, earlier: Collection[str] = ()) -> None:
     """Writes the whole tree into a temporary folder, then replaces the `earlier` files: a full disk does them no harm.
 
     Raises:
         UsageError: it cannot be written.
     """
-    with _told(out):
+    try:
         _write(tree, out, earlier)
+    except OSError as error:
+        raise UsageError(f"{out} cannot be written: {error}") from None
 
 
 def _write(tree: Tree, out: Path, earlier: Collection[str]) -> None:
@@ -141,7 +134,7 @@ def _write(tree: Tree, out: Path, earlier: Collection[str]) -> None:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content)
         for file in earlier:
-            _remove(out, file)
+            remove(out, file)
         for file in tree:
             (out / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.move(Path(made) / file, out / file)
@@ -187,11 +180,3 @@ def _tell(console: Console, tree: Tree, out: Path, commit: str) -> None:
     console.print(Text("next:"))
     console.print(Text(f"  cd {out} && make setup   as a student would"), soft_wrap=True)
     console.print(Text("  make 2A                    fails, and says what to write first"), soft_wrap=True)
-
-
-@contextlib.contextmanager
-def _told(out: Path) -> Iterator[None]:
-    try:
-        yield
-    except OSError as error:
-        raise UsageError(f"{out} cannot be written: {error}") from None
