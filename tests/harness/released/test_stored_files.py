@@ -12,6 +12,7 @@ from typer.testing import CliRunner
 
 from tester.cli import app
 from tests.harness.kvraft.conftest import LocalCluster, eventually
+from tests.harness.verdicts import golden
 
 ARCHIVE = Path(__file__).with_name("release-0.1.0.tar.xz")
 
@@ -81,7 +82,7 @@ def test_failures_are_listed_and_drawn(stored, tmp_path):
 def test_a_shrunk_run_fails_as_it_did(stored, run_pytest):
     file, solution = stored / "shrunk" / "test_many_elections-2.json", stored / "hand-ins" / "ann"
     result = run_pytest("-k", "many", f"--shrunk={file}", f"--solution={solution}")
-    result.stdout.fnmatch_lines(["server 1 voted for 6 and for 3 in term 2*"])
+    golden(next(line for line in result.stdout.lines if line.startswith("server 1 ")))
 
 
 @pytest.mark.slow

@@ -12,17 +12,20 @@ from pathlib import Path
 
 import pytest
 
+from labrpc.code_rules import RUN_BUDGET, STARTS
 from labrpc.verdict import ASSERTION
+from tester.attempts.interrupts import TIME_LIMIT
 from tester.attempts.result import Result
 from tester.grade import process_usage
 from tester.grade.grades_database import Store
 from tester.grade.grading_options import graded_here
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status, Submission
 from tester.grade.read_submissions import digest_of
-from tester.grade.run_jobs import do_jobs, outcome_of
+from tester.grade.run_jobs import RUN_COMPLETED, do_jobs, outcome_of
 from tester.grade.worker_pool import Limits, LocalPool, Lost, Task, Worker
 from tester.run import Options, Run
 from tests.harness.tester.grade.a_class import ROOT
+from tests.harness.verdicts import assert_breaks, golden
 
 REFERENCE = {
     path.relative_to(ROOT).as_posix(): path.read_bytes()
@@ -96,7 +99,8 @@ def test_a_failing_run_is_explained_by_the_students_own_names(tmp_path):
         found.append((answer.verdict, answer.artefacts))
     assert found[0] == found[1], "the same bytes, wherever it was run"
     verdict, artefacts = found[0]
-    assert "KeyError" in verdict.text
+    assert verdict.facts["type"] == "KeyError"
+    assert verdict.place.startswith("raft/raft.py:")
     assert "raft/raft.py:" in verdict.text
     report = artefacts["report.txt"].decode()
     assert verdict.text in report
@@ -112,6 +116,7 @@ def test_what_cannot_be_compiled_fails_and_says_where(worker):
     answer = worker.do(task({**REFERENCE, "raft/raft.py": b"def (:\n"}))
     assert isinstance(answer, Result)
     assert not answer.fault
+    assert_breaks(answer.verdict, STARTS, is_import_error=True)
     assert "raft/raft.py:1" in answer.verdict.text
     deep = b"x = " + b"(" * 150_000 + b")" * 150_000
     answer = worker.do(task({**REFERENCE, "raft/raft.py": deep}))
@@ -192,7 +197,8 @@ def test_a_worker_lost_twice_is_the_harness_fault(tmp_path, monkeypatch):
     jobs = [Job(digest_of(REFERENCE), "2A", "test_initial_election", 0, 1)]
     (outcome,), _ = graded(tmp_path, REFERENCE, jobs, Limits())
     assert (outcome.status, outcome.attempts) == (Status.HARNESS, 2)
-    assert outcome.verdict.text == "the worker that ran it was lost: it ended: exit status 1"
+    assert outcome.verdict.breaks(RUN_COMPLETED)
+    golden(outcome.verdict.text)
 
 
 @pytest.mark.skipif(not hasattr(os, "sched_getaffinity"), reason="CPUs cannot be chosen here")
@@ -281,8 +287,8 @@ def test_a_run_that_is_far_too_slow_is_the_submissions_fault_twice_alone(tmp_pat
     outcomes, doubted = graded(tmp_path, slow, jobs, Limits(wall_s=3.0))
     assert sorted(doubted) == jobs
     assert {outcome.status for outcome in outcomes} == {Status.FAILED}, outcomes
-    assert all("more than 3 s of wall time" in outcome.verdict.text for outcome in outcomes)
-    assert "a server was at raft/raft.py:" in outcomes[0].verdict.text
+    assert all(outcome.verdict.breaks(TIME_LIMIT, RUN_BUDGET) for outcome in outcomes)
+    assert "raft/raft.py:" in outcomes[0].verdict.text
     assert [outcome.attempts for outcome in outcomes] == [2, 1], "the second run's is as the first's"
 
 
@@ -326,7 +332,8 @@ def test_a_run_that_was_kept_waiting_is_not():
     )
     assert outcome_of(job, Result(verdict=ASSERTION.broken("died"), depends=True)).status is Status.FAILED
     fault = outcome_of(job, Result(fault="Traceback …\nTypeError: no\n"), attempts=2)
-    assert (fault.status, fault.verdict.text) == (Status.HARNESS, "the harness failed: TypeError: no")
+    assert (fault.status, fault.verdict.rule) == (Status.HARNESS, RUN_COMPLETED.name)
+    golden(fault.verdict.text)
     assert fault.artefacts == {"harness.txt": b"Traceback \xe2\x80\xa6\nTypeError: no\n"}
 
 

@@ -19,6 +19,7 @@ from tester.attempts import code_fingerprint as fingerprint
 from tester.attempts.graded import graded_tests
 from tester.attempts.result import Result
 from tester.cli import app
+from tester.judge.elections import ONE_VOTE
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import Variant
 from tester.instructor.matrix import false_alarms, passed_runs_file, run_missing
@@ -264,8 +265,9 @@ def test_what_fails_is_told_with_the_command_that_replays_it(tmp_path, monkeypat
     run_in_process(monkeypatch, tmp_path)
     result = command_line("--part", "2A", "--runs", "1", "--out", "page.md")
     assert result.exit_code == 1, result.output
-    assert "odd: server " in result.output
-    assert "at most one vote per term" in result.output
+    [verdict] = (json.loads(line)["verdict"] for line in RUNS.read_text().splitlines())
+    assert verdict["rule"] == ONE_VOTE.name
+    assert f"odd: {verdict['text']}" in result.output
     assert "    tester replay test_" in result.output
     solution = result.output.split("--solution ")[1].split()[0]
     assert (Path(solution) / "raft" / "raft.py").read_text() == mistake

@@ -37,6 +37,7 @@ from tester.run import Options
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.instructor.matrix_workers import answer_with, run_in_process
+from tests.harness.verdicts import golden
 
 FOLDER = ROOT / mutants.FOLDER
 MUTANTS = sorted(FOLDER.glob("*.toml"))
@@ -172,19 +173,17 @@ def test_a_sample_of_the_mistakes_is_caught():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("mutant", "test", "verdict"),
+    ("mutant", "test"),
     [
-        ("leader-silent-at-first", "test_initial_election", "in 2 s though nothing failed"),
-        ("candidate-defies-the-leader", "test_many_elections", "from the leader of term"),
-        ("any-vote-request-resets-the-timer", "test_only_one_can_lead", "do vote requests that it must refuse reset"),
-        ("back-by-one", "test_fast_backup", "does next_index go back by one entry a rejection?"),
-        ("late-answers-counted", "test_late_acknowledgements", "IndexError"),
-        pytest.param(
-            "snapshot-installed-again", "test_snapshot_install", "must not take the state back", marks=pytest.mark.slow
-        ),
+        ("leader-silent-at-first", "test_initial_election"),
+        ("candidate-defies-the-leader", "test_many_elections"),
+        ("any-vote-request-resets-the-timer", "test_only_one_can_lead"),
+        ("back-by-one", "test_fast_backup"),
+        ("late-answers-counted", "test_late_acknowledgements"),
+        ("snapshot-installed-again", "test_snapshot_install"),
     ],
 )
-def test_a_test_sharpened_for_a_mistake_catches_it(tmp_path, mutant, test, verdict):
+def test_a_test_sharpened_for_a_mistake_catches_it(tmp_path, mutant, test):
     solution = plant_mutant(mutant, tmp_path / "solution")
     found = first(
         ((test, seed) for seed in range(1, 13)),
@@ -192,7 +191,7 @@ def test_a_test_sharpened_for_a_mistake_catches_it(tmp_path, mutant, test, verdi
         lambda each: Result.of(each).verdict,
     )
     assert found is not None
-    assert verdict in found.text
+    golden(found.text)
 
 
 @pytest.mark.slow
