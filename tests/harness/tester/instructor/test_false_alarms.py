@@ -19,13 +19,13 @@ from tester.attempts import code_fingerprint as fingerprint
 from tester.attempts.graded import graded_tests
 from tester.attempts.result import Result
 from tester.cli import app
-from tester.judge.elections import ONE_VOTE
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import Variant
 from tester.instructor.matrix import false_alarms, passed_runs_file, run_missing
 from tester.instructor.matrix.kept_results import Results, Trial
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.planned_runs import WORKER, keys_of_tests
+from tester.judge.elections import ONE_VOTE
 from tests.harness.conftest import ROOT
 from tests.harness.tester.instructor.matrix_workers import answer_with, run_in_process
 
