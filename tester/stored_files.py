@@ -53,7 +53,7 @@ def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given
         text = decoded(path.read_bytes())
         data = tomllib.loads(text) if language == "TOML" else json.loads(text)
     except OSError as error:
-        raise UsageError(f"{path} cannot be read: {error.strerror or error}") from None
+        raise UsageError(f"{path}: {error.strerror or error}") from None
     except UnicodeDecodeError:
         raise UsageError(f"{path} is not text in UTF-8; save it in that encoding") from None
     except (ValueError, RecursionError) as error:

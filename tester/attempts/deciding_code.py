@@ -30,6 +30,8 @@ LEFT_OUT = frozenset(
     {
         # Gradings, mutants and correct designs run on the virtual clock only.
         "labrpc.real",
+        # It only names modules by their earlier paths.
+        "tester.old_paths",
         # They choose which runs to make, store them, or look them up.
         "tester.attempts.code_fingerprint",
         "tester.grade.course_rules",
@@ -41,6 +43,7 @@ LEFT_OUT = frozenset(
         "tester.clues.shared_files",
         "tester.failures.later_symptoms",
         "tester.histories.history_file",
+        "tester.pages",
         "tester.porcupine.visualize",
         "tester.terminal_excerpt",
         "tester.timeline.decisions_in_words",

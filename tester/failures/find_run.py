@@ -27,10 +27,9 @@ from labrpc.host_names import host_named
 from labrpc.journal import Journal
 from tester.failures.folder import FOLDER, JOURNAL, Failure, failure_in, kept
 from tester.terminal_excerpt import clipped
+from tester.text import some
 
 __all__ = ["KeptRun", "find_run", "hosts_named", "load"]
-
-_MOST_NAMED = 5
 
 
 @dataclass(frozen=True)
@@ -149,5 +148,4 @@ def _those_kept(root: Path) -> str:
     names = [each.folder.name for each in kept(root)]
     if not names:
         return f"and no failing run is kept in {root / FOLDER}"
-    more = f" and {len(names) - _MOST_NAMED} more" if len(names) > _MOST_NAMED else ""
-    return f"and in {root / FOLDER} there are {', '.join(names[:_MOST_NAMED])}{more}"
+    return f"and in {root / FOLDER} there are {some(names)}"

@@ -93,8 +93,8 @@ def keep(
     Raises:
         OSError: it cannot be written.
     """
-    assert evidence.error is not None
-    verdict = storable(Verdict.of(evidence.error), text=str(evidence.verdict))
+    assert evidence.verdict is not None
+    verdict = storable(evidence.verdict)
     failure = Failure(
         test=evidence.test,
         seed=evidence.run.seed,

@@ -15,6 +15,7 @@ import msgspec
 
 from labrpc.verdict import Verdict
 from tester.terminal_excerpt import clipped
+from tester.text import some
 
 __all__ = ["FailedRun", "Kind", "alike", "reported", "summary", "tell_apart", "test_of", "told_apart"]
 
@@ -64,10 +65,8 @@ class Kind:
         count = len(self.runs)
         verdict = clipped(" ".join(self.runs[0].verdict.text.split()))
         yield f"{count:6} {'run: ' if count == 1 else 'runs:'} {verdict}"
-        more = count - _SEEDS_SHOWN
-        rest = f" and {more} more" if more > 0 else ""
-        seeds = ", ".join(run.seed for run in self.runs[:_SEEDS_SHOWN])
-        yield f"             seed{'s' if count > 1 else ''} {seeds}{rest}"
+        seeds = some([run.seed for run in self.runs], _SEEDS_SHOWN)
+        yield f"             seed{'s' if count > 1 else ''} {seeds}"
 
 
 def test_of(report: Any) -> str:

@@ -26,7 +26,6 @@ from msgspec.structs import replace
 from labrpc.errors import HarnessError
 from labrpc.fork_server import innermost_site
 from labrpc.socket_messages import receive, send
-from labrpc.verdict import Verdict
 from labrpc.virtual.processes import ProcessMachines
 from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt, attempt
@@ -92,14 +91,15 @@ def _judge(made: Attempt, watch: _Watch, solution: Path, *, explain: bool) -> Re
     replay = replay_command(made.test.name, run.seed)
     submission = f"{solution.resolve()}{os.sep}"  # students know their files without it
     evidence = Evidence(run, error, made.test.name, replay, most_events=_EVENTS[0], unnamed=submission)
-    sentence = str(evidence.verdict)[:_MOST_SENTENCE]
+    assert evidence.verdict is not None
+    sentence = evidence.verdict.text[:_MOST_SENTENCE]
     if result.is_over and watch.site():
         sentence += f"; half a second before that a server was at {watch.site()}"
     artefacts = {}
     if explain and run.clusters:
         symptoms = [] if result.is_over else later_symptoms(made, within_s=_SYMPTOMS_S)
         artefacts = {"report.txt": _report(evidence, symptoms), "timeline.html": _page(evidence)}
-    verdict = storable(Verdict.of(error), text=sentence, unnamed=submission)
+    verdict = storable(evidence.verdict, text=sentence, unnamed=submission)
     return replace(result, verdict=verdict, busy=watch.busy if result.is_over else None, artefacts=artefacts)
 
 

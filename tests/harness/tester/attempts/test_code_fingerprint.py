@@ -274,7 +274,7 @@ def test_graded_runs_call_only_code_that_counts(covered, tmp_path):
     sources = own_sources()
     ours = [(module, function) for module, function in called if module in sources]
     assert failed == len(broken)
-    assert {"labrpc.virtual.scheduler", "tester.judge.raft_log", "tester.failures.evidence"} <= dict(ours).keys()
+    assert {"labrpc.virtual.scheduler", "tester.judge.raft_judge", "tester.failures.evidence"} <= dict(ours).keys()
     assert [
         (module, function)
         for module, function in ours
