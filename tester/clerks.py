@@ -17,8 +17,8 @@ from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import ClerkRules
 from tester.judge.control_results import RESULT_TYPES, checked
 from tester.judge.linearizability import NotLinearizable, events_of, host_of, refutation_of
-from tester.judge.log_place import effect_time, log_place
-from tester.judge.operation_story import OperationStory
+from tester.judge.log_place import effect_time, log_index, log_place
+from tester.judge.operation_story import Answerer, OperationStory
 from tester.porcupine import (
     KvInput,
     KvOutput,
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 __all__ = ["RIGHT_RESULT", "Clerk", "Clerks", "Lock", "NotLinearizable"]
 
 RIGHT_RESULT = Rule("right-result", "A get or put ends as the operations before it require, and only when it can.")
-"""The host is the clerk, and the events are the operation's call and return.
+"""The hosts are the clerk and the servers that answered it. The events are the operation's call and return.
 
 Facts: `call`, "get" or "put"; `is_refused`, whether a put that is named ended in VERSION; `shard`, the key's;
 `sent_again_after`, the answer after which a put that ended in MAYBE was sent again; `nothing_failed`, if the run has no
@@ -219,16 +219,19 @@ class Clerks:
         """What the run's journal tells so far. Reads all of it: for error messages alone."""
         return OperationStory(read(self.coordinator.journal))
 
-    def who_answered(self, operation: Operation, story: OperationStory | None = None) -> str:
+    def who_answered(self, operation: Operation) -> str:
         """The server whose answer `operation` rests on, and why it may be wrong; "" if there is but one server."""
+        return self._answerer(operation, self.story()).told
+
+    def _answerer(self, operation: Operation, story: OperationStory) -> Answerer:
         if self._applied is None:
-            return ""
+            return Answerer()
         asked, since = operation.input, 0
         for each in self.history:
             is_put = each.input.op == "put" and each.input.key == asked.key and each.output == KvOutput("OK")
             if is_put and each.return_time is not None and each.return_time <= operation.call_time:
                 since = max(since, effect_time(each, self._applied))
-        return (story or self.story()).who_answered(operation, since=since)
+        return story.answerer(operation, since=since)
 
     def told(self, operation: Operation, why: str) -> str:
         """For an error message: the text of `blame`."""
@@ -241,18 +244,19 @@ class Clerks:
         """
         story, clerk, asked = self.story(), host_of(operation), operation.input
         clauses = [f"{host_title(clerk)}'s {_ending(operation)}, {why}"]
+        hosts = [clerk]
         if _ended_in(operation, "MAYBE"):
             cause, fields["sent_again_after"] = story.why_sent_again(operation)
             clauses.append(cause)
         else:
-            read = self._read_before(operation)
-            if who := self.who_answered(operation, story):
-                clauses.append(f"it was answered by {who}")
-            if read is not None and (who := self.who_answered(read, story)):
-                clauses.append(f"its version is from a get that was answered by {who}")
+            for each, what in (operation, "it"), (self._read_before(operation), "its version is from a get that"):
+                if each is not None and (who := self._answerer(each, story)).server:
+                    clauses.append(f"{what} was answered by {who.told}")
+                    hosts.append(who.server)
+                    fields["index"] = fields.get("index") or who.log_index
         fields.update(call=asked.op, is_refused=_ended_in(operation, "VERSION"), shard=shard_of(asked.key))
         text = "; ".join(filter(None, clauses))
-        return RIGHT_RESULT.broken(text, clerk, events=events_of([operation], story.reading), **fields)
+        return RIGHT_RESULT.broken(text, *hosts, events=events_of([operation], story.reading), **fields)
 
     def _read_before(self, put: Operation) -> Operation | None:
         """The get from which a client has the version of a refused `put`, if it read the key right before."""
@@ -276,24 +280,29 @@ class Clerks:
         found = refutation_of(kv_model(), self.history)
         if found is not None:
             story = self.story()
-            accounts = "" if self._applied is None else self._accounts(found.named, self._applied, story)
+            more, servers, index = self._accounts(found.named, story)
             is_refused = any(_ended_in(each, "VERSION") for each in found.named)
             call = None if found.culprit is None else found.culprit.input.op
-            raise found.verdict(story.reading, accounts, call=call, is_refused=is_refused).error(NotLinearizable)
+            verdict = found.verdict(story.reading, more, *servers, index=index, call=call, is_refused=is_refused)
+            raise verdict.error(NotLinearizable)
 
-    def _accounts(self, named: list[Operation], applied: AppliedLogs, story: OperationStory) -> str:
-        """For the error message: where in the log each of the operations took effect, and who answered it."""
-        text = ""
+    def _accounts(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
+        """Where in the log each operation took effect, and who answered it: words, servers, the first index."""
+        applied, text, servers, index = self._applied, "", [], None
+        if applied is None:
+            return "", [], None
         titles = [f"client {each.client_id}'s {each.input.op}" for each in named]
         for number, (operation, title) in enumerate(zip(named, titles, strict=True)):
             if titles.count(title) > 1:
                 title = f"client {operation.client_id}'s {'later' if number else 'earlier'} {operation.input.op}"
             since = min((effect_time(each, applied) for each in named if each is not operation), default=0)
-            who = story.who_answered(operation, since=since)
+            server, who, restored = story.answerer(operation, since=since)
+            servers += [server] if server else []
+            index = index or log_index(operation, applied) or restored
             clauses = [log_place(operation, applied), f"was answered by {who}" if who else ""]
             if any(clauses):
                 text += f"; {title} {' and '.join(clause for clause in clauses if clause)}"
-        return text
+        return text, servers, index
 
 
 def _ending(operation: Operation) -> str:

@@ -7,6 +7,7 @@ from typing import Any, ClassVar
 
 from labrpc.errors import UsageError
 from labrpc.journal import Booted, Saving
+from labrpc.verdict import Verdict, callers_place
 from tester.clerks import Clerk, Clerks
 from tester.cluster import Cluster
 from tester.judge.graded_rules import RIGHT_COUNT, SUBMIT_SUCCEEDS
@@ -126,8 +127,7 @@ class RSMCluster(_ServiceCluster):
         """
         if not done <= value <= done + self.unsure:
             unsure = f" and {self.unsure} whose leader lost its place" if self.unsure else ""
-            cause = unrestored(self.records())
-            raise RIGHT_COUNT.failed(f"the counter is {value} after {done} increments{unsure}{cause and f': {cause}'}")
+            raise _miscounted(f"the counter is {value} after {done} increments{unsure}", unrestored(self.records()))
 
     def wait_for_counter(self, done: int, servers: int) -> None:
         """Waits until `servers` replicas have the same counter, with a value that `done` increments can have made.
@@ -147,9 +147,7 @@ class RSMCluster(_ServiceCluster):
             if self.now >= deadline:
                 records = self.records()
                 cause = unrestored(records) or difference(records)
-                raise RIGHT_COUNT.failed(
-                    f"{servers} counters should show {done} increments; they show {values}{cause and f': {cause}'}"
-                )
+                raise _miscounted(f"{servers} counters should show {done} increments; they show {values}", cause)
             if nudge <= self.now < deadline - 0.5:  # `difference` needs replicas that have done all there is
                 self.submit("null")
                 nudge = self.now + 0.5
@@ -160,6 +158,11 @@ class RSMCluster(_ServiceCluster):
         answers = {index: self.server(index).ask("record") for index in range(self.n) if self.is_reachable(index)}
         records = {index: ReplicaRecord.read(answer, self.now) for index, answer in answers.items()}
         return {index: record for index, record in records.items() if record is not None}
+
+
+def _miscounted(text: str, cause: Verdict | None) -> AssertionError:
+    hosts, index, more = ((), None, "") if cause is None else (cause.hosts, cause.index, f": {cause}")
+    return RIGHT_COUNT.broken(text + more, *hosts, index=index, place=callers_place()).error()
 
 
 class WithClerks:

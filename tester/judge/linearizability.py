@@ -37,13 +37,14 @@ class Refutation(NamedTuple):
     named: list[Operation]
     culprit: Operation | None
 
-    def verdict(self, reading: Reading, more: str = "", **facts: Any) -> Verdict:
-        """The verdict on the run that `reading` is of. Its text ends with `more`."""
+    def verdict(self, reading: Reading, more: str = "", *servers: str, **facts: Any) -> Verdict:
+        """The verdict on the run that `reading` is of. Its text ends with `more`, which names `servers`."""
         named = sorted(self.named, key=lambda each: each is not self.culprit)
         if self.culprit is not None:
             facts.update(called_ns=self.culprit.call_time, returned_ns=self.culprit.return_time)
         text = f"the history is not linearizable: {self.why}{more}"
-        return LINEARIZABLE.broken(text, *dict.fromkeys(map(host_of, named)), events=events_of(named, reading), **facts)
+        hosts = dict.fromkeys((*map(host_of, named), *servers))
+        return LINEARIZABLE.broken(text, *hosts, events=events_of(named, reading), **facts)
 
 
 def refutation_of(model: Model, history: Sequence[Operation]) -> Refutation | None:

@@ -14,7 +14,7 @@ from labrpc.codec import Record
 from tester.judge.applied_commands import AppliedLogs
 from tester.porcupine import Operation
 
-__all__ = ["effect_time", "log_place"]
+__all__ = ["effect_time", "log_index", "log_place"]
 
 
 def log_place(operation: Operation, applied: AppliedLogs) -> str:
@@ -25,11 +25,17 @@ def log_place(operation: Operation, applied: AppliedLogs) -> str:
     return "" if indices is None else "is no entry of the log"
 
 
+def log_index(operation: Operation, applied: AppliedLogs) -> int | None:
+    """The index at which `operation` took effect; None if that is not known."""
+    indices = _indices(operation, applied) or []
+    return indices[0] if len(indices) == 1 else None
+
+
 def effect_time(operation: Operation, applied: AppliedLogs) -> int:
     """The earliest moment, in ns, at which `operation` is known to have taken effect; its call if nothing is known."""
-    indices = _indices(operation, applied)
-    if indices and len(indices) == 1:
-        return applied.moments[indices[0]]
+    index = log_index(operation, applied)
+    if index is not None:
+        return applied.moments[index]
     return round(operation.call_time if operation.return_time is None else operation.return_time)
 
 

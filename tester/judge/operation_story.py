@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import pairwise
+from typing import NamedTuple
 
 from labrpc.host_names import host_order
 from tester.judge.clerk_rules import is_about
@@ -19,7 +20,15 @@ from tester.trace.leaders import who_led_instead
 from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import Reading
 
-__all__ = ["OperationStory"]
+__all__ = ["Answerer", "OperationStory"]
+
+
+class Answerer(NamedTuple):
+    """The server whose answer is an operation's result, `told` in words, and the `log_index` that those mention."""
+
+    server: str = ""
+    told: str = ""
+    log_index: int | None = None
 
 
 class OperationStory:
@@ -33,7 +42,11 @@ class OperationStory:
     # -------------------------------------------------------------- who answered
 
     def who_answered(self, operation: Operation, *, since: int | None = None) -> str:
-        """The server whose answer is the result of `operation`, with times in ns; "" if that is not known.
+        """The words of `answerer`."""
+        return self.answerer(operation, since=since).told
+
+    def answerer(self, operation: Operation, *, since: int | None = None) -> Answerer:
+        """The server whose answer is the result of `operation`, with times in ns; empty if that is not known.
 
         Says, too, who led if that server did not, and which snapshot it had restored last.
 
@@ -42,7 +55,7 @@ class OperationStory:
         """
         result, end = operation.output, operation.return_time
         if result is None or end is None:
-            return ""
+            return Answerer()
         told = [
             exchange.reply
             for exchange in self._sent_for(operation)
@@ -51,14 +64,14 @@ class OperationStory:
             and _tells(exchange, result, operation.input.op)
         ]
         if len({reply.source for reply in told}) != 1:
-            return ""
+            return Answerer()
         server, at = told[-1].source, told[-1].sent
-        facts = [who_led_instead(self._run, server, at), "" if since is None else self._restored(server, since, at)]
-        clause = " and ".join(fact for fact in facts if fact)
-        return f"server {server}, which {clause}" if clause else f"server {server}"
+        restored, index = ("", None) if since is None else self._restored(server, since, at)
+        clause = " and ".join(filter(None, (who_led_instead(self._run, server, at), restored)))
+        return Answerer(server, f"server {server}, which {clause}" if clause else f"server {server}", index)
 
-    def _restored(self, server: str, since: int, until: int) -> str:
-        """Which snapshot `server` restored last between two moments, and when, as a clause; "" if none."""
+    def _restored(self, server: str, since: int, until: int) -> tuple[str, int | None]:
+        """Which snapshot `server` restored last between two moments, and when, as a clause or ""; and its index."""
         following: int | None = None
         for note in reversed(list(self._run.notes(server, "boot", "snapshot", "apply"))):
             if note.at < since:
@@ -68,12 +81,12 @@ class OperationStory:
             if note.kind == "boot":
                 if note.snapshot_size > 0:
                     went_on = "" if following is None else f" and went on with index {following}"
-                    return f"had restarted from a snapshot at {seconds(note.at)}{went_on}"
+                    return f"had restarted from a snapshot at {seconds(note.at)}{went_on}", following
                 break
             if note.kind == "snapshot":
-                return f"had been given the snapshot of index {note.value} at {seconds(note.at)}"
+                return f"had been given the snapshot of index {note.value} at {seconds(note.at)}", note.value
             following = note.value
-        return ""
+        return "", None
 
     def _sent_for(self, operation: Operation) -> list[Exchange]:
         end = operation.return_time

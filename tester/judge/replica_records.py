@@ -10,6 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from labrpc.verdict import Verdict
+from tester.judge.graded_rules import RIGHT_COUNT
 from tester.text import listed
 
 __all__ = ["ReplicaRecord", "difference", "unrestored"]
@@ -74,30 +76,30 @@ def _count(value: Any) -> int:
     return value
 
 
-def unrestored(records: dict[int, ReplicaRecord]) -> str:
+def unrestored(records: dict[int, ReplicaRecord]) -> Verdict | None:
     """For an error message: a replica that began after the first command, but without a snapshot."""
     for server, record in records.items():
         if record.first > 1 and not record.restores and not record.done_before(record.first):
-            return f"server {server} has restored no snapshot, but its first command was index {record.first}"
-    return ""
+            text = f"server {server} has restored no snapshot, but its first command was index {record.first}"
+            return RIGHT_COUNT.broken(text, server, index=record.first)
+    return None
 
 
-def difference(records: dict[int, ReplicaRecord]) -> str:
+def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
     """For an error message: which replica has done more or fewer changes than another one, and since when.
 
-    All of them have had time to do every committed command. Returns "" if they have done equally many.
+    All of them have had time to do every committed command. Returns None if they have done equally many.
     """
     last = max((record.last for record in records.values()), default=0)
     for server, record in records.items():
         if record.last < last:
-            return (
-                f"server {server} has taken no command after index {record.last} out of apply_ch, others index {last}"
-            )
+            text = f"server {server} has taken no command after index {record.last} out of apply_ch"
+            return RIGHT_COUNT.broken(f"{text}, others index {last}", server, index=record.last)
     groups: dict[int, list[int]] = {}
     for server, record in records.items():
         groups.setdefault(record.done, []).append(server)
     if len(groups) < 2:
-        return ""
+        return None
     *_, (odd, *_), most = sorted(groups.values(), key=len)
     one, other = records[odd], records[most[0]]
     since = _last_change(one, other)
@@ -106,10 +108,11 @@ def difference(records: dict[int, ReplicaRecord]) -> str:
             replica, at = record.restores[since]
             more = record.done_before(since) > records[peer].done_before(since)
             had, question = ("fewer", "hold the effects of later") if more else ("more", "lack the effects of earlier")
-            return (
+            text = (
                 f"server {replica} restored a snapshot at {at:.3f} s and went on with index {since}, but server {peer} "
                 f"had done {had} inc and dec before that index: does the snapshot {question} commands?"
             )
+            return RIGHT_COUNT.broken(text, replica, peer, index=since)
 
     began = since > max(one.first, other.first)
     counts = [record.done - (record.done_before(since - 1) if began else 0) for record in (one, other)]
@@ -121,9 +124,10 @@ def difference(records: dict[int, ReplicaRecord]) -> str:
         rule = "every server does each committed command, whether a submit waits for it or not"
         if min(record.done_before(since) - record.done_before(since - 1) for record in (one, other)):
             rule = "each command is done once"
-        return f"{told}: {rule}"
+        return RIGHT_COUNT.broken(f"{told}: {rule}", odd, *most, index=since - 1)
     early = [server for server, record in records.items() if record.first == 1 and record.done_before(1)]
-    return told + (f"; server {early[0]} did some before any command came out of apply_ch" if early else "")
+    told += f"; server {early[0]} did some before any command came out of apply_ch" if early else ""
+    return RIGHT_COUNT.broken(told, odd, *most)
 
 
 def _last_change(one: ReplicaRecord, other: ReplicaRecord) -> int:

@@ -12,7 +12,7 @@ from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from labrpc.host_names import group_of
+from labrpc.host_names import group_of, is_clerk
 from labrpc.verdict import Verdict
 from tester.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row
 
@@ -108,7 +108,7 @@ def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
     named = [row for row in rows if names(verdict, row)]  # before any row is shown on account of another one
     for server in verdict.hosts:
         orders = [row.order for row in named if row.actor == server]
-        if len(orders) < 2:
+        if len(orders) < 2 or is_clerk(server):
             continue
         first, last = orders[-2:]
         between = [

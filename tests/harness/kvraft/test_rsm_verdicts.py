@@ -12,7 +12,6 @@ from tester.service_cluster import RSMCluster
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 
-EVERY = "every server does each committed command, whether a submit waits for it or not"
 PARTITION = "test_rsm_leader_partition"
 
 
@@ -54,47 +53,38 @@ def record(
 
 
 @pytest.mark.parametrize(
-    ("records", "told"),
+    ("records", "odd", "index"),
     [
-        ([[0, 1, 2], [0, 1, 2]], ""),
-        ([[0, 3, 3, 8], [0, 3, 3, 8]], ""),  # several requests in one command
-        ([[0, 0, 3, 8], [0, 3, 3, 8]], ""),  # it takes a command before it has done the last one
-        (
-            [[0, 1, 2, 3], [0, 1, 1, 2], [0, 1, 2, 3]],
-            f"from index 2 on, server 1 has done fewer inc and dec (1) than servers 0 and 2 (2): {EVERY}",
-        ),
-        (
-            [[0, 1, 3, 4], [0, 1, 2, 3], [0, 1, 2, 3]],
-            "from index 2 on, server 0 has done more inc and dec (3) than servers 1 and 2 (2): "
-            "each command is done once",
-        ),
-        ([[0, 1, 2, 3], [0, 1]], "server 1 has taken no command after index 1 out of apply_ch, others index 3"),
+        ([[0, 1, 2], [0, 1, 2]], None, None),
+        ([[0, 3, 3, 8], [0, 3, 3, 8]], None, None),  # several requests in one command
+        ([[0, 0, 3, 8], [0, 3, 3, 8]], None, None),  # it takes a command before it has done the last one
+        ([[0, 1, 2, 3], [0, 1, 1, 2], [0, 1, 2, 3]], 1, 2),
+        ([[0, 1, 3, 4], [0, 1, 2, 3], [0, 1, 2, 3]], 0, 2),
+        ([[0, 1, 2, 3], [0, 1]], 1, 1),
     ],
     ids=["equal", "batches", "ahead", "not-done", "done-twice", "behind"],
 )
-def test_records_are_compared(records, told):
-    assert difference({server: record(done) for server, done in enumerate(records)}) == told
+def test_records_are_compared(records, odd, index):
+    found = difference({server: record(done) for server, done in enumerate(records)})
+    if odd is None:
+        assert found is None
+    else:
+        assert_breaks(found, RIGHT_COUNT, odd, index=index)
+        golden(found.text)
 
 
-@pytest.mark.parametrize(
-    ("restored", "had", "question"),
-    [
-        ([7, 8, 9], "fewer", "hold the effects of later"),
-        ([3, 4, 5], "more", "lack the effects of earlier"),
-    ],
-)
-def test_a_difference_that_begins_with_a_restore_is_told_so(restored, had, question):
+@pytest.mark.parametrize("restored", [[7, 8, 9], [3, 4, 5]], ids=["too-new", "too-old"])
+def test_a_difference_that_begins_with_a_restore_is_told_so(restored):
     others = record([0, 1, 2, 3, 4, 5, 6, 7])
     one = record(restored, first=6, restores={6: (1, 2.5)})
-    assert difference({0: others, 1: one, 2: others}) == (
-        f"server 1 restored a snapshot at 2.500 s and went on with index 6, but server 0 had done {had} inc and dec "
-        f"before that index: does the snapshot {question} commands?"
-    )
+    found = difference({0: others, 1: one, 2: others})
+    assert_breaks(found, RIGHT_COUNT, 1, 0, index=6)
+    golden(found.text)
 
 
 def test_a_restored_state_without_changes_is_no_missing_one():
-    assert unrestored({0: record([0, 0], first=4, restores={4: (0, 1.0)})}) == ""
-    assert unrestored({0: record([0, 0], first=4)}) != ""
+    assert unrestored({0: record([0, 0], first=4, restores={4: (0, 1.0)})}) is None
+    assert_breaks(unrestored({0: record([0, 0], first=4)}), RIGHT_COUNT, 0, index=4)
 
 
 @pytest.mark.parametrize(

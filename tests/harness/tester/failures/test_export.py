@@ -24,6 +24,7 @@ from tester import cli
 from tester.failures.export import export
 from tester.failures.export_jsonl import lines, schema
 from tester.failures.folder import FOLDER, Failure
+from tester.old_verdicts import read_old_verdict
 from tester.timeline.perfetto import trace_lines
 from tester.trace.journal_reader import read
 from tests.harness.journals import journal_of, written
@@ -250,7 +251,7 @@ def test_a_trace_is_written_beside_its_journal(tester, kept):
     code, out, err = tester("--format", "perfetto")
     path = Path(".raftlab/failures/test_x-seed-7/run.perfetto.json")
     assert (code, out, err) == (0, f"{len(SMALL)} events of test_x, seed 7: {path}; open it at ui.perfetto.dev\n", "")
-    expected = b"".join(trace_lines(read(SMALL), title="test_x, seed 7", verdict="it broke"))
+    expected = b"".join(trace_lines(read(SMALL), title="test_x, seed 7", verdict=read_old_verdict("it broke")))
     assert path.read_bytes() == expected
     assert json.loads(expected)["otherData"]["verdict"] == "it broke"
 
