@@ -48,7 +48,6 @@ def answered_from_own_state(run: FailedRun) -> Iterator[Clue]:
                 "agreement of a majority",
                 (request.arrival_orders[0], reply.order),
             )
-            return
 
 
 def refusal_forgotten(run: FailedRun) -> Iterator[Clue]:
@@ -68,7 +67,6 @@ def refusal_forgotten(run: FailedRun) -> Iterator[Clue]:
                 "(the result must be MAYBE)",
                 (earlier[0].request.order, call.end_order),
             )
-            return
 
 
 def refused_what_it_did(run: FailedRun) -> Iterator[Clue]:
@@ -89,7 +87,6 @@ def refused_what_it_did(run: FailedRun) -> Iterator[Clue]:
                     "before the submit is woken?",
                     (done[-1].order, reply.order),
                 )
-                return
 
 
 def asked_all_at_once(run: FailedRun) -> Iterator[Clue]:
@@ -104,7 +101,6 @@ def asked_all_at_once(run: FailedRun) -> Iterator[Clue]:
                     "attempt that may take effect",
                     (one.request.order, other.request.order),
                 )
-                return
 
 
 def done_at_the_same_time(run: FailedRun) -> Iterator[Clue]:
@@ -126,7 +122,6 @@ def done_at_the_same_time(run: FailedRun) -> Iterator[Clue]:
                 "step under a lock",
                 (other.told, exchange.told),
             )
-            return
 
 
 def _put(exchange: Exchange) -> str:

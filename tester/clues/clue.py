@@ -41,6 +41,7 @@ class FailedRun(RaftRun):
 
 
 Finder = Callable[[FailedRun], Iterator[Clue]]
+"""Only a finder's first clue is taken. So it yields its best one first, and need not stop after it."""
 
 
 def about(*rules: Rule) -> Callable[[Finder], Finder]:

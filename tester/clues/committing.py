@@ -29,8 +29,8 @@ def committed_too_early(run: FailedRun) -> Iterator[Clue]:
     server, index = run.host, run.index
     term = max((term for name, term in run.reigns if name == server), default=0)
     reign = run.reigns.get((server, term), [])
-    candidacies = [vote for vote in run.votes if vote.message.source == server and vote.term > term]
-    if candidacies and any(vote.granted for vote in candidacies):
+    candidacies = [vote for vote in run.votes_asked_by(server) if vote.term > term]
+    if any(vote.granted for vote in candidacies):
         yield Clue(
             f"server {server} had just been elected for term {candidacies[-1].term}, in which nobody has acknowledged "
             "an entry yet: votes are no copies",
@@ -66,7 +66,6 @@ def committed_too_early(run: FailedRun) -> Iterator[Clue]:
 
 def majority_without_effect(run: FailedRun) -> Iterator[Clue]:
     """A leader that does not commit an entry of its term, though a majority has acknowledged it."""
-    majority = len(run.servers) // 2 + 1
     for (leader, term), reign in run.reigns.items():
         had: dict[str, int] = {}
         since: tuple[int, int, int] | None = None
@@ -79,7 +78,7 @@ def majority_without_effect(run: FailedRun) -> Iterator[Clue]:
         commits = [(each.message.order, each.commit) for each in reign]
         for order, at, peer, index in answers:
             had[peer] = max(had.get(peer, 0), index)
-            held = sorted(had.values(), reverse=True)[majority - 2] if len(had) >= majority - 1 else 0
+            held = sorted(had.values(), reverse=True)[run.majority - 2] if len(had) >= run.majority - 1 else 0
             if own and held >= own and (since is None or held > since[0]):
                 since = held, at, order
                 later = [(place, commit) for place, commit in commits if place > order]
@@ -89,11 +88,10 @@ def majority_without_effect(run: FailedRun) -> Iterator[Clue]:
                     owners = ", ".join(sorted(name for name, last in had.items() if last >= held))
                     yield Clue(
                         f"leader {leader} of term {term} has had the acknowledgement of index {held} by server "
-                        f"{owners} since {seconds(at)}, with its own copy {majority} of {len(run.servers)}, and does "
-                        "not commit it",
+                        f"{owners} since {seconds(at)}, with its own copy {run.majority} of {len(run.servers)}, and "
+                        "does not commit it",
                         (order,),
                     )
-                    return
 
 
 def never_sent(run: FailedRun) -> Iterator[Clue]:
@@ -109,12 +107,11 @@ def never_sent(run: FailedRun) -> Iterator[Clue]:
                 f"that entry, though {len(later)} later messages were answered",
                 (call.order,),
             )
-            return
 
 
 def entries_nobody_started(run: FailedRun) -> Iterator[Clue]:
     """A leader that appends entries for which the test did not call `start`."""
-    if not run.is_whole:
+    if not run.reading.is_whole:
         return
     started = {(call.host, term, index) for call, index, term in run.starts}
     waiting = {call.host for call in run.reading.calls if call.name == "start" and call.end is None}
@@ -129,7 +126,6 @@ def entries_nobody_started(run: FailedRun) -> Iterator[Clue]:
                     f"{seconds(append.message.sent)}, for which no call of start had returned that index",
                     (append.message.order,),
                 )
-                return
 
 
 def knows_and_does_not_apply(run: FailedRun) -> Iterator[Clue]:
@@ -159,4 +155,3 @@ def knows_and_does_not_apply(run: FailedRun) -> Iterator[Clue]:
                 "does that go on up to the commit index?",
                 (order,),
             )
-            return

@@ -21,25 +21,22 @@ def saved_before_the_answer(run: FailedRun) -> Iterator[Clue]:
     A server that leads without having saved its vote answered nobody: there the time since its last message counts.
     """
     server = run.host
-    sent = [each for each in run.reading.messages.values() if each.source == server]
+    sent = run.sent_by(server)
     last = sent[-1]
     if last.reply_to:
         request = run.reading.messages[last.reply_to]
         if not request.arrival_orders:
             return
-        since, began, until = request.arrival_orders[0], request.arrivals[0], "its answer"
+        since, began = request.arrival_orders[0], request.arrivals[0]
     else:
-        candidacy = next(
-            (vote.message for vote in run.votes if vote.message.source == server and vote.term == run.term), last
-        )
+        candidacy = run.candidacy(server, run.term) or last
         before = [each for each in sent if each.order < candidacy.order]
-        since, began, until = (
-            (before[-1].order, before[-1].sent, "its first heartbeat") if before else (0, 0, "its first heartbeat")
-        )
+        since, began = (before[-1].order, before[-1].sent) if before else (0, 0)
     saves = [note for note in run.notes(server, "save") if note.order < last.order]
     begun = [note for note in saves if note.order > since]
     durable = {note.value for note in run.notes(server, "saved") if note.order < last.order}
     start = "the request" if last.reply_to else "its last message before that"
+    until = "its answer" if last.reply_to else "its first heartbeat"
     between = f"between {start} at {seconds(began)} and {until} at {seconds(last.sent)}"
     if not begun:
         yield Clue(f"server {server} saved nothing {between}")
@@ -54,7 +51,7 @@ def saved_before_the_answer(run: FailedRun) -> Iterator[Clue]:
 
 def _what_is_missing(run: RaftRun, server: str, saves: list[Note], begun: int) -> str:
     """Why what was saved in time does not do, as far as sizes and times tell."""
-    last = next((each for each in reversed(run.appends) if each.message.target == server and each.accepted), None)
+    last = next((each for each in reversed(run.appends_to(server)) if each.accepted), None)
     sizes = [note.state_size for note in saves]
     grown = f"the saved bytes went from {sizes[-begun - 1] if len(sizes) > begun else 0} to {sizes[-1]}"
     other = _reached_meanwhile(run, server, last)
@@ -81,8 +78,8 @@ def _reached_meanwhile(run: RaftRun, server: str, last: Append | None) -> Append
     """A message of the same leader that ends before `last`, and reached `server` between `last` and its answer."""
     if last is None or last.reply is None or not last.message.arrival_orders:
         return None
-    for each in run.appends:
-        arrived = each.message.arrival_orders if each.message.target == server and each.term == last.term else []
+    for each in run.appends_to(server):
+        arrived = each.message.arrival_orders if each.term == last.term else []
         if each.first <= each.last < last.last and any(
             last.message.arrival_orders[0] < order < last.reply.order for order in arrived
         ):
@@ -92,5 +89,5 @@ def _reached_meanwhile(run: RaftRun, server: str, last: Append | None) -> Append
 
 def _is_newest(run: RaftRun, server: str, append: Append) -> bool:
     """Whether `append` is what `server` answered last."""
-    replies = [each for each in run.reading.messages.values() if each.source == server and each.reply_to]
+    replies = [each for each in run.sent_by(server) if each.reply_to]
     return bool(replies) and append.message.number == replies[-1].reply_to

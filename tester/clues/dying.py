@@ -47,8 +47,8 @@ def before_the_death(run: FailedRun) -> Iterator[Clue]:
 def _older_commit(run: RaftRun, server: str) -> Iterator[Clue]:
     told = [
         (each.message.arrival_orders[-1], each.message.arrivals[-1], each.commit)
-        for each in run.appends
-        if each.message.target == server and each.message.arrivals and not each.is_snapshot
+        for each in run.appends_to(server)
+        if each.message.arrivals and not each.is_snapshot
     ]
     order, at, commit = max(told, default=(0, 0, 0))
     had = run.highest_applied(server, order)
@@ -61,15 +61,10 @@ def _older_commit(run: RaftRun, server: str) -> Iterator[Clue]:
 
 
 def _unusual_message(run: RaftRun, server: str) -> Iterator[Clue]:
-    arrived = [
-        (order, at, message)
-        for message in run.reading.messages.values()
-        if message.target == server and message.arrivals and message.service == RAFT
-        for order, at in zip(message.arrival_orders, message.arrivals, strict=True)
-    ]
+    arrived = [each for each in run.arrivals_at(server) if each.message.service == RAFT]
     if not arrived:
         return
-    order, at, last = max(arrived, key=lambda each: each[0])
+    order, at, last = arrived[-1]
     if run.reading.end - at > _JUST_NS:
         return
     request = run.reading.messages.get(last.reply_to, last)
@@ -90,9 +85,9 @@ def _unusual_message(run: RaftRun, server: str) -> Iterator[Clue]:
 def _snapshot(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
     if thread == INSTALL:
         return
-    for append in reversed(run.appends):
+    for append in reversed(run.appends_to(server)):
         message = append.message
-        if append.is_snapshot and message.target == server and message.arrivals:
+        if append.is_snapshot and message.arrivals:
             if run.reading.end - message.arrivals[0] < _JUST_NS:
                 yield Clue(
                     f"a snapshot of index {append.last} had reached server {server} at "

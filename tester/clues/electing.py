@@ -7,10 +7,7 @@ from collections.abc import Iterator
 
 from tester.clues.clue import Clue, FailedRun, about
 from tester.judge.election_timers import TIMER_RESET
-from tester.judge.graded_rules import (
-    QUIET_RESTART,
-    STEADY_TERM,
-)
+from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.text import listed, seconds
 from tester.trace.raft_exchanges import Vote, term_of
@@ -36,7 +33,6 @@ _OFTEN = 4
 
 def late_first_heartbeat(run: FailedRun) -> Iterator[Clue]:
     """A candidate with a majority of the votes that sends no heartbeat for a while."""
-    majority = len(run.servers) // 2 + 1
     votes: dict[tuple[str, int], dict[str, tuple[int, int]]] = defaultdict(dict)
     for vote in run.votes:
         reply = vote.reply
@@ -46,9 +42,9 @@ def late_first_heartbeat(run: FailedRun) -> Iterator[Clue]:
             votes[reply.target, vote.term].setdefault(reply.source, (reply.arrivals[0], reply.arrival_orders[0]))
     won, late = 0, []
     for (server, term), came in votes.items():
-        if len(came) < majority - 1:
+        if len(came) < run.majority - 1:
             continue
-        at, order = sorted(came.values())[majority - 2]
+        at, order = sorted(came.values())[run.majority - 2]
         life, reign = run.life_at(server, order), run.reigns.get((server, term))
         end = min(reign[0].message.sent if reign else run.reading.end, life.end if life else run.reading.end)
         won += 1
@@ -99,13 +95,10 @@ def not_asked(run: FailedRun) -> Iterator[Clue]:
 def silent_candidates(run: FailedRun) -> Iterator[Clue]:
     """Servers that save one new state after the other, and send nothing."""
     for server in run.verdict.hosts if run.facts.get("overdue") else ():
-        sent = [each for each in run.reading.messages.values() if each.source == server and not each.reply_to]
+        sent = [each for each in run.sent_by(server) if not each.reply_to]
         last = sent[-1] if sent else None
         saves = [note for note in run.notes(server, "save") if last is None or note.order > last.order]
-        heard = any(
-            each.target == server and each.arrival_orders and (last is None or each.arrival_orders[-1] > last.order)
-            for each in run.reading.messages.values()
-        )
+        heard = any(last is None or each.order > last.order for each in run.arrivals_at(server))
         if len(saves) >= _OFTEN and not heard:
             since = f"since {seconds(last.sent)}" if last else "ever"
             yield Clue(
@@ -113,31 +106,26 @@ def silent_candidates(run: FailedRun) -> Iterator[Clue]:
                 "elections, but asks nobody: do calls without an answer hold up the next ones?",
                 (saves[0].order,),
             )
-            return
 
 
 @about(TIMER_RESET)
 def heard_only_snapshots(run: FailedRun) -> Iterator[Clue]:
     """Whether a server that started an election too soon had heard of its leader through snapshots alone."""
     server, leader = run.host, run.facts.get("leader")
-    came = sorted(
-        (order, at, append.is_snapshot)
-        for append in run.appends
-        if (append.message.source, append.message.target) == (leader, server)
-        for order, at in zip(append.message.arrival_orders, append.message.arrivals, strict=True)
-    )
-    recent = [(order, is_snapshot) for order, at, is_snapshot in came if run.reading.end - at < _LATE_NS]
-    if recent and all(is_snapshot for _, is_snapshot in recent):
+    sent = {each.message.number: each for each in run.appends_to(server) if each.message.source == leader}
+    came = [each for each in run.arrivals_at(server) if each.message.number in sent]
+    recent = [each for each in came if run.reading.end - each.at < _LATE_NS]
+    if recent and all(sent[each.message.number].is_snapshot for each in recent):
         yield Clue(
             f"in the last {_LATE_NS // 1_000_000} ms server {server} had heard of leader {leader} through snapshots "
             "alone: does InstallSnapshot reset the election timer, as AppendEntries does?",
-            (recent[-1][0],),
+            (recent[-1].order,),
         )
 
 
 def refused_without_reason(run: FailedRun) -> Iterator[Clue]:
     """A server that refuses its vote, though it has given it to nobody and has no better log."""
-    if not run.is_whole:
+    if not run.reading.is_whole:
         return
     given = {(vote.message.source, vote.term) for vote in run.votes} | run.grants()
     for vote in run.votes:
@@ -147,18 +135,11 @@ def refused_without_reason(run: FailedRun) -> Iterator[Clue]:
         has_led = any(name == reply.source for name, _ in run.reigns)
         if has_led and not run.tells_starts:  # it may have entries that it has sent to nobody
             continue
-        if (reply.source, vote.term) in run.reigns or (vote.last_term, vote.last_index) < run.best_log(
-            reply.source, reply.order
-        ):
+        offered = vote.last_term, vote.last_index
+        if (reply.source, vote.term) in run.reigns or offered < run.best_log(reply.source, reply.order):
             continue
-        earlier = [
-            each
-            for each in run.votes
-            if each.granted
-            and each.reply is not None
-            and each.reply.source == reply.source
-            and each.reply.order < reply.order
-        ]
+        granted = [each for each in run.votes if each.granted and each.message.target == reply.source]
+        earlier = [each for each in granted if each.reply is not None and each.reply.order < reply.order]
         last = f"; its latest vote was for {earlier[-1].message.source} in term {earlier[-1].term}" if earlier else ""
         yield Clue(
             f"server {reply.source} refused server {vote.message.source} its vote in term {vote.term} at "
@@ -166,7 +147,6 @@ def refused_without_reason(run: FailedRun) -> Iterator[Clue]:
             f"that of {vote.message.source}{last}",
             (reply.order,),
         )
-        return
 
 
 def stood_together(run: FailedRun) -> Iterator[Clue]:
@@ -192,17 +172,14 @@ def stood_together(run: FailedRun) -> Iterator[Clue]:
 
 def gave_up_leading(run: FailedRun) -> Iterator[Clue]:
     """A leader that stops leading, though a majority answers it and it has heard of no newer term."""
-    newer: dict[str, list[tuple[int, int]]] = defaultdict(list)
-    for message in run.reading.messages.values():
-        newer[message.target] += [(at, term_of(message)) for at in message.arrivals]
+    arrivals = {server: run.arrivals_at(server) for server in {server for server, _ in run.reigns}}
     ended = []
     for (server, term), reign in run.reigns.items():
         last = reign[-1].message
         life = run.life_at(server, last.order)
-        heard = min(
-            (at for at, other in newer[server] if other > term and at > reign[0].message.sent), default=run.reading.end
-        )
-        candidacies = [vote.message.sent for vote in run.votes if vote.message.source == server and vote.term > term]
+        newer = (at for _, at, message in arrivals[server] if at > reign[0].message.sent and term_of(message) > term)
+        heard = min(newer, default=run.reading.end)
+        candidacies = [vote.message.sent for vote in run.votes_asked_by(server) if vote.term > term]
         end = min([heard, life.end if life else last.sent, *(candidacies[:1])])
         answers = {
             each.message.target
@@ -227,15 +204,9 @@ def silent_after_a_restart(run: FailedRun) -> Iterator[Clue]:
     for life in run.lives:
         if life.incarnation == 1:
             continue
-        candidacy = next(
-            (
-                vote.message
-                for vote in run.votes
-                if vote.message.source == life.server and vote.message.order > life.order
-            ),
-            None,
-        )
-        wrote = [each.message for each in run.appends if each.message.target == life.server]
+        asked = [vote.message for vote in run.votes_asked_by(life.server)]
+        candidacy = next((each for each in asked if each.order > life.order), None)
+        wrote = [each.message for each in run.appends_to(life.server)]
         before = [each for each in wrote if each.order < life.order]
         first = next((each for each in wrote if each.order > life.order), None)
         if candidacy is not None and before and (first is None or first.order > candidacy.order):
@@ -245,7 +216,6 @@ def silent_after_a_restart(run: FailedRun) -> Iterator[Clue]:
                 f"{seconds(before[-1].sent)}: heartbeats go on at the same pace, whether they are answered or not",
                 (before[-1].order, candidacy.order),
             )
-            return
 
 
 def pause_between_heartbeats(run: FailedRun) -> Iterator[Clue]:
@@ -271,4 +241,3 @@ def pause_between_heartbeats(run: FailedRun) -> Iterator[Clue]:
             f"server {server} started an election at {seconds(at)} because leader {leader} was silent: {since}{rest}",
             (vote.message.order,),
         )
-        return

@@ -10,18 +10,13 @@ from tester.text import seconds, short_repr
 from tester.trace.raft_exchanges import Append, Vote, exchange_of, term_of
 from tester.trace.run_elements import Message
 
-__all__ = [
-    "command_moved",
-    "fell_back_to_an_old_term",
-    "snapshot_out_of_order",
-]
+__all__ = ["command_moved", "fell_back_to_an_old_term", "snapshot_out_of_order"]
 
 
 def fell_back_to_an_old_term(run: FailedRun) -> Iterator[Clue]:
     """A server that answers with an older term than it had."""
     highest: dict[str, int] = {}
     requests = run.reading.messages
-    told = set()
     for message in requests.values():
         server = message.source
         term = term_of(message)
@@ -29,10 +24,9 @@ def fell_back_to_an_old_term(run: FailedRun) -> Iterator[Clue]:
             continue
         request = requests.get(message.reply_to)
         had = highest.get(server, 0)
-        if request is not None and request.arrival_orders and term < had and server not in told:
+        if request is not None and request.arrival_orders and term < had:
             before = run.term_before(server, request.arrival_orders[0])
             if before is not None and term < before[0]:
-                told.add(server)
                 was = f"server {server} was in term {before[0]} at {seconds(before[1])}, and"
                 then = f"went back to term {term} by {seconds(message.sent)}: a server's term never decreases (§5.1)"
                 if _is_refusal(exchange_of(request, message)) and term_of(request) == term:
@@ -63,15 +57,14 @@ def snapshot_out_of_order(run: FailedRun) -> Iterator[Clue]:
         )
         return
     life = run.life_at(server, run.reading.events)
-    for append in reversed(run.appends):
-        came = append.message.arrival_orders if append.is_snapshot and append.message.target == server else []
+    for append in reversed(run.appends_to(server)):
+        came = append.message.arrival_orders if append.is_snapshot else []
         if life is not None and came and came[0] > life.order and expected <= append.last < index:
             yield Clue(
                 f"the leader's snapshot of index {append.last} reached server {server} at "
                 f"{seconds(append.message.arrivals[0])}, and its service has not got it through apply_ch",
                 (append.message.arrival_orders[0],),
             )
-            return
     if index == expected + 1 or (before is not None and before.value == expected - 1):
         yield Clue(
             f"server {server} had the commands up to index {expected - 1} taken before: was index {expected} left out, "
@@ -84,8 +77,8 @@ def command_moved(run: FailedRun) -> Iterator[Clue]:
     """Whether a server applied a command at another index than the one at which the leader had sent it."""
     server, command, index = run.host, run.facts["command"], run.index
     places: dict[int, Message] = {}
-    for append in run.appends:
-        if append.message.target == server and append.message.arrivals:
+    for append in run.appends_to(server):
+        if append.message.arrivals:
             places |= {place: append.message for place, each in append.commands if short_repr(each) == command}
     if places and index not in places:
         place, message = next(iter(places.items()))

@@ -7,9 +7,7 @@ from collections.abc import Iterator
 
 from tester.clues.clue import Clue, FailedRun, about
 from tester.judge.applied_commands import SNAPSHOT_STATE
-from tester.judge.graded_rules import (
-    FEW_RPCS,
-)
+from tester.judge.graded_rules import FEW_RPCS
 from tester.text import seconds
 from tester.trace.raft_exchanges import METHODS, Append
 
@@ -25,7 +23,6 @@ __all__ = [
 ]
 
 _MOST_RESENT = 10
-_LATE_NS = 150_000_000
 _OFTEN = 5
 _LONG_NS = 1_000_000_000
 
@@ -35,14 +32,8 @@ def never_sent_to(run: FailedRun) -> Iterator[Clue]:
     for life in run.lives:
         if life.end - life.start < _LONG_NS:
             continue
-        sent = Counter(
-            each.target
-            for each in run.reading.messages.values()
-            if each.source == life.server
-            and not each.reply_to
-            and each.method in METHODS
-            and life.order <= each.order <= life.end_order
-        )
+        requests = [each for each in run.sent_by(life.server) if not each.reply_to and each.method in METHODS]
+        sent = Counter(each.target for each in requests if life.order <= each.order <= life.end_order)
         most = max(sent.values(), default=0)
         for peer in run.servers:
             if peer != life.server and not sent[peer] and most >= 10:
@@ -86,7 +77,6 @@ def snapshot_sent_again(run: FailedRun) -> Iterator[Clue]:
                     f"again, though {peer} had answered the first one by {seconds(append.message.sent)}",
                     (append.message.order,),
                 )
-                return
 
 
 def two_terms_for_an_index(run: FailedRun) -> Iterator[Clue]:
@@ -102,7 +92,6 @@ def two_terms_for_an_index(run: FailedRun) -> Iterator[Clue]:
                         f"{other}, and at {seconds(append.message.sent)} that it is of term {term}",
                         (earlier.message.order, append.message.order),
                     )
-                    return
 
 
 def own_log_overwritten(run: FailedRun) -> Iterator[Clue]:
@@ -174,12 +163,10 @@ def snapshot_not_sent_again(run: FailedRun) -> Iterator[Clue]:
 
 def empty_snapshot(run: FailedRun) -> Iterator[Clue]:
     """A leader that sends a snapshot without content."""
-    told = set()
     for append in run.appends:
         leader = append.message.source
-        if append.size != 0 or leader in told:
+        if append.size != 0:
             continue
-        told.add(leader)
         life = run.life_at(leader, append.message.order)
         since = ""
         if not run.has_snapshot(leader, append.message.order):

@@ -29,11 +29,9 @@ def lock_taken_wrongly(run: FailedRun) -> Iterator[Clue]:
                 f"{name}, though the last answer that it had got was {last.error} for its {last.asked}",
                 (last.told, call.end_order),
             )
-            return
         if not last.is_put and last.value not in puts:
             held = "that the lock is free" if not last.value else f"{last.value!r}, which it had not written"
             yield Clue(f"{name}, though the last answer that it had got was {held}", (last.told, call.end_order))
-            return
         seen = [each for each in told[:-1] if not each.is_put and each.key == last.key]
         if last.is_put and seen and seen[-1].value and seen[-1].value not in puts:
             yield Clue(
@@ -41,7 +39,6 @@ def lock_taken_wrongly(run: FailedRun) -> Iterator[Clue]:
                 "mark of somebody else",
                 (seen[-1].told, call.end_order),
             )
-            return
 
 
 @about(THREADS_SURVIVE)
@@ -65,7 +62,6 @@ def freed_at_another_version(run: FailedRun) -> Iterator[Clue]:
                 f"{versions[0]}, and then at version {versions[1]}: somebody else may have the lock by then",
                 tuple(each.request.order for each in puts),
             )
-            return
 
 
 def same_name_in_two_clerks(run: FailedRun) -> Iterator[Clue]:
@@ -82,7 +78,6 @@ def same_name_in_two_clerks(run: FailedRun) -> Iterator[Clue]:
                     "the lock: how does each know its own mark?",
                     (other.request.order, each.request.order),
                 )
-                return
 
 
 def _calls(run: ClerkRun, name: str) -> Iterator[Call]:

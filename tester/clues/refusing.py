@@ -41,7 +41,6 @@ def accepted_and_refused(run: FailedRun) -> Iterator[Clue]:
                 "AppendEntries receiver 2)",
                 (before.reply.order, reply.order),
             )
-            return
 
 
 @about(APPLIED_IN_TIME)
@@ -52,19 +51,9 @@ def refused_in_a_row(run: FailedRun) -> Iterator[Clue]:
         return
     term = max((term for name, term in run.reigns if name == leader), default=0)
     reign = run.reigns.get((leader, term), [])
-    earlier = [
-        (each.term, each.last)
-        for each in run.appends
-        if each.message.source == leader and each.message.target == follower and each.accepted and not each.is_snapshot
-    ]
-    snapshot = next(
-        (
-            each
-            for each in reign
-            if each.message.target == follower and each.is_snapshot and each.accepted and each.last == index
-        ),
-        None,
-    )
+    accepted = [each for each in run.appends_to(str(follower)) if each.message.source == leader and each.accepted]
+    earlier = [(each.term, each.last) for each in accepted if not each.is_snapshot]
+    snapshot = next((each for each in accepted if each.is_snapshot and (each.term, each.last) == (term, index)), None)
     if snapshot is not None and snapshot.reply is not None:
         yield Clue(
             f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, and since "
@@ -111,18 +100,15 @@ def skipped_entries(run: FailedRun) -> Iterator[Clue]:
                     f"term{last}: an answer confirms what its own request held, and no more",
                     (jump.message.order,),
                 )
-                return
 
 
 @about(KEEPS_ACKNOWLEDGED)
 def conflict_kept(run: FailedRun) -> Iterator[Clue]:
     """Whether a follower that lacks what it has acknowledged had other entries in its place."""
     server, term = run.host, run.term
-    for append in run.appends:
+    for append in run.appends_to(server):
         reply = append.reply
-        if not append.accepted or append.is_snapshot or append.message.target != server or append.term != term:
-            continue
-        if reply is None or append.last < append.first:
+        if reply is None or not append.accepted or not append.entries or append.term != term:
             continue
         if run.has_snapshot(server, reply.order) and append.first <= run.highest_applied(server, reply.order):
             yield Clue(
@@ -130,7 +116,6 @@ def conflict_kept(run: FailedRun) -> Iterator[Clue]:
                 "which its snapshot may cover the first ones: does it take the entries after those?",
                 (reply.order,),
             )
-            return
         if run.replaced_by(append):
             yield Clue(
                 f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, where "
@@ -138,7 +123,6 @@ def conflict_kept(run: FailedRun) -> Iterator[Clue]:
                 "deleted with all that follow",
                 (reply.order,),
             )
-            return
 
 
 @about(KEEPS_ITS_LOG)
@@ -149,15 +133,8 @@ def lost_own_entries(run: FailedRun) -> Iterator[Clue]:
     if not led:
         return
     last = led[-1]
-    since = [
-        each
-        for each in run.appends
-        if each.message.target == server
-        and each.accepted
-        and each.first <= index <= max(each.last, each.first)
-        and each.message.order > last.message.order
-    ]
-    if not since:
+    since = [each for each in run.appends_to(server) if each.accepted and each.message.order > last.message.order]
+    if not any(each.first <= index <= max(each.last, each.first) for each in since):
         yield Clue(
             f"server {server} had index {index} when it led term {last.term}, until {seconds(last.message.sent)}, and "
             "no message has replaced it since: does a leader that steps down keep its log, and does a refused "

@@ -18,12 +18,10 @@ _AT_ONCE_NS = 5_000_000
 
 def forgot_what_it_had_applied(run: FailedRun) -> Iterator[Clue]:
     """A server that votes, asks for votes or refuses as if its log ended before what it has applied."""
-    told = set()
     for vote in run.votes:
         server, order = vote.message.source, vote.message.order
         had = run.highest_applied(server, order)
-        if vote.last_index < had and server not in told:
-            told.add(server)
+        if vote.last_index < had:
             yield Clue(
                 f"server {server} started an election at {seconds(vote.message.sent)} with a log that ends with "
                 f"index {vote.last_index}, though it had applied index "
@@ -34,8 +32,7 @@ def forgot_what_it_had_applied(run: FailedRun) -> Iterator[Clue]:
             continue
         voter, order = vote.reply.source, vote.reply.order
         had = run.highest_applied(voter, order)
-        if vote.last_index < had and voter not in told:
-            told.add(voter)
+        if vote.last_index < had:
             yield Clue(
                 f"server {voter} voted at {seconds(vote.reply.sent)} for server {vote.message.source}, whose log ends "
                 f"with index {vote.last_index}, though it had applied index {had} itself"
@@ -47,8 +44,7 @@ def forgot_what_it_had_applied(run: FailedRun) -> Iterator[Clue]:
         if append.is_snapshot or reply is None or append.accepted or append.reply_term != append.term:
             continue
         had = run.highest_applied(reply.source, reply.order)
-        if 0 < append.first <= had and reply.source not in told:
-            told.add(reply.source)
+        if 0 < append.first <= had:
             why = _restart(run, reply.source, reply.order, reply.sent)
             if run.has_snapshot(reply.source, reply.order):
                 why = ": does it refuse what begins in the part of the log that its snapshot has replaced?"
@@ -189,5 +185,4 @@ def applied_too_early(run: FailedRun) -> Iterator[Clue]:
                 "from?",
                 (life.order, order),
             )
-            return
         known[server] = max(known.get(server, 0), index)

@@ -8,11 +8,7 @@ from statistics import median
 
 from labrpc.codec import Record
 from tester.clues.clue import Clue, FailedRun, about
-from tester.judge.graded_rules import (
-    DISTINCT_RESULTS,
-    FAST_PUTS,
-    RIGHT_COUNT,
-)
+from tester.judge.graded_rules import DISTINCT_RESULTS, FAST_PUTS, RIGHT_COUNT
 from tester.judge.linearizability import LINEARIZABLE
 from tester.text import seconds
 from tester.trace.message_text import words
@@ -22,19 +18,21 @@ from tester.trace.run_elements import Message
 __all__ = ["mixed_get", "same_command_twice", "time_of_a_put", "version_went_back"]
 
 
+def _accepted(run: FailedRun, method: str) -> Iterator[tuple[Message, Message]]:
+    """(request, reply) of each call of `method` that was answered with OK, also if the answer was lost."""
+    for request, reply in run.answers:
+        if request.method == method and isinstance(request.body, Record) and err_of(reply.body) == "OK":
+            yield request, reply
+
+
 def version_went_back(run: FailedRun) -> Iterator[Clue]:
     """A put that succeeds on a version which the key had left behind."""
-    messages = run.reading.messages
     latest: dict[str, tuple[int, Message]] = {}
-    puts = [
-        each for each in messages.values() if each.reply_to and each.method == "KV.put" and err_of(each.body) == "OK"
-    ]
     done: set[tuple[str, str, int]] = set()
-    for reply in puts:
-        request = messages.get(reply.reply_to)
-        fields = request.body.fields if request is not None and isinstance(request.body, Record) else {}
+    for request, reply in _accepted(run, "KV.put"):
+        fields = request.body.fields
         key, value, version = fields.get("key"), fields.get("value"), fields.get("version")
-        if request is None or not isinstance(key, str) or type(version) is not int or not request.arrival_orders:
+        if not isinstance(key, str) or type(version) is not int or not request.arrival_orders:
             continue
         before = latest.get(key)
         is_new = (key, str(value), version) not in done
@@ -46,7 +44,6 @@ def version_went_back(run: FailedRun) -> Iterator[Clue]:
                 "the version of a key never goes back",
                 (before[1].order, reply.order),
             )
-            return
         if before is None or version > before[0]:
             latest[key] = version, reply
 
@@ -54,19 +51,16 @@ def version_went_back(run: FailedRun) -> Iterator[Clue]:
 @about(LINEARIZABLE)
 def mixed_get(run: FailedRun) -> Iterator[Clue]:
     """A get whose value and version belong to different puts."""
-    messages = run.reading.messages
     values: dict[tuple[str, int], str] = {}
-    gets = []
-    for reply in messages.values():
-        request = messages.get(reply.reply_to)
-        if request is None or not isinstance(request.body, Record) or not isinstance(reply.body, Record):
-            continue
-        asked, told = request.body.fields, reply.body.fields
-        if err_of(reply.body) == "OK" and request.method == "KV.put" and type(asked.get("version")) is int:
+    for request, _ in _accepted(run, "KV.put"):
+        asked = request.body.fields
+        if type(asked.get("version")) is int:
             values[str(asked.get("key")), asked["version"] + 1] = str(asked.get("value"))
-        elif err_of(reply.body) == "OK" and request.method == "KV.get" and type(told.get("version")) is int:
-            gets.append((str(asked.get("key")), str(told.get("value")), told["version"], reply))
-    for key, value, version, reply in gets:
+    for request, reply in _accepted(run, "KV.get"):
+        told = reply.body.fields
+        key, value, version = str(request.body.fields.get("key")), str(told.get("value")), told.get("version")
+        if type(version) is not int:
+            continue
         right = values.get((key, version), value)
         other = next((each for each in (version - 1, version + 1) if values.get((key, each)) == value), None)
         if right == value or other is None:
@@ -79,7 +73,6 @@ def mixed_get(run: FailedRun) -> Iterator[Clue]:
         else:
             text += "are value and version read at the same moment?"
         yield Clue(text, (reply.order,))
-        return
 
 
 @about(RIGHT_COUNT, DISTINCT_RESULTS)
@@ -100,15 +93,13 @@ def same_command_twice(run: FailedRun) -> Iterator[Clue]:
 @about(FAST_PUTS)
 def time_of_a_put(run: FailedRun) -> Iterator[Clue]:
     """Where the time of a put goes."""
-    messages = run.reading.messages
     sends: dict[str, list[int]] = defaultdict(list)
     for append in run.appends:
         if append.last >= append.first and not append.is_snapshot:
             sends[append.message.source].append(append.message.sent)
     stages = []
-    for reply in messages.values():
-        request = messages.get(reply.reply_to)
-        if request is None or reply.method != "KV.put" or err_of(reply.body) != "OK" or not request.arrivals:
+    for request, reply in _accepted(run, "KV.put"):
+        if not request.arrivals:
             continue
         leader, came, answered = reply.source, request.arrivals[0], reply.sent
         sent = next((at for at in sends[leader] if at >= came), None)

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from labrpc.host_names import host_title
 from tester.clues.clue import Clue, FailedRun
+from tester.text import seconds
 from tester.trace.run_elements import Message
 
 __all__ = ["misused_files"]
@@ -17,11 +18,8 @@ def misused_files(run: FailedRun) -> Iterator[Clue]:
     """file -> the request that began to write it, and the number of that write."""
     ended: list[object] = []
     renamed: dict[str, Message] = {}
-    for answer in run.reading.messages.values():
-        request = run.reading.messages.get(answer.reply_to)
-        if request is None:
-            continue
-        who, when = host_title(request.source), f"at {answer.sent / 1e9:.3f} s"
+    for request, answer in run.answers:
+        who, when = host_title(request.source), f"at {seconds(answer.sent)}"
         match request.method, request.body:
             case "Storage.begin_write", (str(name), *_):
                 written[name] = request, answer.body

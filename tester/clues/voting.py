@@ -8,7 +8,7 @@ from tester.clues.clue import Clue, FailedRun, about
 from tester.judge.election_timers import NEW_TIMEOUT
 from tester.judge.elections import MAJORITY, ONE_VOTE, TRUE_ROLE
 from tester.text import seconds
-from tester.trace.raft_exchanges import Vote
+from tester.trace.raft_exchanges import Vote, term_of
 from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import Message
 
@@ -19,11 +19,13 @@ _RACE_NS = 15_000_000
 
 def led_without_standing(run: FailedRun) -> Iterator[Clue]:
     """A server that sends heartbeats or entries in a term in which it asked nobody for a vote since its last start."""
-    if not run.is_whole or len(run.servers) < 2 or not run.votes:
+    if not run.reading.is_whole or len(run.servers) < 2 or not run.votes:
         return
     candidacies = {(vote.message.source, vote.term): vote.message.order for vote in run.votes}
     for (server, term), reign in run.reigns.items():
-        for append in reign[:1] + [each for each in reign[1:] if each.message.order > run.last_start(server, term)][:1]:
+        first, last = reign[0].message.order, reign[-1].message.order
+        restarts = [life.order for life in run.lives if life.server == server and first < life.order < last]
+        for append in reign[:1] + [each for each in reign if each.message.order > max(restarts, default=last)][:1]:
             order = append.message.order
             life = run.life_at(server, order)
             if life is None or candidacies.get((server, term), -1) >= life.order:
@@ -32,7 +34,7 @@ def led_without_standing(run: FailedRun) -> Iterator[Clue]:
             told = (
                 f"server {server} sent a message as the leader of term {term} at {at} and never asked for a vote in it"
             )
-            heard = run.heard_of(server, term, order)
+            heard = min((at for at, other in _terms_heard(run, server, order) if other == term), default=None)
             if life.incarnation > 1:
                 told += f" since its restart at {seconds(life.start)}: a server starts as a follower (§5.2)"
             elif heard is None:
@@ -48,7 +50,11 @@ def led_without_standing(run: FailedRun) -> Iterator[Clue]:
             else:
                 told += ": did it still lead when it made the message?"
             yield Clue(told, (order,))
-            return
+
+
+def _terms_heard(run: RaftRun, server: str, order: int) -> list[tuple[int, int]]:
+    """(time in ns, term) of the messages that reached `server` before event `order`."""
+    return [(each.at, term_of(each.message)) for each in run.arrivals_at(server) if each.order < order]
 
 
 @about(ONE_VOTE)
@@ -60,13 +66,13 @@ def between_two_votes(run: FailedRun) -> Iterator[Clue]:
         for vote in run.votes
         if vote.term == term and vote.granted and vote.reply is not None and vote.reply.source == server
     ]
-    requests = [vote.message for vote in run.votes if vote.term == term and vote.message.source == server][:1]
-    given += [(message.order, message.sent, server) for message in requests]
+    if candidacy := run.candidacy(server, term):
+        given.append((candidacy.order, candidacy.sent, server))
     if len(given) < 2:
         return
     (first, _, voted_for), *_, (last, at, candidate) = sorted(given)
     life = run.life_at(server, last)
-    before = run.newer_term(server, term, last)
+    newer = min(((at, other) for at, other in _terms_heard(run, server, last) if other > term), default=None)
     if life is not None and first < life.order:
         yield Clue(
             f"server {server} restarted at {seconds(life.start)}, between its two votes: does it save its vote, and "
@@ -79,9 +85,9 @@ def between_two_votes(run: FailedRun) -> Iterator[Clue]:
             f"{voted_for}: a candidate enters a new term first (§5.2)",
             (first, last),
         )
-    elif before is not None:
+    elif newer is not None:
         yield Clue(
-            f"server {server} had heard of term {before[0]} at {seconds(before[1])}, before it voted for {candidate} "
+            f"server {server} had heard of term {newer[1]} at {seconds(newer[0])}, before it voted for {candidate} "
             f"in term {term}: a request of an older term is refused (Fig. 2, RequestVote receiver 1)",
             (last,),
         )
@@ -90,15 +96,14 @@ def between_two_votes(run: FailedRun) -> Iterator[Clue]:
 
 
 def _heartbeats_between(run: RaftRun, server: str, term: int, first: int, last: int) -> Iterator[Clue]:
-    for append in run.appends:
+    for append in run.appends_to(server):
         arrived = [order for order in append.message.arrival_orders if first < order < last]
-        if append.message.target == server and append.term == term and arrived:
+        if append.term == term and arrived:
             yield Clue(
                 f"between its two votes, server {server} heard from {append.message.source}, the leader of term "
                 f"{term}, at {seconds(append.message.arrivals[0])}: a heartbeat does not give a vote back",
                 (arrived[0],),
             )
-            return
 
 
 @about(MAJORITY, TRUE_ROLE)
@@ -107,9 +112,7 @@ def answers_to_the_candidate(run: FailedRun) -> Iterator[Clue]:
     server, term = run.host, run.term
     if "votes" not in run.facts:
         return
-    candidacy = next(
-        (vote.message.order for vote in run.votes if (vote.message.source, vote.term) == (server, term)), None
-    )
+    candidacy = run.candidacy(server, term)
     if candidacy is None:
         led = [
             (each, reign[-1].message) for (name, each), reign in run.reigns.items() if name == server and each < term
@@ -124,7 +127,7 @@ def answers_to_the_candidate(run: FailedRun) -> Iterator[Clue]:
         return
     voters: set[str] = set()
     refusals: list[Message] = []
-    for vote, reply in _answers(run, server, candidacy):
+    for vote, reply in _answers(run, server, candidacy.order):
         at = seconds(reply.arrivals[0])
         if vote.term < term and vote.granted:
             yield Clue(
@@ -132,14 +135,12 @@ def answers_to_the_candidate(run: FailedRun) -> Iterator[Clue]:
                 f"was a candidate in term {term}: a vote counts in its own term alone",
                 (reply.arrival_orders[0],),
             )
-            return
         if vote.term == term and vote.granted and reply.source in voters:
             yield Clue(
                 f"server {reply.source} answered server {server} a second time at {at}: its vote for term {term} "
                 "counts once",
                 (reply.arrival_orders[0],),
             )
-            return
         if vote.granted:
             voters.add(reply.source)
         else:
@@ -154,37 +155,26 @@ def answers_to_the_candidate(run: FailedRun) -> Iterator[Clue]:
 
 def _answers(run: RaftRun, candidate: str, since: int) -> Iterator[tuple[Vote, Message]]:
     """The answers that reached `candidate` after event `since`, in their order."""
-    votes = {vote.message.number: vote for vote in run.votes if vote.message.source == candidate}
-    replies = [
-        each
-        for each in run.reading.messages.values()
-        if each.reply_to in votes and each.arrival_orders and each.arrival_orders[0] > since
-    ]
-    for reply in sorted(replies, key=lambda each: each.arrival_orders[0]):
-        yield votes[reply.reply_to], reply
+    votes = {vote.message.number: vote for vote in run.votes_asked_by(candidate)}
+    for order, _, reply in run.arrivals_at(candidate):
+        if reply.reply_to in votes and since < order == reply.arrival_orders[0]:
+            yield votes[reply.reply_to], reply
 
 
 @about(NEW_TIMEOUT)
 def stood_after_a_refusal(run: FailedRun) -> Iterator[Clue]:
     """Whether a refusal had reached a server just before it started another election."""
     server, term = run.host, run.term
-    candidacy = next((vote.message for vote in run.votes if (vote.message.source, vote.term) == (server, term)), None)
+    candidacy = run.candidacy(server, term)
     if candidacy is None:
         return
-    refused = [
-        (vote.reply.arrival_orders[0], vote.reply)
-        for vote in run.votes
-        if vote.message.source == server
-        and vote.reply is not None
-        and vote.reply.arrival_orders
-        and not vote.granted
-        and vote.reply.arrival_orders[0] < candidacy.order
-    ]
-    order, reply = max(refused, key=lambda each: each[0], default=(0, None))
+    replies = [vote.reply for vote in run.votes_asked_by(server) if vote.reply is not None and not vote.granted]
+    refusals = [each for each in replies if each.arrival_orders and each.arrival_orders[0] < candidacy.order]
+    reply = max(refusals, key=lambda each: each.arrival_orders[0], default=None)
     if reply is not None and candidacy.sent - reply.arrivals[0] < _RACE_NS:
         yield Clue(
             f"server {server} started an election {(candidacy.sent - reply.arrivals[0]) / 1e6:.1f} ms after the "
             f"refusal of server {reply.source} had reached it: a refusal starts no election, "
             "only the next timeout does",
-            (order,),
+            (reply.arrival_orders[0],),
         )

@@ -9,10 +9,7 @@ from itertools import pairwise
 from labrpc.code_rules import CALLS_RETURN
 from labrpc.codec import Record
 from tester.clues.clue import Clue, FailedRun, about
-from tester.judge.graded_rules import (
-    DISTINCT_RESULTS,
-    OWN_RESULT,
-)
+from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
 from tester.text import seconds
 from tester.trace.clerk_run import Exchange
 from tester.trace.message_text import words
@@ -66,7 +63,8 @@ def _contradiction(exchanges: Sequence[Exchange]) -> str:
 @about(CALLS_RETURN)
 def what_a_submit_waits_for(run: FailedRun) -> Iterator[Clue]:
     """Whether the server of a submit that hangs still leads, and what it has applied since the call."""
-    open_calls = [call for call in run.clerks.calls[run.host] if call.name == "submit" and call.end is None]
+    submits = [call for call in run.clerks.calls[run.host] if call.name == "submit"]
+    open_calls = [call for call in submits if call.end is None]
     if run.facts.get("call") != "submit" or not open_calls:
         return
     server, call = run.host, open_calls[0]
@@ -83,16 +81,8 @@ def what_a_submit_waits_for(run: FailedRun) -> Iterator[Clue]:
             (call.order,),
         )
         return
-    if run.reading.end - last > 1_000_000_000:
-        told = [
-            each
-            for each in run.reading.calls
-            if each.host == server
-            and each.name == "submit"
-            and each.end is not None
-            and each.end >= last
-            and each.start <= last
-        ]
+    if run.reading.end - last > _LONG_NS:
+        told = [each for each in submits if each.end is not None and each.start <= last <= each.end]
         some = f"; {len(told)} of {len(told) + len(open_calls)} that waited then have returned" if told else ""
         yield Clue(
             f"{began}; server {server} led term {term} only until {seconds(last)}: a submit returns when its server "
@@ -114,14 +104,8 @@ def what_a_submit_waits_for(run: FailedRun) -> Iterator[Clue]:
 def whose_result(run: FailedRun) -> Iterator[Clue]:
     """Why a submit may have got a result that is not its own: a snapshot, or marks that are not unique."""
     server = run.host
-    calls = [
-        call for call in run.reading.calls if call.host == server and call.name == "submit" and call.end is not None
-    ]
-    taken = [
-        note
-        for note in run.notes(server, "snapshot")
-        if any(abs(note.at - (call.end or 0)) < _RACE_NS for call in calls)
-    ]
+    ends = [call.end for call in run.clerks.calls[server] if call.name == "submit" and call.end is not None]
+    taken = [note for note in run.notes(server, "snapshot") if any(abs(note.at - end) < _RACE_NS for end in ends)]
     if taken and not run.facts.get("has_value"):
         yield Clue(
             f"submits at server {server} returned just as it took the leader's snapshot of index {taken[-1].value}, at "
@@ -140,7 +124,6 @@ def whose_result(run: FailedRun) -> Iterator[Clue]:
                 f"index {first} and index {index} of the log have the same {name}: {text} and {words(command)}; by "
                 "what does a submit know its own entry?"
             )
-            return
 
 
 @about(CALLS_RETURN)
@@ -165,4 +148,3 @@ def equal_results(run: FailedRun) -> Iterator[Clue]:
                     f"{seconds(other.end)}: where does the result of one wait until its submit takes it?",
                     (one.end_order, other.end_order),
                 )
-                return

@@ -10,13 +10,13 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import pairwise
-from typing import Any
+from itertools import accumulate, pairwise
+from typing import Any, NamedTuple
 
 from tester.trace.raft_exchanges import Append, Vote, exchange_of, term_of
 from tester.trace.run_elements import Call, Message, Note, Reading
 
-__all__ = ["Life", "RaftRun"]
+__all__ = ["Arrival", "Life", "RaftRun"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,21 +31,46 @@ class Life:
     end_order: int
 
 
+class Arrival(NamedTuple):
+    """`message` arrived at `at` ns, as event `order`."""
+
+    order: int
+    at: int
+    message: Message
+
+
 class RaftRun:
     """What clues are found in. Everything is in the order in which it happened."""
 
     def __init__(self, reading: Reading) -> None:
         self.reading = reading
         self.servers = reading.servers
-        self._replies: dict[int, Message] = {}
-        for each in reading.messages.values():
-            if each.reply_to:
-                self._replies.setdefault(each.reply_to, each)
+        self.majority = len(self.servers) // 2 + 1
 
-    @property
-    def is_whole(self) -> bool:
-        """Whether no events are left out."""
-        return self.reading.is_whole
+    @cached_property
+    def answers(self) -> list[tuple[Message, Message]]:
+        """(request, reply) of each reply whose request is among the events."""
+        messages = self.reading.messages
+        return [(messages[each.reply_to], each) for each in messages.values() if each.reply_to in messages]
+
+    @cached_property
+    def _replies(self) -> dict[int, Message]:
+        """The number of a request -> its first reply."""
+        return {request.number: reply for request, reply in reversed(self.answers)}
+
+    def sent_by(self, server: str) -> list[Message]:
+        """The requests and replies of `server`."""
+        return [each for each in self.reading.messages.values() if each.source == server]
+
+    def arrivals_at(self, server: str) -> list[Arrival]:
+        """What reached `server`. A message that the network duplicated arrives twice."""
+        arrivals = (
+            Arrival(order, at, message)
+            for message in self.reading.messages.values()
+            if message.target == server
+            for order, at in zip(message.arrival_orders, message.arrivals, strict=True)
+        )
+        return sorted(arrivals, key=lambda each: each.order)
 
     @cached_property
     def tells_starts(self) -> bool:
@@ -72,6 +97,18 @@ class RaftRun:
         """All RequestVote requests."""
         return [each for each in self._exchanges if isinstance(each, Vote)]
 
+    def appends_to(self, server: str) -> list[Append]:
+        """Those of `appends` that were sent to `server`."""
+        return [each for each in self.appends if each.message.target == server]
+
+    def votes_asked_by(self, server: str) -> list[Vote]:
+        """Those of `votes` that `server` sent."""
+        return [each for each in self.votes if each.message.source == server]
+
+    def candidacy(self, server: str, term: int) -> Message | None:
+        """The first request for a vote that `server` sent in `term`."""
+        return next((vote.message for vote in self.votes_asked_by(server) if vote.term == term), None)
+
     @cached_property
     def reigns(self) -> dict[tuple[str, int], list[Append]]:
         """(server, term) -> what it sent as the leader of that term."""
@@ -96,38 +133,6 @@ class RaftRun:
         """When `server` left `term`, in ns; the run's end if it did not."""
         return self._left.get((server, term), self.reading.end)
 
-    def last_start(self, server: str, term: int) -> int:
-        """The event of the last start of `server` while it sent messages as the leader of `term`."""
-        reign = self.reigns[server, term]
-        first, last = reign[0].message.order, reign[-1].message.order
-        starts = [life.order for life in self.lives if life.server == server and first < life.order < last]
-        return max(starts, default=last)
-
-    def heard_of(self, server: str, term: int, order: int) -> int | None:
-        """When a message of `term` first reached `server`, in ns, if that was before event `order`; else None."""
-        arrivals = [
-            message.arrivals[0]
-            for message in self.reading.messages.values()
-            if message.target == server
-            and message.arrival_orders
-            and message.arrival_orders[0] < order
-            and term_of(message) == term
-        ]
-        return min(arrivals, default=None)
-
-    def newer_term(self, server: str, term: int, order: int) -> tuple[int, int] | None:
-        """The first term after `term` of which a message reached `server` before event `order`: (term, time in ns)."""
-        heard = [
-            (message.arrivals[0], term_of(message))
-            for message in self.reading.messages.values()
-            if message.target == server
-            and message.arrival_orders
-            and message.arrival_orders[0] < order
-            and term_of(message) > term
-        ]
-        at, newer = min(heard, default=(0, 0))
-        return (newer, at) if newer else None
-
     def saves_before(self, life: Life) -> tuple[list[Note], set[int]]:
         """The saves that the server began in its life before `life`, and the numbers of those that were durable."""
         earlier = [each.order for each in self.lives if each.server == life.server and each.order < life.order]
@@ -138,13 +143,9 @@ class RaftRun:
 
     def term_before(self, server: str, order: int) -> tuple[int, int, int] | None:
         """The highest term of which `server` sent a message before event `order`: (term, time in ns, event)."""
-        best = None
-        for message in self.reading.messages.values():
-            if message.order >= order:
-                break
-            if message.source == server and term_of(message) > (-1 if best is None else best[0]):
-                best = term_of(message), message.sent, message.order
-        return best
+        sent = [each for each in self.sent_by(server) if each.order < order and term_of(each) >= 0]
+        best = max(sent, key=term_of, default=None)
+        return None if best is None else (term_of(best), best.sent, best.order)
 
     @cached_property
     def conversations(self) -> dict[tuple[str, str, int], list[Append]]:
@@ -156,8 +157,7 @@ class RaftRun:
 
     def grants(self) -> set[tuple[str, int]]:
         """(server, term) if it gave its vote to somebody else in that term."""
-        replies = (each for each in self.reading.messages.values() if each.reply_to)
-        votes = (exchange_of(self.reading.messages.get(reply.reply_to), reply) for reply in replies)
+        votes = (exchange_of(request, reply) for request, reply in self.answers)
         return {(vote.message.target, vote.term) for vote in votes if isinstance(vote, Vote) and vote.granted}
 
     def best_log(self, server: str, order: int) -> tuple[int, int]:
@@ -173,9 +173,7 @@ class RaftRun:
     def unanswered(self, server: str, peer: str, order: int) -> int | None:
         """When `server` sent `peer` its latest request before event `order`, in ns, if that got no answer by then."""
         requests = [
-            each
-            for each in self.reading.messages.values()
-            if each.source == server and each.target == peer and not each.reply_to and each.order < order
+            each for each in self.sent_by(server) if each.target == peer and not each.reply_to and each.order < order
         ]
         if not requests:
             return None
@@ -250,19 +248,16 @@ class RaftRun:
 
     def highest_applied(self, server: str, order: int) -> int:
         """The highest index that any incarnation of `server` had applied before event `order`."""
-        orders, highest = self._highest_applied[server]
-        place = bisect_right(orders, order)
-        return highest[place - 1] if place else 0
+        place = bisect_right(self.applied.get(server, ()), order, key=lambda note: note.order)
+        return self._highest_applied[server][place] if place else 0
 
     @cached_property
-    def _highest_applied(self) -> dict[str, tuple[list[int], list[int]]]:
-        found: dict[str, tuple[list[int], list[int]]] = {server: ([], []) for server in self.servers}
-        for server, notes in self.applied.items():
-            orders, highest = found.setdefault(server, ([], []))
-            for note in notes:
-                orders.append(note.order)
-                highest.append(max(note.value, highest[-1] if highest else 0))
-        return found
+    def _highest_applied(self) -> dict[str, list[int]]:
+        """server -> the highest index among its first 0, 1, 2, … notes in `applied`."""
+        return {
+            server: list(accumulate((note.value for note in notes), max, initial=0))
+            for server, notes in self.applied.items()
+        }
 
     @cached_property
     def _exchanges(self) -> list[Vote | Append]:
