@@ -5,7 +5,7 @@ The searches of all partitions take turns, so that an illegal partition is found
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Hashable, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from typing import TypeAlias
 
 from tester.porcupine.errors import ModelError
@@ -146,30 +146,25 @@ class HistoryCheck:
             return CheckResult.UNKNOWN
 
     def _verdict(self) -> CheckResult:
-        open_parts = []
-        late = False
-        for part in sorted(self._parts, key=lambda part: len(part.operations)):
-            part.begin()
+        for part in self._turns():
             if part.verdict is CheckResult.ILLEGAL:
                 self._illegal = part
                 return CheckResult.ILLEGAL
-            if part.verdict is CheckResult.UNKNOWN:
-                open_parts.append(part)
-            late = self._limit.is_over
-            if late:
+            if self._limit.is_over:
                 break
-        while open_parts and not late:
-            for part in open_parts:
-                part.advance()
-                if part.verdict is CheckResult.ILLEGAL:
-                    self._illegal = part
-                    return CheckResult.ILLEGAL
-                late = self._limit.is_over
-                if late:
-                    break
-            open_parts = [part for part in open_parts if part.verdict is CheckResult.UNKNOWN]
         undecided = any(part.verdict is CheckResult.UNKNOWN for part in self._parts)
         return CheckResult.UNKNOWN if undecided else CheckResult.OK
+
+    def _turns(self) -> Iterator[PartitionCheck]:
+        """Lets the partitions take turns, the shortest first, until all are decided. Yields each after its turn."""
+        parts = sorted(self._parts, key=lambda part: len(part.operations))
+        for part in parts:
+            part.begin()
+            yield part
+        while parts := [part for part in parts if part.verdict is CheckResult.UNKNOWN]:
+            for part in parts:
+                part.advance()
+                yield part
 
     def info(self) -> LinearizationInfo:
         """The evidence for the verdict. Partitions that are still undecided are searched a little further."""

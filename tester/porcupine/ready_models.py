@@ -161,9 +161,7 @@ def _validate_kv(history: Sequence[Operation]) -> None:
         if type(input) is not KvInput:
             raise misfit(index, operation, f"its input is {input!r}; the model takes a KvInput")
         if output is None:
-            if operation.return_time is None:
-                errs = None
-            else:
+            if operation.return_time is not None:
                 raise misfit(index, operation, "it returned without an output; its output must be a KvOutput")
         elif type(output) is not KvOutput:
             raise misfit(index, operation, f"its output is {output!r}; the model takes a KvOutput")
