@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 from rich.console import Console
@@ -12,6 +12,9 @@ from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.run import parse_seed
+
+if TYPE_CHECKING:
+    from tester.failures.find_run import KeptRun
 
 __all__ = ["register"]
 
@@ -41,7 +44,7 @@ def _finite(seconds: float | None) -> float | None:
     return seconds
 
 
-KeptRun = Annotated[
+RunName = Annotated[
     str | None,
     typer.Argument(
         help="A kept failure's name or folder, a test (its latest failure), or a journal (pytest --journal).",
@@ -62,13 +65,14 @@ End = Annotated[
 ]
 
 
-def _kept_run(run: str | None, seed: str | None) -> str | None:
-    """The name of the run, as `tester.failures.find_run.find_run` takes it."""
-    if seed is None:
-        return run
-    if run is None:
+def _opened(run: str | None, seed: str | None, root: Path) -> tuple[Console, Console, KeptRun]:
+    """What each command for one run begins with: stdout, stderr, and the run that the command line names."""
+    from tester.failures.find_run import find_run
+
+    if seed is not None and run is None:
         raise UsageError("--seed needs a test; name it first, as in: test_many_elections --seed 2")
-    return f"{run}-seed-{parse_seed(seed)}"
+    found = find_run(run if seed is None else f"{run}-seed-{parse_seed(seed)}", root)
+    return Console(highlight=False), Console(stderr=True, highlight=False), found
 
 
 def failures_command(root: Root = Path()) -> None:
@@ -103,7 +107,7 @@ def failures_command(root: Root = Path()) -> None:
 
 
 def timeline_command(
-    run: KeptRun = None,
+    run: RunName = None,
     seed: KeptSeed = None,
     full: Annotated[
         bool, typer.Option("--full", help="Show everything: also heartbeats, replies, saves and lost messages.")
@@ -132,22 +136,11 @@ def timeline_command(
     """
     from tester.failures.timeline_command import show_timeline
 
-    code = show_timeline(
-        Console(highlight=False),
-        Console(stderr=True, highlight=False),
-        run=_kept_run(run, seed),
-        root=root,
-        full=full,
-        start=start,
-        end=end,
-        servers=server or (),
-        html=html,
-    )
-    raise typer.Exit(code)
+    show_timeline(*_opened(run, seed, root), full=full, start=start, end=end, servers=server or (), html=html)
 
 
 def export_command(
-    run: KeptRun = None,
+    run: RunName = None,
     seed: KeptSeed = None,
     file_format: Annotated[
         str, typer.Option("--format", help="jsonl: every event; perfetto: a trace for ui.perfetto.dev.")
@@ -165,19 +158,11 @@ def export_command(
     """
     from tester.failures.export import export
 
-    code = export(
-        Console(highlight=False),
-        Console(stderr=True, highlight=False),
-        run=_kept_run(run, seed),
-        root=root,
-        file_format=file_format,
-        out=out,
-    )
-    raise typer.Exit(code)
+    export(*_opened(run, seed, root), file_format=file_format, out=out)
 
 
 def logs_command(
-    run: KeptRun = None,
+    run: RunName = None,
     seed: KeptSeed = None,
     server: Annotated[
         list[str] | None, typer.Option(help="Only this server (or clerk: c0). May be repeated.", show_default=False)
@@ -210,11 +195,8 @@ def logs_command(
     """
     from tester.failures.logs import show_logs
 
-    code = show_logs(
-        Console(highlight=False),
-        Console(stderr=True, highlight=False),
-        run=_kept_run(run, seed),
-        root=root,
+    show_logs(
+        *_opened(run, seed, root),
         servers=server or (),
         topics=topic or (),
         grep=grep,
@@ -223,4 +205,3 @@ def logs_command(
         columns=columns,
         list_topics=topics,
     )
-    raise typer.Exit(code)

@@ -196,13 +196,8 @@ class Evidence:
             _print_story(console, run, shrunk_from)
         if run.clusters:
             section(console, f"timeline: {terminal.legend(self.reading)}")
-            shown = terminal.lines(
-                self.reading,
-                width=width,
-                verdict=verdict,
-                marked=[at for clue in self.clues for at in clue.orders],
-            )
-            for row in shown:
+            marked = [at for clue in self.clues for at in clue.orders]
+            for row in terminal.lines(self.reading, width=width, verdict=verdict, marked=marked):
                 console.print(row, soft_wrap=True)
             _print_output(console, self.reading)
         return out.getvalue().rstrip() + "\n"

@@ -19,7 +19,7 @@ from rich.text import Text
 from labrpc.errors import UsageError
 from labrpc.journal import Journal
 from tester.failures import export_jsonl
-from tester.failures.find_run import KeptRun, find_run, load
+from tester.failures.find_run import KeptRun, load
 from tester.timeline import perfetto
 from tester.trace.journal_reader import read
 
@@ -29,34 +29,30 @@ FORMATS = {"jsonl": ".jsonl", "perfetto": ".perfetto.json"}
 """Format -> the suffix of its files, if no file name is given."""
 
 
-def export(
-    console: Console, progress_console: Console, *, run: str | None, root: Path, file_format: str, out: str | None
-) -> int:
-    """Writes the file, and returns the exit code, 0.
+def export(console: Console, progress_console: Console, found: KeptRun, *, file_format: str, out: str | None) -> None:
+    """Writes the file.
 
     Args:
         progress_console: for warnings, and for a progress bar if it is a terminal.
-        run, root: as for `find_run`.
         out: a path, or "-" for stdout; None: beside the journal, under the journal's name.
 
     Raises:
-        UsageError: there is no such run or format, the journal cannot be read, or the file cannot be written.
+        UsageError: there is no such format, the journal cannot be read, or the file cannot be written.
     """
     if file_format not in FORMATS:
         raise UsageError(f"no format {file_format!r}; there are {', '.join(FORMATS)}")
-    found = find_run(run, root)
     path = None if out == "-" else Path(out) if out else found.journal.with_suffix(FORMATS[file_format])
     if path is not None and path.exists() and path.samefile(found.journal):
         raise UsageError(f"{path} is the journal itself; give another file, or - for stdout")
     with closing(load(found, progress_console)) as journal:
         count = len(journal)
+        columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())
         is_shown = progress_console.is_terminal and not (path is None and sys.stdout.isatty())
-        with _progress(progress_console, is_shown) as progress:
+        with Progress(*columns, console=progress_console, transient=True, disable=not is_shown) as progress:
             _write(path, _lines(file_format, journal, found, progress))
     if path is not None:
         hint = "; open it at ui.perfetto.dev" if file_format == "perfetto" else ""
         console.print(Text(f"{count:,} events of {found.title}: {path}{hint}"), soft_wrap=True)
-    return 0
 
 
 def _lines(file_format: str, journal: Journal, run: KeptRun, progress: Progress) -> Iterable[bytes]:
@@ -79,8 +75,3 @@ def _write(path: Path | None, lines: Iterable[bytes]) -> None:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     except OSError as error:
         raise UsageError(f"cannot write {path or 'stdout'}: {error.strerror or error}") from error
-
-
-def _progress(console: Console, is_shown: bool) -> Progress:
-    columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())
-    return Progress(*columns, console=console, transient=True, disable=not is_shown)

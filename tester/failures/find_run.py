@@ -29,7 +29,7 @@ from tester.failures.folder import FOLDER, JOURNAL, Failure, failure_in, kept
 from tester.terminal_excerpt import clipped
 from tester.text import some
 
-__all__ = ["KeptRun", "find_run", "hosts_named", "load"]
+__all__ = ["KeptRun", "find_run", "hosts_named", "load", "period_ns"]
 
 
 @dataclass(frozen=True)
@@ -106,6 +106,13 @@ def hosts_named(names: Iterable[str], known: Iterable[str]) -> list[str]:
         if chosen[-1] not in hosts:
             raise UsageError(f"the run has no server {name!r}; it has {', '.join(hosts) or 'none'}")
     return chosen
+
+
+def period_ns(start: float | None, end: float | None) -> tuple[int | None, int | None]:
+    """`--from` and `--to`, which are given in seconds. Raises `UsageError` if they are in the wrong order."""
+    if start is not None and end is not None and start > end:
+        raise UsageError(f"--from {start:g} is after --to {end:g}")
+    return None if start is None else round(start * 1e9), None if end is None else round(end * 1e9)
 
 
 def load(run: KeptRun, console: Console) -> Journal:

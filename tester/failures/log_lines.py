@@ -65,7 +65,7 @@ class LogLine:
 class Survey:
     """What must be known of all lines before the first one can be shown."""
 
-    hosts: dict[str, None] = field(default_factory=dict)
+    hosts: list[str] = field(default_factory=list)
     """All hosts that were started or have lines, in the order in which they are shown."""
     speakers: set[str] = field(default_factory=set)
     """The hosts that have lines."""
@@ -88,7 +88,7 @@ class Survey:
                 survey.ends[end.annotation] = end
             survey.last = event.at
             if type(event) is Booted:
-                survey.hosts[event.host] = None
+                survey.hosts.append(event.host)
             elif type(event) in _LINE_OF:
                 line = _LINE_OF[type(event)](event)
                 survey.topics[line.topic_name] += 1
@@ -96,9 +96,7 @@ class Survey:
                 survey.widest = max(survey.widest, cell_len(line.label))
         for end in annotations.finish(survey.last):
             survey.ends[end.annotation] = end
-        for host in survey.speakers - {""}:
-            survey.hosts[host] = None
-        survey.hosts = dict.fromkeys(sorted(survey.hosts, key=host_order))
+        survey.hosts = sorted({*survey.hosts, *survey.speakers} - {""}, key=host_order)
         return survey
 
     @property

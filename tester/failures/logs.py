@@ -14,14 +14,13 @@ import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
-from pathlib import Path
+from dataclasses import replace
 
 from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import UsageError
-from tester.failures.find_run import find_run, hosts_named, load
+from tester.failures.find_run import KeptRun, hosts_named, load, period_ns
 from tester.failures.log_layout import choose_layout
 from tester.failures.log_lines import LogLine, Survey, log_lines
 from tester.terminal_excerpt import Excerpt, clipped
@@ -37,9 +36,8 @@ _HOW = (
 def show_logs(
     out: Console,
     err: Console,
+    found: KeptRun,
     *,
-    run: str | None,
-    root: Path,
     servers: Sequence[str] = (),
     topics: Sequence[str] = (),
     grep: str | None = None,
@@ -47,11 +45,10 @@ def show_logs(
     end: float | None = None,
     columns: bool = False,
     list_topics: bool = False,
-) -> int:
-    """Prints the lines that are asked for, and returns the exit code.
+) -> None:
+    """Prints the lines that are asked for.
 
     Args:
-        run, root: as for `find_run`.
         servers: hosts, as people call them; none: all.
         topics: tags of annotations, kinds of diagnoses, or `print` for printed and logged lines; none: all.
         grep: a regular expression that must match somewhere in a line's text.
@@ -60,20 +57,25 @@ def show_logs(
         list_topics: show only the topics, and how many lines each has.
 
     Raises:
-        UsageError: there is no such run, server or topic, `grep` is no regular expression, or `start` is after `end`.
+        UsageError: there is no such server or topic, `grep` is no regular expression, or `start` is after `end`.
     """
-    if start is not None and end is not None and start > end:
-        raise UsageError(f"--from {start:g} is after --to {end:g}")
+    since, until = period_ns(start, end)
     pattern = _pattern(grep)
-    found = find_run(run, root)
     with closing(load(found, err)) as journal:
         survey = Survey.of(journal)
         hosts = hosts_named(servers, survey.hosts)
         survey.check(topics)
-        chosen = _Chosen(frozenset(hosts), frozenset(topics), pattern, _ns(start), _ns(end))
         if found.headline:
             err.print(Text(found.headline, style="bold"), soft_wrap=True)
-        lines = (line for line in log_lines(journal, survey) if chosen.takes(line))
+        lines = (
+            line
+            for line in log_lines(journal, survey)
+            if (not hosts or line.host in hosts)
+            and (not topics or line.topic_name in topics)
+            and (since is None or line.end >= since)
+            and (until is None or line.at <= until)
+            and (pattern is None or pattern.search(line.text))
+        )
         try:
             if list_topics:
                 shown = _write_all(out, _topic_list(lines))
@@ -84,12 +86,11 @@ def show_logs(
                 shown = _write_all(out, (row for line in lines for row in layout.rows(line)), layout.header())
         except BrokenPipeError:  # the reader, such as `head`, has closed the pipe
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-            return 0
+            return
     if not survey.count:
         err.print(Text(f"the run has no lines; {_HOW}"), soft_wrap=not err.is_terminal)
     elif not shown:
         err.print(Text(f"none of the run's {survey.count:,} lines is of those asked for"), soft_wrap=True)
-    return 0
 
 
 def _pattern(grep: str | None) -> re.Pattern[str] | None:
@@ -97,30 +98,6 @@ def _pattern(grep: str | None) -> re.Pattern[str] | None:
         return None if grep is None else re.compile(grep)
     except re.error as error:
         raise UsageError(f"--grep {grep!r} is no regular expression: {error}") from None
-
-
-def _ns(seconds: float | None) -> int | None:
-    return None if seconds is None else round(seconds * 1e9)
-
-
-@dataclass(frozen=True, slots=True)
-class _Chosen:
-    """Which lines are asked for. An empty set or None does not restrict them."""
-
-    hosts: frozenset[str]
-    topics: frozenset[str]
-    pattern: re.Pattern[str] | None
-    start: int | None
-    end: int | None
-
-    def takes(self, line: LogLine) -> bool:
-        return (
-            (not self.hosts or line.host in self.hosts)
-            and (not self.topics or line.topic_name in self.topics)
-            and (self.start is None or line.end >= self.start)
-            and (self.end is None or line.at <= self.end)
-            and (self.pattern is None or self.pattern.search(line.text) is not None)
-        )
 
 
 def _topic_list(lines: Iterable[LogLine]) -> Iterator[str]:

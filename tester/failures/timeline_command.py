@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Sequence
+from contextlib import closing
 from pathlib import Path
 
 from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import UsageError
-from tester.failures.find_run import find_run, hosts_named, load
+from tester.failures.find_run import KeptRun, hosts_named, load, period_ns
 from tester.terminal_excerpt import Excerpt
 from tester.timeline import terminal
 from tester.timeline.html_page import write_page
@@ -27,36 +28,28 @@ run is shown, the limit is `_NEAR_THE_END`."""
 def show_timeline(
     out: Console,
     err: Console,
+    found: KeptRun,
     *,
-    run: str | None,
-    root: Path,
     full: bool,
     start: float | None,
     end: float | None,
     servers: Sequence[str],
     html: Path | None,
-) -> int:
-    """Prints the timeline, or writes it to `html`; returns the exit code.
+) -> None:
+    """Prints the timeline, or writes it to `html`.
 
     Args:
-        run: see `tester.failures.find_run.find_run`.
         start, end: seconds of the run's clock.
         servers: hosts, as people call them; only what they did and what was sent to them is shown.
 
     Raises:
-        UsageError: there is no such run or server, its journal cannot be read, or `html` cannot be written.
+        UsageError: there is no such server, the journal cannot be read, or `html` cannot be written.
     """
-    found = find_run(run, root)
-    if start is not None and end is not None and start > end:
-        raise UsageError(f"--from {start:g} is after --to {end:g}")
-    journal = load(found, err)
-    try:
-        until = None if end is None else round(end * 1e9)
+    since, until = period_ns(start, end)
+    with closing(load(found, err)) as journal:
         events = journal if until is None else itertools.takewhile(lambda event: event.at <= until, journal)
         is_part = not full and start is None and end is None and html is None
         reading = read(events, last=_NEAR_THE_END if is_part else _MOST_EVENTS)
-    finally:
-        journal.close()
     hosts = hosts_named(servers, [*reading.servers, *reading.clerks])
     if start is not None and start * 1e9 > reading.end:
         raise UsageError(f"--from {start:g} is after the end, {reading.end / 1e9:.6f} s")
@@ -71,19 +64,12 @@ def show_timeline(
         except OSError as error:
             raise UsageError(f"cannot write {html}: {error.strerror or error}") from None
         out.print(Text(f"{html} shows {found.title}"), soft_wrap=True)
-        return 0
+        return
     if failure is not None:
         out.print(Text(found.headline, style="bold red"), soft_wrap=True)
     out.print(Text(terminal.legend(reading), style="dim"), soft_wrap=True)
-    lines = terminal.lines(
-        reading,
-        width=max(40, out.width),
-        full=full,
-        start=None if start is None else round(start * 1e9),
-        end=None if end is None else round(end * 1e9),
-        hosts=hosts,
-        verdict=verdict,
-    )
+    width = max(40, out.width)
+    lines = terminal.lines(reading, width=width, full=full, start=since, end=until, hosts=hosts, verdict=verdict)
     shown = Excerpt[Text](
         _printer(out),
         lambda count: out.print(Text(f"… {count:,} rows are left out: --from and --to choose, | less shows all")),
@@ -92,7 +78,6 @@ def show_timeline(
     for line in lines:
         shown.add(line)
     shown.close()
-    return 0
 
 
 def _printer(out: Console) -> Callable[[Text], None]:

@@ -28,10 +28,15 @@ def replay_server(console: Console, request: Request, server: str, *, anew: bool
     Args:
         anew: whether to record what the server receives again, even if there is a recording.
     """
+
+    def say(text: str, style: str = "") -> None:
+        console.print(Text(text, style=style), soft_wrap=True)
+
     path = request.folder / f"server-{server}.inbox"
     inbox = None if anew else _usable(console, path, request, server)
     if inbox is None:
         inbox = _record(console, path, request, server)
+    say(f"{host_title(server)} alone, from {path}")
     left: list[bool] = []
     code = replace(request.options, project=inbox.head.project).bundle()
     check_lines(code, request.breaks)
@@ -50,31 +55,18 @@ def replay_server(console: Console, request: Request, server: str, *, anew: bool
         console.print("left before its end")
         return _PASSED
     for missed in machines.missed:
-        console.print(Text(f"not reached: {missed}"), soft_wrap=True)
+        say(f"not reached: {missed}")
     if told.difference is None:
         part = "" if request.until_ns is None else f" up to {request.until_ns / 1e9:g} s"
-        console.print(
-            Text(
-                f"every effect is equal to the recorded one{part}: {told.steps} steps, {told.messages} messages",
-                style="bold green",
-            ),
-            soft_wrap=True,
-        )
+        counts = f"{told.steps} steps, {told.messages} messages"
+        say(f"every effect is equal to the recorded one{part}: {counts}", "bold green")
         return _PASSED
     difference = told.difference
-    console.print(
-        Text(
-            f"{host_title(server)} does something else than in the recorded run, first at {difference.at / 1e9:.9f} s",
-            style="bold red",
-        ),
-        soft_wrap=True,
-    )
+    first = f"first at {difference.at / 1e9:.9f} s"
+    say(f"{host_title(server)} does something else than in the recorded run, {first}", "bold red")
     for title, text in zip(("was", "is"), both_in_words(server, difference), strict=True):
-        console.print(Text(f"  {title:<3}  {text}"), soft_wrap=True)
-    advice = (
-        "what it received after that was recorded for the old code; --record repeats the whole run with the new code"
-    )
-    console.print(Text(advice), soft_wrap=True)
+        say(f"  {title:<3}  {text}")
+    say("what it received after that was recorded for the old code; --record repeats the whole run with the new code")
     return _FAILED
 
 
@@ -98,7 +90,6 @@ def _usable(console: Console, path: Path, request: Request, server: str) -> Inbo
         if was != now:
             console.print(Text(f"{path} is {what} {was}, not {now}: it is recorded again"), soft_wrap=True)
             return None
-    console.print(Text(f"{host_title(server)} alone, from {path}"), soft_wrap=True)
     return inbox
 
 
@@ -108,5 +99,4 @@ def _record(console: Console, path: Path, request: Request, server: str) -> Inbo
     request.run(console, ["--replay-record", server, "--replay-world", request.world, "--replay-quiet"])
     if not path.exists():
         raise UsageError(f"no {host_title(server)} was started in {request.name}; those that were are named above")
-    console.print(Text(f"{host_title(server)} alone, from {path}"), soft_wrap=True)
     return Inbox.load(path)

@@ -11,16 +11,18 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Collection, Iterable, Sequence
+from itertools import pairwise
 from typing import Any, Final
 
 from labrpc import SHARDS
 from labrpc.host_names import host_order, host_title, is_clerk
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
+from tester.text import shortened
 from tester.timeline.lock_holds import holds_of
 from tester.timeline.page_linearization import order_of
 from tester.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, words
-from tester.trace.run_elements import Band, Message, Reading
+from tester.trace.run_elements import Band, Call, Message, Reading
 
 __all__ = ["data_of"]
 
@@ -40,10 +42,39 @@ def data_of(
     """The page's data, ready for JSON.
 
     Args:
-        verdict_at, operations_verdict: as in `page_html`.
+        verdict_at: the page opens just before this time, in ns; None: the run passed.
         named: the events that the verdict names, as numbers in the journal.
+        operations_verdict: as in `page_html`.
     """
-    return _Columns(reading).all(verdict_at, named, operations_verdict)
+    columns = _Columns(reading)
+    calls = sorted(reading.calls, key=lambda call: call.start)
+    bands = reading.bands if reading.gap is None else [*reading.bands, reading.gap]
+    return {
+        "hosts": columns.hosts,
+        "titles": [host_title(host) for host in columns.hosts],
+        "servers": columns.servers,
+        "has_raft": reading.has_raft,
+        "shards": SHARDS,
+        "holdings": [dataclasses.asdict(each) for each in reading.holdings],
+        "events": reading.events,
+        "end": reading.end,
+        "verdict_at": verdict_at,
+        "message_kinds": KINDS,
+        "note_kinds": _NOTE_KINDS,
+        "messages": columns.messages(),
+        "notes": columns.notes(),
+        "intervals": columns.intervals(),
+        "holds": columns.holds(),
+        "calls": columns.calls(calls),
+        "roles": columns.roles(),
+        "progress": columns.progress(),
+        "bands": [columns.band(band) for band in sorted(bands, key=lambda band: band.start)],
+        "order": None if operations_verdict is None else order_of(*operations_verdict, calls, reading.end),
+        "named": [n for n, call in enumerate(calls) if call.order in named or call.end_order in named],
+        "shapes": columns.shapes.all,
+        "bodies": columns.bodies.all,
+        "texts": columns.texts.all,
+    }
 
 
 class _Interned:
@@ -65,58 +96,21 @@ class _Columns:
     def __init__(self, reading: Reading) -> None:
         self._reading = reading
         servers, clerks = _hosts(reading)
-        self._hosts = [*servers, *clerks]
-        self._servers = len(servers)
-        self._number = {host: number for number, host in enumerate(self._hosts)}
-        self._texts = _Interned()
-        self._texts("")  # number 0: nothing
-        self._shapes = _Interned()
-        self._bodies = _Interned()
-        self._calls = sorted(reading.calls, key=lambda call: call.start)
-
-    def all(
-        self,
-        verdict_at: int | None,
-        named: Collection[int],
-        operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None,
-    ) -> dict[str, Any]:
-        reading = self._reading
-        order = None if operations_verdict is None else order_of(*operations_verdict, self._calls, reading.end)
-        bands = reading.bands if reading.gap is None else [*reading.bands, reading.gap]
-        return {
-            "hosts": self._hosts,
-            "titles": [host_title(host) for host in self._hosts],
-            "servers": self._servers,
-            "has_raft": reading.has_raft,
-            "shards": SHARDS,
-            "holdings": [dataclasses.asdict(each) for each in reading.holdings],
-            "events": reading.events,
-            "end": reading.end,
-            "verdict_at": verdict_at,
-            "message_kinds": KINDS,
-            "note_kinds": _NOTE_KINDS,
-            "messages": self._messages(),
-            "notes": self._notes(),
-            "intervals": self._intervals(),
-            "holds": self._holds(),
-            "calls": self._call_columns(),
-            "roles": self._roles(),
-            "progress": self._progress(),
-            "bands": [self._band(band) for band in sorted(bands, key=lambda band: band.start)],
-            "order": order,
-            "named": [n for n, call in enumerate(self._calls) if call.order in named or call.end_order in named],
-            "shapes": self._shapes.all,
-            "bodies": self._bodies.all,
-            "texts": self._texts.all,
-        }
+        self.hosts = [*servers, *clerks]
+        self.servers = len(servers)
+        self._number = {host: number for number, host in enumerate(self.hosts)}
+        self.texts = _Interned()
+        self.texts("")  # number 0: nothing
+        self.shapes = _Interned()
+        self.bodies = _Interned()
 
     def _host(self, host: str) -> int:
         return self._number.get(host, -1)
 
     def _text(self, text: str) -> int:
-        return self._texts(text if len(text) <= _MOST_CHARACTERS else f"{text[: _MOST_CHARACTERS - 1]}…")
+        return self.texts(shortened(text, _MOST_CHARACTERS))
 
-    def _messages(self) -> dict[str, Any]:
+    def messages(self) -> dict[str, Any]:
         by_number = self._reading.messages
         rows = sorted(by_number.values(), key=lambda message: message.sent)
         places = {message.number: place for place, message in enumerate(rows)}
@@ -149,9 +143,9 @@ class _Columns:
 
     def _body(self, message: Message) -> int:
         type_name, names, values = fields_of(message)
-        return self._bodies((self._shapes((type_name, names)), *values))
+        return self.bodies((self.shapes((type_name, names)), *values))
 
-    def _notes(self) -> dict[str, Any]:
+    def notes(self) -> dict[str, Any]:
         rows = sorted(self._reading.notes, key=lambda note: note.at)
         return {
             "at": _differences(note.at for note in rows),
@@ -162,7 +156,7 @@ class _Columns:
             "topic": [self._text(note.topic) for note in rows],
         }
 
-    def _intervals(self) -> dict[str, Any]:
+    def intervals(self) -> dict[str, Any]:
         rows = self._reading.intervals
         ends = [self._reading.end if interval.ended_by == "run" else interval.end for interval in rows]
         return {
@@ -176,7 +170,7 @@ class _Columns:
             "by": [interval.ended_by for interval in rows],
         }
 
-    def _holds(self) -> dict[str, Any]:
+    def holds(self) -> dict[str, Any]:
         rows = holds_of(self._reading)
         return {
             "start": _differences(hold.start for hold in rows),
@@ -188,8 +182,7 @@ class _Columns:
             "shared": [hold.shared for hold in rows],  # from when to when another clerk held it too; null: never
         }
 
-    def _call_columns(self) -> dict[str, Any]:
-        rows = self._calls
+    def calls(self, rows: Sequence[Call]) -> dict[str, Any]:
         return {
             "start": _differences(call.start for call in rows),
             "order": _differences(call.order for call in rows),
@@ -200,7 +193,7 @@ class _Columns:
             "result": [0 if call.end is None else self._text(words(call.result)) for call in rows],
         }
 
-    def _roles(self) -> dict[str, Any]:
+    def roles(self) -> dict[str, Any]:
         rows = self._reading.roles
         return {
             "start": _differences(span.start for span in rows),
@@ -211,7 +204,7 @@ class _Columns:
             "term": [span.term for span in rows],
         }
 
-    def _progress(self) -> dict[str, Any]:
+    def progress(self) -> dict[str, Any]:
         rows = sorted(self._reading.progress, key=lambda progress: progress.at)
         return {
             "at": _differences(progress.at for progress in rows),
@@ -222,7 +215,7 @@ class _Columns:
             "applied_index": [progress.applied_index for progress in rows],
         }
 
-    def _band(self, band: Band) -> dict[str, Any]:
+    def band(self, band: Band) -> dict[str, Any]:
         groups = [group.split() for group in band.detail.split("|")] if band.kind == "partition" else []
         return {
             "kind": band.kind,
@@ -258,9 +251,4 @@ def _took(message: Message) -> int | None:
 
 
 def _differences(numbers: Iterable[int]) -> Sequence[int]:
-    differences = []
-    before = 0
-    for number in numbers:
-        differences.append(number - before)
-        before = number
-    return differences
+    return [number - before for before, number in pairwise([0, *numbers])]

@@ -134,13 +134,12 @@ class _Trace:
         tracks = {each.track for each in self._slices}
         ordered = sorted(tracks, key=lambda track: (pids[track[0]], _ROWS.index(track[1]), track[2]))
         ids = {track: (pids[track[0]], tid) for tid, track in enumerate(ordered, len(pids) + 1)}
-        names = [event for host, pid in pids.items() for event in _names_process(host, pid)]
-        for track, (pid, tid) in ids.items():
-            name = track[1] + (f" {track[2] + 1}" if track[2] else "")
-            names += [
-                _metadata("thread_name", pid, tid, name=name),
-                _metadata("thread_sort_index", pid, tid, sort_index=tid),
-            ]
+        titles = {_RUN: "run", _NETWORK: _NETWORK}
+        names = []
+        for host, pid in pids.items():
+            names += _named("process", pid, pid, titles.get(host) or host_title(host))
+        for (_, row, lane), (pid, tid) in ids.items():
+            names += _named("thread", pid, tid, f"{row} {lane + 1}" if lane else row)
         timed = [(each.start, event) for each in self._slices for event in _drawn(each, *ids[each.track])]
         timed += self._counters(pids)
         timed.sort(key=lambda pair: pair[0])  # a stable sort: the end of an arrow stays right behind its slice
@@ -198,7 +197,7 @@ class _Trace:
                 replies[message.reply_to].append(message)
         for message in messages.values():
             if message.dropped is not None:
-                self._lost(message, messages.get(message.reply_to))
+                self._lost(message, message.dropped, messages.get(message.reply_to))
             if not message.reply_to:
                 self._call(message, replies[message.number])
             elif message.reply_to not in messages:
@@ -265,18 +264,11 @@ class _Trace:
         start.arrows.append({**arrow, "ph": "s"})
         end.arrows.append({**arrow, "ph": "f", "bp": "e"})
 
-    def _lost(self, message: Message, request: Message | None) -> None:
+    def _lost(self, message: Message, at: int, request: Message | None) -> None:
         label = label_of(message, kind_of(message, request))
+        name = f"{message.source} → {message.target} {label}: {message.reason or 'lost'}"
         self._add(
-            _NETWORK,
-            "lost",
-            message.sent if message.dropped is None else message.dropped,
-            None,
-            f"{message.source} → {message.target} {label}: {message.reason or 'lost'}",
-            "lost",
-            message=message.number,
-            reason=message.reason,
-            sent=message.sent,
+            _NETWORK, "lost", at, None, name, "lost", message=message.number, reason=message.reason, sent=message.sent
         )
 
     def _end_of_call(self, request: Message, replies: list[Message]) -> int:
@@ -336,17 +328,10 @@ def _drawn(each: _Slice, pid: int, tid: int) -> Iterator[dict[str, Any]]:
         yield {**arrow, **place}
 
 
-def _names_process(host: str, pid: int) -> list[dict[str, Any]]:
-    special = {_RUN: "run", _NETWORK: _NETWORK}
-    name = special.get(host) or host_title(host)
-    return [
-        _metadata("process_name", pid, pid, name=name),
-        _metadata("process_sort_index", pid, pid, sort_index=pid),
-    ]
-
-
-def _metadata(kind: str, pid: int, tid: int, **args: Any) -> dict[str, Any]:
-    return {"name": kind, "ph": "M", "ts": 0, "pid": pid, "tid": tid, "args": args}
+def _named(what: str, pid: int, tid: int, name: str) -> list[dict[str, Any]]:
+    """The events that give a process or a thread its name, and its place among the others."""
+    said = {f"{what}_name": {"name": name}, f"{what}_sort_index": {"sort_index": tid}}
+    return [{"name": kind, "ph": "M", "ts": 0, "pid": pid, "tid": tid, "args": args} for kind, args in said.items()]
 
 
 def _said(message: Message) -> dict[str, Any]:

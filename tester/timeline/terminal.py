@@ -15,6 +15,7 @@ network lasts. Colours only repeat what the text says.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from itertools import accumulate
 
 from rich.text import Span, Text
 
@@ -105,8 +106,7 @@ def lines(
         drawn = list(drawing.draw(near(rows, most=most, focus=focus, verdict=verdict, loops=loops)))
         if len(drawn) <= _MOST_LINES + 4 or most <= 4:
             break
-        most -= max(1, len(drawn) - _MOST_LINES - 4)
-        most = max(most, 4)
+        most = max(4, most - (len(drawn) - _MOST_LINES - 4))
     yield from drawn
 
 
@@ -255,8 +255,8 @@ class _States:
         self.network_bands = [band for band in reading.bands if not band.hosts and band.end_order != band.order]
         self._changes = sorted(_changes(reading), key=lambda change: change[0])
         widths = [len(_role_text(span)) for span in reading.roles]
-        marks = 2 if any(band.kind in ("disconnected", "paused", "partition") for band in reading.bands) else 0
-        self.widest = max([2, *widths]) + min(marks, 1)
+        has_marks = any(band.kind in ("disconnected", "paused", "partition") for band in reading.bands)
+        self.widest = max([2, *widths]) + has_marks
         self.restart()
 
     def restart(self) -> None:
@@ -349,8 +349,4 @@ def _changes(reading: Reading) -> Iterator[tuple[int, str, str, str]]:
 def _most_at_once(bands: Sequence[Band]) -> int:
     ends = [(band.order, 1) for band in bands]
     ends += [(band.end_order + 1, -1) for band in bands if band.end_order is not None]
-    most = now = 0
-    for _, change in sorted(ends):
-        now += change
-        most = max(most, now)
-    return most
+    return max(accumulate(change for _, change in sorted(ends)), default=0)

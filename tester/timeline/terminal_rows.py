@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_right
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import Any
@@ -140,7 +140,7 @@ def _tell_second_votes(rows: Iterable[Row]) -> None:
 
 def _roles(reading: Reading) -> Iterator[Row]:
     before: dict[str, str] = {}
-    heard = _heard(reading)
+    heard = _arrivals(reading, lambda it: it.arrivals if not it.reply_to and it.method in (APPEND, INSTALL) else ())
     for span in reading.roles:
         was = before.get(span.lane, "F")
         before[span.lane] = span.role
@@ -155,15 +155,13 @@ def _roles(reading: Reading) -> Iterator[Row]:
             yield Row(span.start, span.order, span.lane, f"steps down, in term {span.term}", KEY, term=span.term)
 
 
-def _heard(reading: Reading) -> dict[str, list[tuple[int, str]]]:
-    """server -> (time, leader) of each message that it received from a leader, in order"""
-    heard: dict[str, list[tuple[int, str]]] = {}
+def _arrivals(reading: Reading, wanted: Callable[[Message], Sequence[int]]) -> dict[str, list[tuple[int, str]]]:
+    """host -> (time, sender) of what reached it, in order. `wanted` chooses among the arrivals of a message."""
+    found: dict[str, list[tuple[int, str]]] = {}
     for message in reading.messages.values():
-        if not message.reply_to and message.method in (APPEND, INSTALL):
-            heard.setdefault(message.target, []).extend((at, message.source) for at in message.arrivals)
-    for each in heard.values():
-        each.sort()
-    return heard
+        for at in wanted(message):
+            found.setdefault(message.target, []).append((at, message.source))
+    return {host: sorted(each) for host, each in found.items()}
 
 
 def _silence(heard: Sequence[tuple[int, str]], at: int) -> str:
@@ -195,8 +193,8 @@ def _commits(reading: Reading) -> Iterator[Row]:
 def _note(note: Note) -> Row | None:
     at, order, host = note.at, note.order, note.host
     if note.kind == "apply":
-        command = note.text.partition(": ")[2]
-        return Row(at, order, host, _applied(note.value, command), DETAIL, "apply", span=_span(note.value))
+        text = note.text if type(note.value) is int else f"applies {note.text.partition(': ')[2]}"
+        return Row(at, order, host, text, DETAIL, "apply", span=_span(note.value))
     if note.kind == "annotate":
         return Row(at, order, host, f"[{note.topic}] {note.text}", DETAIL)
     weight, text = _NOTES[note.kind]
@@ -205,10 +203,6 @@ def _note(note: Note) -> Row | None:
     span = _span(note.value) if note.kind == "snapshot" else None
     kind = "print" if note.kind == "print" else ""
     return Row(at, order, host, text.format(note.text), weight, kind, span=span)
-
-
-def _applied(index: Any, command: str) -> str:
-    return f"applies {index}: {command}" if type(index) is int else f"applies {command}"
 
 
 def _span(index: Any) -> tuple[int, int] | None:
@@ -342,13 +336,7 @@ def _reply(kind: str, body: dict[str, Any], request: Message | None) -> _Describ
 
 
 def _calls(reading: Reading) -> Iterator[Row]:
-    told: dict[str, list[tuple[int, str]]] = {}
-    """clerk -> (time, server) of each reply that it received, in order"""
-    for message in reading.messages.values():
-        if message.reply_to and message.arrivals and message.is_of_the_lab and is_clerk(message.target):
-            told.setdefault(message.target, []).append((message.arrivals[0], message.source))
-    for replies in told.values():
-        replies.sort()
+    told = _arrivals(reading, lambda it: it.arrivals[:1] if it.reply_to and it.is_of_the_lab else ())
     holds = {hold.order: hold for hold in holds_of(reading)}
     for call in reading.calls:
         if call.name == "send" and call.host.startswith("k") and reading.holdings:

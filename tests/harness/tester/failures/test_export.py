@@ -23,6 +23,7 @@ from labrpc.journal import Applied, Event, Journal
 from tester import cli
 from tester.failures.export import export
 from tester.failures.export_jsonl import lines, schema
+from tester.failures.find_run import find_run
 from tester.failures.folder import FOLDER, Failure
 from tester.old_verdicts import read_old_verdict
 from tester.timeline.perfetto import trace_lines
@@ -317,7 +318,7 @@ def test_progress_is_shown_on_a_terminal_only(kept):
     def shown(**options: Any) -> str:
         screen = io.StringIO()
         said, progress = Console(file=io.StringIO()), Console(file=screen, width=100, **options)
-        export(said, progress, run=str(kept), root=Path(), file_format="jsonl", out=str(kept / "x"))
+        export(said, progress, find_run(str(kept), Path()), file_format="jsonl", out=str(kept / "x"))
         return screen.getvalue()
 
     assert re.search("reading run.journal.*writing", shown(force_terminal=True), re.DOTALL)

@@ -20,6 +20,7 @@ from labrpc.errors import UsageError
 from labrpc.journal import Annotated, AnnotationEnded, Booted, Delivered, Printed, Reported, Stopped
 from tester.cli import app
 from tester.failures import logs
+from tester.failures.find_run import KeptRun
 from tester.failures.folder import FOLDER, Failure
 from tests.harness.journals import MS, journal_of, written
 
@@ -57,7 +58,7 @@ def show(tmp_path: Path) -> Any:
             )
             for on in (terminal, False)
         )
-        assert logs.show_logs(out, err, run=str(path), root=tmp_path, **options) == 0
+        logs.show_logs(out, err, KeptRun(path), **options)
         return out.file.getvalue(), err.file.getvalue()
 
     return run

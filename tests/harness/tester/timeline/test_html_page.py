@@ -92,7 +92,7 @@ def test_every_message_is_in_it_with_its_fields_and_its_fate():
 
 def test_everything_else_that_happened_is_in_it():
     run = read(journal())
-    data = data_of(page_html(run, title="a run", verdict=ASSERTION.broken("it failed"), verdict_at=250 * MS))
+    data = data_of(page_html(run, title="a run", verdict=ASSERTION.broken("it failed")))
     assert data["hosts"] == ["0", "1", "2", "c0"]
     assert data["servers"] == 3
     assert (data["events"], data["end"], data["verdict_at"]) == (len(journal()), 250 * MS, 250 * MS)
@@ -145,9 +145,6 @@ def test_a_failed_runs_verdict_is_at_its_end_unless_it_is_said_where():
     run = read(journal())
     assert data_of(page_html(run, title="a run"))["verdict_at"] is None
     assert data_of(page_html(run, title="a run", verdict=ASSERTION.broken("wrong")))["verdict_at"] == run.end
-    assert data_of(page_html(run, title="a run", verdict=ASSERTION.broken("wrong"), verdict_at=7))["verdict_at"] == 7
-    with pytest.raises(ValueError, match=r"verdict_at -1 is not in 0\.\.250000000"):
-        page_html(run, title="a run", verdict=ASSERTION.broken("wrong"), verdict_at=-1)
 
 
 def test_the_order_of_the_operations_is_in_it():
