@@ -23,7 +23,7 @@ from tester.grade.jobs_and_outcomes import Job, Outcome, Status
 from tester.grade.needed_runs import NeededRuns
 from tester.grade.worker_pool import Lost, Pool, Task
 
-__all__ = ["do_jobs", "needed_jobs", "outcome_of"]
+__all__ = ["RUN_COMPLETED", "do_jobs", "needed_jobs", "outcome_of"]
 
 BUSY = 0.25
 """Minimum CPU share at which a second time-out counts against the submission."""

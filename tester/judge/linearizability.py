@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from labrpc.verdict import Rule, Verdict
 from tester.porcupine import CheckResult, Model, Operation, check_operations, check_operations_verbose
-from tester.porcupine.explain import where
+from tester.porcupine.explain import named_in
 from tester.trace.run_elements import Reading
 
 __all__ = ["LINEARIZABLE", "NotLinearizable", "Refutation", "events_of", "host_of", "refutation_of", "time_of_failure"]
@@ -53,9 +53,10 @@ def refutation_of(model: Model, history: Sequence[Operation]) -> Refutation | No
         return None
     shown = [_in_seconds(operation) for operation in history]
     why = check_operations_verbose(model, shown)[1].explanation or ""
-    places = (why.find(where(each, model.describe_operation)) for each in shown)
-    named = {place: each for place, each in zip(places, history, strict=True) if place >= 0}
-    return Refutation(why, list(named.values()), named[min(named)] if named else None)
+    originals = dict(zip(map(id, shown), history, strict=True))
+    named = [originals[each] for each in dict.fromkeys(map(id, named_in(why)))]
+    in_order = [each for each in history if any(each is other for other in named)]
+    return Refutation(str(why), in_order, named[0] if named else None)
 
 
 def time_of_failure(verdict: Verdict) -> int | None:

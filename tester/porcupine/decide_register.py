@@ -343,14 +343,16 @@ def decide_register(operations: Sequence[Operation], initial: Hashable, describe
 
 
 def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _Describe) -> str:
-    text = f"{where(operations[conflict.stuck], describe)} cannot be placed"
-    if conflict.before is not None and conflict.after is not None:
+    text = where(operations[conflict.stuck], describe) + " cannot be placed: "
+    before, after = (
+        "" if each is None else where(operations[each], describe) for each in (conflict.before, conflict.after)
+    )
+    if before and after:
         return (
-            f"{text}: between {where(operations[conflict.before], describe)} and "
-            f"{where(operations[conflict.after], describe)} the register keeps one value, which was written only once"
+            text + "between " + before + " and " + after + " the register keeps one value, which was written only once"
         )
-    if conflict.before is not None:
-        return f"{text}: it must come after {where(operations[conflict.before], describe)}, or not at all"
-    if conflict.after is not None:
-        return f"{text}: the initial value is still found by {where(operations[conflict.after], describe)}"
-    return f"{text}: no operation called by then can have written the value that it found"
+    if before:
+        return text + "it must come after " + before + ", or not at all"
+    if after:
+        return text + "the initial value is still found by " + after
+    return text + "no operation called by then can have written the value that it found"

@@ -364,30 +364,18 @@ def _end(operation: Operation) -> float:
 
 
 def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _Describe) -> str:
-    def named(index: int) -> str:
-        return where(operations[index], describe)
-
-    key = operations[conflict.low].input.key
-    version, other = conflict.version, conflict.high
+    low, key, version = where(operations[conflict.low], describe), operations[conflict.low].input.key, conflict.version
+    stuck = low + " cannot be placed: "
     if conflict.kind == "nobody":
-        return (
-            f"{named(conflict.low)} cannot be placed: it needs version {version} of {key!r}, "
-            "but no put can have made that version"
-        )
+        return stuck + f"it needs version {version} of {key!r}, but no put can have made that version"
     if conflict.kind == "nothing":
-        return f"{named(conflict.low)} cannot be placed: a key that is missing has no value and no version"
+        return stuck + "a key that is missing has no value and no version"
     if conflict.kind == "absent":
-        return f"{named(conflict.low)} cannot be placed: a put at version 0 is never refused with NO_KEY"
-    assert other is not None
+        return stuck + "a put at version 0 is never refused with NO_KEY"
+    assert conflict.high is not None
+    high = where(operations[conflict.high], describe)
     if conflict.kind == "value":
-        return (
-            f"{named(conflict.low)} cannot be placed: {named(other)} gives version {version} of {key!r} another value"
-        )
+        return stuck + high + f" gives version {version} of {key!r} another value"
     if conflict.kind == "twice":
-        return (
-            f"{named(conflict.low)} cannot be placed: {named(other)} was done at version {version} of {key!r} as well"
-        )
-    return (
-        f"{named(conflict.low)} needs version {version} of {key!r}, but version {version + 1} was there before its "
-        f"call: {named(other)}"
-    )
+        return stuck + high + f" was done at version {version} of {key!r} as well"
+    return low + f" needs version {version} of {key!r}, but version {version + 1} was there before its call: " + high

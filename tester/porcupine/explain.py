@@ -10,7 +10,7 @@ from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Decision, Finding, Operation, Time
 from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
 
-__all__ = ["explain_stuck", "explanation_in_seconds", "moment", "refutation", "where"]
+__all__ = ["explain_stuck", "explanation_in_seconds", "moment", "named_in", "refutation", "where"]
 
 
 def moment(time: Time) -> str:
@@ -18,12 +18,36 @@ def moment(time: Time) -> str:
     return str(time) if isinstance(time, int) else f"{time:.9g}"
 
 
+class _Sentence(str):
+    """Text that knows which operations it names. Joining it with `+` keeps that."""
+
+    named: tuple[Operation, ...] = ()
+
+    def __add__(self, other: str) -> str:
+        return _naming(f"{self}{other}", *self.named, *named_in(other))
+
+    def __radd__(self, other: str) -> str:
+        return _naming(f"{other}{self}", *self.named)
+
+
+def _naming(text: str, *operations: Operation) -> str:
+    sentence = _Sentence(text)
+    sentence.named = operations
+    return sentence
+
+
+def named_in(explanation: str) -> tuple[Operation, ...]:
+    """The operations that an explanation of the checker names, in its order."""
+    return explanation.named if isinstance(explanation, _Sentence) else ()
+
+
 def where(operation: Operation, describe: Callable[[Any, Any], str]) -> str:
-    """An operation with its client and its times, as a part of a sentence."""
+    """An operation with its client and its times, as a part of a sentence. Join it to the rest with `+`."""
     times = f"called at {moment(operation.call_time)}"
     if operation.return_time is not None:
         times += f", returned at {moment(operation.return_time)}"
-    return f"client {operation.client_id}'s {describe(operation.input, operation.output)} ({times})"
+    text = f"client {operation.client_id}'s {describe(operation.input, operation.output)} ({times})"
+    return _naming(text, operation)
 
 
 def refutation(
@@ -31,7 +55,7 @@ def refutation(
 ) -> Decision:
     """The decision that `operations` are illegal, since `culprit` has no place."""
     return Decision(
-        False, lambda: Finding([], culprit, f"{where(operations[culprit], describe)} cannot be placed: {why}")
+        False, lambda: Finding([], culprit, where(operations[culprit], describe) + f" cannot be placed: {why}")
     )
 
 
@@ -48,18 +72,16 @@ def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:
         if not stepper.same(after, state):
             last = index
         state = after
-    text = f"{where(stuck, model.describe_operation)} cannot be placed"
+    text = where(stuck, model.describe_operation) + " cannot be placed"
     if last is None:
         text += f": nothing that was done by its return changes the initial state, {model.describe_state(state)}"
     else:
-        text += (
-            f": at best it comes after {where(operations[last], model.describe_operation)}, "
-            f"which leaves {model.describe_state(state)}"
-        )
+        text += ": at best it comes after " + where(operations[last], model.describe_operation)
+        text += f", which leaves {model.describe_state(state)}"
     assert stuck.return_time is not None
     later = [each for each in operations if each.call_time > stuck.return_time]
     if later:
-        text += f", and before {where(min(later, key=lambda each: each.call_time), model.describe_operation)}"
+        text += ", and before " + where(min(later, key=lambda each: each.call_time), model.describe_operation)
     return text
 
 

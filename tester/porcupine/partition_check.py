@@ -182,7 +182,7 @@ class PartitionCheck:
         ends = {index: end for index, each in enumerate(self.operations) if (end := each.return_time) is not None}
         last = max(ends, key=ends.__getitem__)
         named = where(self.operations[last], self.model.describe_operation)
-        return [], last, f"there is no order of the operations up to {named}; the time did not suffice to say why"
+        return [], last, "there is no order of the operations up to " + named + "; the time did not suffice to say why"
 
     def _offer_prefixes(self, found: Prefixes) -> None:
         plain_search(self._stepper(), budget=_PREFIX_BUDGET, prefixes=found)
