@@ -142,28 +142,25 @@ class ForkServer:
         return True
 
     def fork(
-        self,
-        role: str,
-        settings: HostSettings,
-        bundle: bytes,
-        files: list[int],
-        arguments: tuple[Any, ...] = (),
-    ) -> int:
-        """Forks a child that runs a host of `role`. `files` are its socket and its standard error. Returns its pid.
+        self, role: str, settings: HostSettings, bundle: bytes, errors: IO[bytes], arguments: tuple[Any, ...] = ()
+    ) -> tuple[int, socket.socket]:
+        """Forks a child that runs a host of `role`. Returns its pid, and a socket to it.
 
-        In a sandbox only the fork server knows the child by this pid.
+        The child's standard error goes to `errors`. In a sandbox only the fork server knows the child by this pid.
         """
-        with _memory_file() as brief:
-            brief.write(_encode((settings, bundle, arguments)))
-            brief.flush()
-            try:
-                question = {"kind": "fork", "role": role, "files": 3}
-                pid = self._ask(question, answer=True, files=[*files, brief.fileno()])
-            except OSError as error:
-                raise HarnessError(f"the process that forks the servers is gone: {error}") from None
-        if isinstance(pid, str):
-            raise UsageError(f"no process can be made for {settings.name}: {pid}; raise the limit (ulimit -u, memory)")
-        return int(pid)
+        ours, theirs = socket.socketpair()
+        with contextlib.ExitStack() as on_failure, theirs:
+            on_failure.enter_context(ours)
+            with _memory_file() as brief:
+                brief.write(_encode((settings, bundle, arguments)))
+                brief.flush()
+                pid = self._demand("fork", role, files=[theirs.fileno(), errors.fileno(), brief.fileno()])
+            if isinstance(pid, str):
+                raise UsageError(
+                    f"no process can be made for {settings.name}: {pid}; raise the limit (ulimit -u, memory)"
+                )
+            on_failure.pop_all()
+        return int(pid), ours
 
     def end(self, pid: int, *, patience_s: float = 0.0, answer: bool = False) -> int | None:
         """Ends child `pid`. With `answer` it returns the exit status; a negative one is the signal that killed it.
@@ -172,8 +169,7 @@ class ForkServer:
             patience_s: how long the child may take to end by itself. If it takes longer, None is returned.
         """
         try:
-            question = {"kind": "end", "pid": pid, "patience": patience_s, "answer": answer}
-            status: int | None = self._ask(question, answer=answer)
+            status: int | None = self._ask("end", pid, patience_s, answer=answer)
             return status
         except OSError:
             if not self.sandboxed:  # in a sandbox the child ends with the fork server, and its pid is another's here
@@ -181,37 +177,47 @@ class ForkServer:
                     os.kill(pid, signal.SIGKILL)
             return None
 
+    def end_with_stack(self, pid: int) -> None:
+        """Has child `pid` write its stack to its standard error, then ends it."""
+        self.signal(pid, signal.SIGUSR1)  # faulthandler writes its stack, even from inside C code
+        time.sleep(0.2)
+        self.end(pid, answer=True)
+
     def signal(self, pid: int, number: int) -> None:
         """Sends signal `number` to child `pid`, if it is still there."""
         with contextlib.suppress(OSError):
-            self._ask({"kind": "signal", "pid": pid, "number": number}, answer=False)
+            self._ask("signal", pid, number, answer=False)
 
     def stop(self, pid: int) -> None:
         """Stops child `pid` by SIGSTOP, and returns once it stands still. SIGCONT lets it go on."""
         with contextlib.suppress(OSError):
-            self._ask({"kind": "stop", "pid": pid}, answer=True)
+            self._ask("stop", pid, answer=True)
 
     def remove_at_end(self, folder: str) -> None:
         """Has the fork server remove `folder` when this process has ended, for whatever reason."""
-        try:
-            self._ask({"kind": "folder", "path": folder}, answer=True)
-        except OSError as error:
-            raise HarnessError(f"the process that forks the servers is gone: {error}") from None
+        self._demand("remove_at_end", folder)
 
     @property
     def is_gone(self) -> bool:
         """Whether the fork server has died. Its children have died with it."""
         return self._connection.fileno() < 0 or self._process.poll() is not None
 
-    def _ask(self, question: dict[str, Any], *, answer: bool, files: list[int] | None = None) -> Any:
-        """Sends `question` and returns the answer, if one is asked for.
+    def _demand(self, method: str, *arguments: Any, files: list[int] | None = None) -> Any:
+        """As `_ask`, for an answer that the run cannot do without. Raises: HarnessError."""
+        try:
+            return self._ask(method, *arguments, answer=True, files=files)
+        except OSError as error:
+            raise HarnessError(f"the process that forks the servers is gone: {error}") from None
+
+    def _ask(self, method: str, *arguments: Any, answer: bool, files: list[int] | None = None) -> Any:
+        """Has the fork server "fork", or call a method of its `_Children`. Returns the result, if `answer` asks for it.
 
         Raises:
             OSError: the fork server is gone; its standard error says why.
         """
         with self._mu:
             try:
-                send(self._connection, _encode(question), files)
+                send(self._connection, _encode((method, arguments, answer, len(files or ()))), files)
                 received = receive(self._connection) if answer else b""
             except BaseException:  # also of Ctrl-C: else the next question would get this one's answer
                 self._connection.close()
@@ -235,7 +241,7 @@ class ForkServer:
     def _set_affinity(self, cpus: set[int]) -> None:
         os.sched_setaffinity(0, cpus)
         with contextlib.suppress(OSError):
-            self._ask({"kind": "affinity", "cpus": sorted(cpus)}, answer=False)
+            self._ask("set_affinity", sorted(cpus), answer=False)
 
     def close(self) -> None:
         """Ends the fork server and all its children."""
@@ -310,8 +316,7 @@ class _Control:
                 return None
             self._messages += self._splitter.feed(data)
             self._files += files
-        message = msgspec.msgpack.decode(self._messages.pop(0))
-        count = message.get("files", 0)
+        *message, count = msgspec.msgpack.decode(self._messages.pop(0))
         files, self._files = self._files[:count], self._files[count:]
         return message, files
 
@@ -320,11 +325,12 @@ class _Control:
 
 
 class _Children:
-    """The running children, and the exit statuses of children that ended unasked."""
+    """The running children, and the exit statuses of children that ended unasked, and the folders of their disks."""
 
     def __init__(self) -> None:
         self._running: set[int] = set()
         self._ended: dict[int, int] = {}
+        self._folders: list[str] = []
 
     def add(self, pid: int) -> None:
         self._running.add(pid)
@@ -358,9 +364,17 @@ class _Children:
         status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
         return None if patience_s else status
 
+    def set_affinity(self, cpus: list[int]) -> None:
+        os.sched_setaffinity(0, cpus)  # future children inherit it
+
+    def remove_at_end(self, folder: str) -> None:
+        self._folders.append(folder)
+
     def end_all(self) -> None:
         for pid in tuple(self._running):
             self.end(pid, 0.0)
+        for folder in self._folders:
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 def main(descriptor: int, *, view: str | None = None) -> None:
@@ -374,7 +388,6 @@ def main(descriptor: int, *, view: str | None = None) -> None:
     control = _Control(socket.socket(fileno=descriptor))
     confinement = None if view is None else Confinement(view)
     children = _Children()
-    folders: list[str] = []
     roles = _import_roles()
     warm()
     if confinement is not None and not confinement.has_files:
@@ -385,38 +398,25 @@ def main(descriptor: int, *, view: str | None = None) -> None:
         control.answer((confinement.missing, confinement.no_namespaces))
     try:
         while (received := control.next()) is not None:
-            message, files = received
-            kind = message["kind"]
-            if kind == "fork":
+            (method, arguments, wants_answer), files = received
+            if method == "fork":
                 try:
                     pid = os.fork() if confinement is None else confinement.fork()
                 except OSError as error:
                     control.answer(str(error))
                 else:
                     if pid == 0:
-                        _become_child(control, files, roles[message["role"]], confinement)
+                        _become_child(control, files, roles[arguments[0]], confinement)
                     children.add(pid)
                     control.answer(pid)
                 for file in files:
                     os.close(file)
-            elif kind == "signal":
-                children.signal(message["pid"], message["number"])
-            elif kind == "affinity":
-                os.sched_setaffinity(0, message["cpus"])
-            elif kind == "stop":
-                children.stop(message["pid"])
-                control.answer(None)
-            elif kind == "end":
-                status = children.end(message["pid"], message["patience"])
-                if message["answer"]:
-                    control.answer(status)
-            elif kind == "folder":
-                folders.append(message["path"])
-                control.answer(None)
+            else:
+                result = getattr(children, method)(*arguments)
+                if wants_answer:
+                    control.answer(result)
     finally:
         children.end_all()
-        for folder in folders:
-            shutil.rmtree(folder, ignore_errors=True)
         os._exit(0)
 
 

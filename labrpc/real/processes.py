@@ -108,15 +108,11 @@ class RealProcessMachines:
         self._machines.add(machine)
         return machine
 
-    def fork(self, settings: frames.HostSettings, connection: socket.socket, errors: Path, disk: Path | None) -> int:
-        """Forks a child. Returns its pid."""
-        file = os.open(errors, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
-        try:
-            files = [connection.fileno(), file]
-            arguments = None if disk is None else str(disk), self._switch_interval
-            return self.fork_server.fork("real", settings, self._bundle, files, arguments)
-        finally:
-            os.close(file)
+    def fork(self, settings: frames.HostSettings, errors: Path, disk: Path | None) -> tuple[int, socket.socket]:
+        """Forks a child. Returns its pid, and a socket to it."""
+        arguments = None if disk is None else str(disk), self._switch_interval
+        with errors.open("ab") as file:
+            return self.fork_server.fork("real", settings, self._bundle, file, arguments)
 
     def new_path(self, what: str) -> Path:
         """A new path in the run's folder."""
@@ -180,21 +176,13 @@ class RealProcess:
         self.is_over = False
         """Whether nothing more can come from the child: its socket has ended, or it was reported."""
         try:
-            ours, theirs = socket.socketpair()
-            try:
-                self.pid = machines.fork(settings, theirs, self._errors, self._folder)
-            except BaseException:
-                ours.close()
-                raise
-            finally:
-                theirs.close()
+            self.pid, self.connection = machines.fork(settings, self._errors, self._folder)
         except OSError as error:
             raise UsageError(
                 f"no process can be made for {self._title}: {error}; raise the limit on open files (ulimit -n), "
                 f"or set TMPDIR to a folder with more room"
             ) from None
-        ours.setblocking(False)
-        self.connection = ours
+        self.connection.setblocking(False)
         machines.reader.add(self)
 
     # -------------------------------------------------------------- the coordinator's side
@@ -378,8 +366,7 @@ class RealProcess:
             return
         self.is_over = True
         if kill:
-            self._ask_for_stack()
-            self._machines.fork_server.end(self.pid, answer=True)
+            self._machines.fork_server.end_with_stack(self.pid)
         try:
             written = self._errors.read_bytes()[-(1 << 20) :].decode("utf-8", "replace").strip()
         except OSError:
@@ -390,11 +377,6 @@ class RealProcess:
     def report_bug(self, detail: str) -> None:
         """Reports a fault of the lab itself, so that the run ends at once instead of hanging."""
         self._emit(frames.Report(time.monotonic_ns(), "lab", "the lab's own fault while it was read from", "", detail))
-
-    def _ask_for_stack(self) -> None:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(self.pid, signal.SIGUSR1)  # faulthandler writes its stack, even from inside C code
-        time.sleep(0.2)
 
 
 class _ReaderThread:

@@ -97,17 +97,12 @@ class ProcessMachine:
         self._bounds = bounds = machines.bounds
         self._budget = machines.budget
         self._claims = Claims(bounds, settings.output_limit)
-        ours, theirs = socket.socketpair()
         self._errors: IO[bytes] = tempfile.TemporaryFile(prefix="raftlab-child-")  # noqa: SIM115  # closed in end()
         try:
-            files = [theirs.fileno(), self._errors.fileno()]
-            self.pid = fork_server.fork("virtual", settings, machines.bundle, files)
+            self.pid, ours = fork_server.fork("virtual", settings, machines.bundle, self._errors)
         except BaseException:
-            ours.close()
             self._errors.close()
             raise
-        finally:
-            theirs.close()
         # The operating system enforces the time limit, so it costs a step nothing.
         seconds = int(bounds.step_wall_s)
         limit = struct.pack("ll", seconds, int((bounds.step_wall_s - seconds) * 1e6))
@@ -203,9 +198,7 @@ class ProcessMachine:
         self._fail(f"its process died ({describe_status(status)})", is_of_the_machine=True)
 
     def _fail_hung(self) -> NoReturn:
-        self._fork_server.signal(self.pid, signal.SIGUSR1)  # faulthandler writes its stack, even from inside C code
-        time.sleep(0.2)
-        self._fork_server.end(self.pid, answer=True)
+        self._fork_server.end_with_stack(self.pid)
         self._fail(
             f"its process did not come back from a step within {self._bounds.step_wall_s:g} s of wall time: "
             "it is inside a call that never ends",

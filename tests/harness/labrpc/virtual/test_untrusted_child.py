@@ -174,8 +174,8 @@ class FakeForkServer:
     def __init__(self, answers: Callable[[bytes], bytes]) -> None:
         self._answers = answers
 
-    def fork(self, role: str, settings: Any, bundle: bytes, files: list[int]) -> int:
-        connection = socket.socket(fileno=socket.dup(files[0]))
+    def fork(self, role: str, settings: Any, bundle: bytes, errors: Any) -> tuple[int, socket.socket]:
+        ours, connection = socket.socketpair()
 
         def serve() -> None:
             with connection:
@@ -192,12 +192,12 @@ class FakeForkServer:
                         return
 
         threading.Thread(target=serve, daemon=True).start()
-        return 1
+        return 1, ours
 
     def end(self, pid: int, **options: Any) -> int:
         return 0
 
-    def signal(self, pid: int, number: int) -> None:
+    def end_with_stack(self, pid: int) -> None:
         pass
 
 
@@ -312,9 +312,10 @@ def test_a_child_that_does_not_read_fails_after_the_time_limit():
     held: list[socket.socket] = []
 
     class Deaf(FakeForkServer):
-        def fork(self, role: str, settings: Any, bundle: bytes, files: list[int]) -> int:
-            held.append(socket.socket(fileno=socket.dup(files[0])))
-            return 1
+        def fork(self, role: str, settings: Any, bundle: bytes, errors: Any) -> tuple[int, socket.socket]:
+            ours, theirs = socket.socketpair()
+            held.append(theirs)
+            return 1, ours
 
     machines = ProcessMachines(FakeBundle(), Deaf(lambda _: b""), bounds=Bounds(step_wall_s=0.2))  # type: ignore[arg-type]
     with breaks(PROCESS_WORKS, 1):
