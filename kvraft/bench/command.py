@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import contextlib
-import os
-import subprocess
 import sys
 import threading
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -20,12 +18,12 @@ from kvraft.bench.machine import cpu_seconds, fsync_times, load_average, machine
 from kvraft.load import Load, LoadFailed, Result, run
 from kvraft.service.client import Client
 from kvraft.service.node.settings import parse_peers
-from kvraft.service.process.cluster import START_SECONDS, ending_of, node_ports, node_processes
+from kvraft.service.process.cluster import START_SECONDS, Cluster, node_ports, node_processes
 from kvraft.service.process.exits import DONE, FAILED, INTERRUPTED, one_line_errors
-from kvraft.service.process.options import NODES_VARIABLE, Access, with_access
+from kvraft.service.process.options import NODES_VARIABLE, Access, check_writable, with_access, with_fields
 from kvraft.service.process.signals import stopped_by_signals
 from kvraft.service.process.survey import Survey
-from kvraft.service.process.temporary_folder import temporary_folder
+from kvraft.service.process.temporary_folder import data_folder
 from labrpc.errors import UsageError
 
 __all__ = ["register"]
@@ -48,6 +46,23 @@ def register(app: typer.Typer) -> None:
 
 
 @with_access
+@with_fields(
+    "load",
+    Load,
+    clients="Number of clients. Each has one operation under way at a time.",
+    connections="Number of connections that the clients share; default: one each.",
+    read_share="Share of gets, 0 to 1.",
+    reads="How gets are answered: index, lease or log; default: as the nodes were started.",
+    rate="Open loop: begin so many operations a second, whether answers come or not.",
+    seconds="Seconds to measure.",
+    warm_up="Seconds before that, which are not counted.",
+    value_bytes="Length of each value.",
+    keys="Number of keys; 0: one for each client.",
+    contended=typer.Option("--contended", help="Clients write each other's keys."),
+    timeout="Seconds that an operation may take, retries included.",
+    processes="Number of processes for the clients.",
+    seed="Seed of the clients' choices.",
+)
 def measure(
     access: Access,
     context: typer.Context,
@@ -59,31 +74,8 @@ def measure(
         str | None,
         typer.Option(envvar=NODES_VARIABLE, help="Use a running cluster: host:port,host:port,…", metavar="ADDRESSES"),
     ] = None,
-    clients: Annotated[
-        int, typer.Option(help="Number of clients. Each has one operation under way at a time.")
-    ] = Load.clients,
-    connections: Annotated[
-        int | None,
-        typer.Option(help="Number of connections that the clients share; default: one each.", show_default=False),
-    ] = None,
-    read_share: Annotated[float, typer.Option(help="Share of gets, 0 to 1.")] = Load.read_share,
-    reads: Annotated[
-        str | None, typer.Option(help="How gets are answered: index, lease or log; default: as the nodes were started.")
-    ] = None,
-    rate: Annotated[
-        float | None,
-        typer.Option(help="Open loop: begin so many operations a second, whether answers come or not."),
-    ] = None,
-    seconds: Annotated[float, typer.Option(help="Seconds to measure.")] = Load.seconds,
-    warm_up: Annotated[float, typer.Option(help="Seconds before that, which are not counted.")] = Load.warm_up,
-    value_bytes: Annotated[int, typer.Option(help="Length of each value.")] = Load.value_bytes,
-    keys: Annotated[int, typer.Option(help="Number of keys; 0: one for each client.")] = Load.keys,
-    contended: Annotated[bool, typer.Option("--contended", help="Clients write each other's keys.")] = False,
-    timeout: Annotated[
-        float, typer.Option(help="Seconds that an operation may take, retries included.")
-    ] = Load.timeout,
-    processes: Annotated[int, typer.Option(help="Number of processes for the clients.")] = Load.processes,
-    seed: Annotated[int, typer.Option(help="Seed of the clients' choices.")] = Load.seed,
+    *,
+    load: Load,
     data: Annotated[
         Path | None,
         typer.Option(help="Directory for the data of the cluster that it starts; default: one that is removed."),
@@ -110,21 +102,6 @@ def measure(
     with one_line_errors():
         if nodes is not None and _is_given(context, "nodes_at"):
             raise UsageError("--nodes starts a cluster, --nodes-at names a running one; give one of them")
-        load = Load(
-            clients=clients,
-            connections=connections,
-            read_share=read_share,
-            value_bytes=value_bytes,
-            keys=keys,
-            contended=contended,
-            reads=reads,
-            seconds=seconds,
-            warm_up=warm_up,
-            rate=rate,
-            timeout=timeout,
-            processes=processes,
-            seed=seed,
-        )
         if json_file is not None:
             _check_writable(json_file)
         options = access.for_client()
@@ -160,51 +137,30 @@ def _is_given(context: typer.Context, name: str) -> bool:
 # -------------------------------------------------------------- the cluster
 
 
-@dataclass
-class _Cluster:
-    """The addresses of the nodes; if they were started here, also their processes and the folder of their data."""
-
-    addresses: list[str]
-    processes: list[subprocess.Popen[bytes]]
-    folder: Path | None
-
-    def problem(self) -> str:
-        """Why a node that was started here has ended; "" if none has."""
-        for number, process in enumerate(self.processes):
-            if process.poll() is not None:
-                assert self.folder is not None
-                return ending_of(number, process, self.folder)
-        return ""
-
-    def cpu_seconds(self) -> list[float] | None:
-        found = [cpu_seconds(process.pid) for process in self.processes]
-        return None if not found or None in found else [each for each in found if each is not None]
+def _cpu_seconds(cluster: Cluster) -> list[float] | None:
+    found = [cpu_seconds(process.pid) for process in cluster.processes]
+    return None if not found or None in found else [each for each in found if each is not None]
 
 
 @contextlib.contextmanager
-def _cluster(nodes: int | None, nodes_at: str | None, data: Path | None, options: list[str]) -> Iterator[_Cluster]:
+def _cluster(nodes: int | None, nodes_at: str | None, data: Path | None, options: list[str]) -> Iterator[Cluster]:
     """The running cluster at `nodes_at`, or one that is started here, and ended afterwards."""
     if nodes_at and nodes is None:
         if data is not None or options:
             raise UsageError("--data and --node-option are for a cluster that is started here, not for a running one")
-        yield _Cluster(parse_peers(nodes_at), [], None)
+        yield Cluster(parse_peers(nodes_at))
         return
-    with contextlib.ExitStack() as stack:
-        if data is None:
-            folder, holds = stack.enter_context(temporary_folder("kvraft-bench-"))
-        else:
-            folder, holds = data, []
-            folder.mkdir(parents=True, exist_ok=True)
-            if any(folder.iterdir()):
-                raise UsageError(f"{folder} is not empty: the data in it would change the figures")
-        addresses = [f"127.0.0.1:{port}" for port in stack.enter_context(node_ports(nodes or LOCAL_NODES))]
-        processes = stack.enter_context(node_processes(folder, addresses, options, holds=holds))
-        yield _Cluster(addresses, processes, folder)
+    if data is not None:
+        data.mkdir(parents=True, exist_ok=True)
+        if any(data.iterdir()):
+            raise UsageError(f"{data} is not empty: the data in it would change the figures")
+    with data_folder(data, "kvraft-bench-") as (folder, holds), node_ports(nodes or LOCAL_NODES) as ports:
+        addresses = [f"127.0.0.1:{port}" for port in ports]
+        with node_processes(folder, addresses, options, holds=holds) as processes:
+            yield Cluster(addresses, processes, folder)
 
 
-def _measure(
-    load: Load, cluster: _Cluster, options: dict[str, Any], stop: threading.Event, *, is_plain: bool
-) -> Result:
+def _measure(load: Load, cluster: Cluster, options: dict[str, Any], stop: threading.Event, *, is_plain: bool) -> Result:
     """Runs the load. The result includes facts about the machine and the cluster."""
     nodes, absent = _look(cluster, options, stop)
     facts: dict[str, Any] = {"machine": machine_facts()}
@@ -215,7 +171,7 @@ def _measure(
 
         def on_second(second: Any) -> None:
             if second.second == -1:  # the end of the warm-up; without one, the nodes' CPU time is not measured
-                counted.append(cluster.cpu_seconds())
+                counted.append(_cpu_seconds(cluster))
             tell(second)
 
         try:
@@ -228,7 +184,7 @@ def _measure(
         facts["cluster"]["problem"] = problem
     if cluster.processes:
         facts["cluster"]["memory_bytes"] = max(memory_bytes(each.pid) or 0 for each in cluster.processes)
-    after = cluster.cpu_seconds()
+    after = _cpu_seconds(cluster)
     if after is not None and counted and counted[0] is not None and result.answered:
         spent = [late - early for late, early in zip(after, counted[0], strict=True)]
         facts["cluster"]["cpu_seconds"] = spent
@@ -236,7 +192,7 @@ def _measure(
     return replace(result, facts=facts)
 
 
-def _look(cluster: _Cluster, options: dict[str, Any], stop: threading.Event) -> tuple[int, str]:
+def _look(cluster: Cluster, options: dict[str, Any], stop: threading.Event) -> tuple[int, str]:
     """Waits until all nodes answer that were started here. Of a running cluster, one must answer at once.
 
     Returns:
@@ -273,10 +229,7 @@ def _has_content(file: Path) -> bool:
 
 def _check_writable(file: Path) -> None:
     """Raises: UsageError: `file` cannot be written, or holds something else. That is checked before measuring."""
-    if not file.parent.is_dir():
-        raise UsageError(f"{file.parent}, the folder for {file.name}, is not a directory")
-    if file.is_dir() or not os.access(file if file.exists() else file.parent, os.W_OK):
-        raise UsageError(f"cannot write {file}")
+    check_writable(file)
     if _has_content(file):
         try:
             report.read_result(file)

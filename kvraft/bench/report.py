@@ -11,9 +11,9 @@ from typing import Any
 
 from rich.console import Console
 from rich.progress import BarColumn, Progress, TextColumn, TimeRemainingColumn
-from rich.table import Table
 
 from kvraft.load import RELATIVE_ERROR, Histogram, Load, Result, Second
+from kvraft.service.process import display
 from labrpc.errors import UsageError
 from labrpc.files import fsync, replacing
 
@@ -21,21 +21,12 @@ __all__ = ["compare", "console", "progress", "read_result", "shortcomings", "sho
 
 PERCENTILES = (50, 95, 99, 99.9)
 
-PLAIN_WIDTH = 120
-
-_BARS = "▁▂▃▄▅▆▇█"
 _SPARK_SECONDS = 30
 
 
 def console(*, is_plain: bool, stderr: bool = False) -> Console:
     """A console, without colours if `is_plain` or NO_COLOR is set."""
-    without = is_plain or bool(os.environ.get("NO_COLOR"))
-    made = Console(stderr=stderr, no_color=without or None, highlight=False, markup=False)
-    if without or not made.is_terminal:
-        return Console(
-            stderr=stderr, no_color=True, highlight=False, markup=False, width=PLAIN_WIDTH, force_terminal=False
-        )
-    return made
+    return display.console(stderr=stderr, is_plain=is_plain or bool(os.environ.get("NO_COLOR")))
 
 
 # -------------------------------------------------------------- progress
@@ -58,7 +49,7 @@ def progress(load: Load, out: Console) -> Iterator[Any]:
             bars.update(
                 task,
                 completed=min(load.warm_up + second.second + 1, whole),
-                description=f"{_spark(rates)} {_figures(second)}",
+                description=f"{display.bar_chart(rates[-_SPARK_SECONDS:])} {_figures(second)}",
                 phase="warms up" if second.second < -1 else "measures",
             )
 
@@ -79,21 +70,14 @@ def _figures(second: Second) -> str:
     return text
 
 
-def _spark(rates: list[int]) -> str:
-    latest = rates[-_SPARK_SECONDS:]
-    most = max(*latest, 1) if len(latest) > 1 else max(latest[0], 1)
-    return "".join(_BARS[(len(_BARS) - 1) * rate // most] for rate in latest)
-
-
 # -------------------------------------------------------------- the table
 
 
 def show(result: Result, out: Console) -> None:
     """Prints the result of a load."""
     load = result.load
-    table = Table(box=None, pad_edge=False, header_style="bold")
-    for title in ("", "op/s", "answered", "errors", *(f"p{percent:g} ms" for percent in PERCENTILES), "max ms"):
-        table.add_column(title, justify="left" if not title else "right")
+    percentiles = [f"p{percent:g} ms" for percent in PERCENTILES]
+    table = display.new_table("", "op/s", "answered", "errors", *percentiles, "max ms", left=[""])
     for name, kind in result.kinds.items():
         rate = kind.answered / result.elapsed if result.elapsed else 0.0
         errors = kind.count - kind.answered
@@ -156,13 +140,8 @@ def _times(times: Histogram) -> list[str]:
 
 def _ms(seconds: float) -> str:
     milliseconds = seconds * 1e3
-    return (
-        f"{milliseconds:.2f}"
-        if milliseconds < 10
-        else f"{milliseconds:.1f}"
-        if milliseconds < 1000
-        else f"{milliseconds:,.0f}"
-    )
+    decimals = 2 if milliseconds < 10 else 1 if milliseconds < 1000 else 0
+    return f"{milliseconds:,.{decimals}f}"
 
 
 # -------------------------------------------------------------- files
@@ -207,9 +186,7 @@ def compare(old: Result, new: Result, names: tuple[str, str], out: Console) -> N
 
     Then it prints which settings and facts differ.
     """
-    table = Table(box=None, pad_edge=False, header_style="bold")
-    for title in ("", "", *names, "ratio"):
-        table.add_column(title, justify="left" if not title else "right")
+    table = display.new_table("", "", *names, "ratio", left=[""])
     for name in sorted({*old.kinds, *new.kinds}):
         if name not in old.kinds or name not in new.kinds:
             table.add_row(name, "only in one", *("yes" if name in each.kinds else "no" for each in (old, new)), "")

@@ -9,11 +9,9 @@ import sys
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
-
-from msgspec.structs import replace
 
 from kvraft.grpc_environment import grpc_environment
 from kvraft.load.frames import Ended, Failed, Go, Order, Ready, SecondPart, Stop, decode_frame, encode_frame
@@ -67,10 +65,14 @@ def run(
     """
     if not addresses or isinstance(addresses, str):
         raise UsageError('a load needs a list of nodes: ["host:port", …]')
-    order = Order(load.as_json(), list(addresses), _plain(options or {}), connect, 0, record is not None)
-    with _workers(load.processes, order) as workers:
+    plain = {name: str(value) if isinstance(value, Path) else value for name, value in (options or {}).items()}
+    frames: queue.Queue[tuple[int, Any]] = queue.Queue()
+    with contextlib.ExitStack() as stack:
+        workers = [stack.enter_context(contextlib.closing(_Worker(number, frames))) for number in range(load.processes)]
+        for number, worker in enumerate(workers):
+            worker.send(Order(load.as_json(), list(addresses), plain, connect, number, record is not None))
         driver = _Run(load, workers, on_second, record, stop)
-        driver.drive()
+        driver.drive(frames)
         return driver.result(tuple(addresses))
 
 
@@ -112,39 +114,13 @@ class _Worker:
         self._frames.put((self._number, None))
 
 
-class _Workers(list[_Worker]):
-    """All processes of clients, and the queue of their messages."""
-
-    def __init__(self) -> None:
-        self.frames: queue.Queue[tuple[int, Any]] = queue.Queue()
-
-
-def _plain(options: Mapping[str, Any]) -> dict[str, Any]:
-    """The options in a form that a frame can hold."""
-    return {name: str(value) if isinstance(value, Path) else value for name, value in options.items()}
-
-
-@contextlib.contextmanager
-def _workers(count: int, order: Order) -> Iterator[_Workers]:
-    workers = _Workers()
-    try:
-        for number in range(count):
-            worker = _Worker(number, workers.frames)
-            workers.append(worker)
-            worker.send(replace(order, process=number))
-        yield workers
-    finally:
-        for worker in workers:
-            worker.close()
-
-
 class _Run:
     """One load under way."""
 
     def __init__(
         self,
         load: Load,
-        workers: _Workers,
+        workers: list[_Worker],
         on_second: Callable[[Second], object] | None,
         record: Callable[[Recorded], object] | None,
         stop: threading.Event | None,
@@ -159,14 +135,15 @@ class _Run:
         # time.monotonic() at which the warm-up begins.
         self._at = 0.0
 
-    def drive(self) -> None:
+    def drive(self, frames: queue.Queue[tuple[int, Any]]) -> None:
+        """Handles the messages of the processes, which come with their numbers, until all have ended."""
         while len(self._ended) < len(self._workers):
             if self._stop is not None and self._stop.is_set() and not self._is_stopped:
                 self._is_stopped = True
                 for worker in self._workers:
                     worker.send(Stop())
             try:
-                number, frame = self._workers.frames.get(timeout=POLL_SECONDS)
+                number, frame = frames.get(timeout=POLL_SECONDS)
             except queue.Empty:
                 continue
             self._take(number, frame)

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections import Counter
 from collections.abc import Sequence
 
 from rich.console import Console, Group
 from rich.live import Live
-from rich.markup import escape
 from rich.table import Table
 from rich.text import Text
 
@@ -18,27 +16,17 @@ from kvraft.scenarios.faults import Step, describe
 from kvraft.scenarios.network import CLIENTS
 from kvraft.scenarios.outcome import Happened, Outcome
 from kvraft.scenarios.proxy import Conditions
+from kvraft.service.process.display import ROLE_STYLES, bar_chart, new_table
 
-__all__ = ["View", "console_for", "print_outcome", "print_plan"]
+__all__ = ["View", "print_outcome", "print_plan"]
 
 REFRESH_SECONDS = 0.25
 PLAIN_SECONDS = 2.0
-PLAIN_WIDTH = 140
 TELL_SECONDS = 0.5
 """Time after the end of a second until the clients have reported it."""
 
 MOST_STEPS = 20
 """Most faults that are listed, both before the run and in the table at the end."""
-
-_ROLES = {"leader": "bold green", "candidate": "yellow", "follower": ""}
-
-
-def console_for(*, stderr: bool) -> Console:
-    """A console that respects NO_COLOR."""
-    console = Console(stderr=stderr, no_color=True if os.environ.get("NO_COLOR") else None, highlight=False)
-    if not console.is_terminal:
-        console.width = PLAIN_WIDTH
-    return console
 
 
 def print_plan(console: Console, run: Run) -> None:
@@ -50,10 +38,9 @@ def print_plan(console: Console, run: Run) -> None:
         f"{options.nodes} nodes, {options.clients} clients ({rate}, reads {options.reads}), {options.seconds:g} s, "
         f"seed {options.seed}; data and logs in {run.folder}",
         soft_wrap=True,
-        markup=False,
     )
     for step in run.plan[:MOST_STEPS]:
-        console.print(f"  {_when(step)}  {describe(step)}", soft_wrap=True, markup=False)
+        console.print(f"  {_when(step)}  {describe(step)}", soft_wrap=True)
     if len(run.plan) > MOST_STEPS:
         console.print(f"  … and {len(run.plan) - MOST_STEPS} more, until {run.plan[-1].at:.0f} s")
 
@@ -92,7 +79,7 @@ class View:
             self._live.update(self._view(), refresh=True)
         else:
             self._due = now + PLAIN_SECONDS
-            self._console.print(self._line(), soft_wrap=True, markup=False)
+            self._console.print(self._line(), soft_wrap=True)
 
     # -------------------------------------------------------------- lines
 
@@ -100,10 +87,10 @@ class View:
         for each in tuple(self._run.progress.happened):
             if id(each) not in self._told:
                 self._told.add(id(each))
-                self._console.print(f"{each.began:6.1f} s  begins: {each.text}", soft_wrap=True, markup=False)
+                self._console.print(f"{each.began:6.1f} s  begins: {each.text}", soft_wrap=True)
             if each.ended and id(each) not in self._told_ends:
                 self._told_ends.add(id(each))
-                self._console.print(f"{each.ended:6.1f} s  is over: {each.text}", soft_wrap=True, markup=False)
+                self._console.print(f"{each.ended:6.1f} s  is over: {each.text}", soft_wrap=True)
 
     def _line(self) -> str:
         run = self._run
@@ -127,7 +114,7 @@ class View:
         head.append(self._phase_words(), style="cyan")
         rate, errors = self._numbers()
         told = self._told_seconds()
-        bars = _bars([run.recording.second(number).done for number in range(max(told - 60, 0), told)])
+        bars = bar_chart([run.recording.second(number).done for number in range(max(told - 60, 0), told)])
         return Group(
             head,
             self._table(),
@@ -137,9 +124,7 @@ class View:
         )
 
     def _table(self) -> Table:
-        table = Table(box=None, pad_edge=False)
-        for title in ("node", "state", "term", "commit", "lag", "log kB", "fault"):
-            table.add_column(title, justify="left" if title in ("state", "fault") else "right")
+        table = new_table("node", "state", "term", "commit", "lag", "log kB", "fault", left=("state", "fault"))
         seen = self._run.nodes.seen
         newest = max((each.commit for each in seen), default=0)
         for number, each in enumerate(seen):
@@ -154,7 +139,7 @@ class View:
                 str(newest - each.applied),
                 f"{each.log_bytes / 1e3:.0f}",
                 Text(", ".join(each.trouble), style="red"),
-                style="yellow" if each.state == "paused" else _ROLES.get(each.role, ""),
+                style="yellow" if each.state == "paused" else ROLE_STYLES.get(each.role, ""),
             )
         return table
 
@@ -188,12 +173,6 @@ class View:
     def _told_seconds(self) -> int:
         """How many seconds of the load the clients have reported, which they do soon after the end of each."""
         return max(int(min(self._run.progress.elapsed, self._run.options.seconds) - TELL_SECONDS), 0)
-
-
-def _bars(counts: Sequence[int]) -> str:
-    """A bar chart with one character for each second."""
-    most = max(counts, default=0)
-    return "".join(" ▁▂▃▄▅▆▇█"[round(8 * count / most)] if most else " " for count in counts)
 
 
 def _links(faults: dict[tuple[str, str], Conditions], nodes: int) -> str:
@@ -232,21 +211,19 @@ def print_outcome(console: Console, outcome: Outcome) -> None:
     )
     for promise in outcome.promises:
         mark, style = {True: ("yes", "green"), False: ("NO ", "bold red"), None: ("?  ", "yellow")}[promise.kept]
-        console.print(f"  [{style}]{mark}[/]  {promise.name}: {escape(promise.detail)}", soft_wrap=True)
+        console.print(Text.assemble("  ", (mark, style), f"  {promise.name}: {promise.detail}"), soft_wrap=True)
     if outcome.happened:
         console.print(_table_of(outcome.happened, outcome.election))
         if len(outcome.happened) > MOST_STEPS:
             console.print(f"these are the {MOST_STEPS} of {len(outcome.happened)} faults with the longest gaps")
     for what, how_much in outcome.figures():
-        console.print(f"{what}: {how_much}", soft_wrap=True, markup=False)
+        console.print(f"{what}: {how_much}", soft_wrap=True)
     for note in outcome.notes:
-        console.print(note, soft_wrap=True, markup=False)
+        console.print(note, soft_wrap=True)
 
 
 def _table_of(happened: Sequence[Happened], election: float) -> Table:
-    table = Table(box=None, pad_edge=False)
-    for title in ("at", "for", "fault", "gap", "recovered", "timeouts"):
-        table.add_column(title, justify="left" if title == "fault" else "right")
+    table = new_table("at", "for", "fault", "gap", "recovered", "timeouts", left=["fault"])
     worst = sorted(happened, key=lambda each: (each.is_late, each.gap), reverse=True)[:MOST_STEPS]
     for each in sorted(worst, key=lambda each: each.began):
         table.add_row(

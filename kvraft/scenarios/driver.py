@@ -138,6 +138,9 @@ class Progress:
 class Run:
     """One run, in `folder`. Create it, then call `run()`. `stop.set()` ends it early, with a verdict on what ran.
 
+    Args:
+        is_temporary: whether `folder` is to be removed if this process is killed.
+
     Attributes:
         plan: the faults, in order.
         progress, nodes, network, recording: for the display. The last three are set by `run`.
@@ -150,8 +153,9 @@ class Run:
     network: Network
     recording: Recording
 
-    def __init__(self, scenario: Scenario, options: Options, folder: Path) -> None:
+    def __init__(self, scenario: Scenario, options: Options, folder: Path, *, is_temporary: bool = False) -> None:
         self.scenario, self.options, self.folder = scenario, options, folder
+        self._is_temporary = is_temporary
         self.load = options.load()  # first, since it refuses infinite seconds, for which a plan would have no end
         self.plan = make_plan(
             scenario,
@@ -228,12 +232,6 @@ class Run:
             checking = _begin(check, self.recording.path, on_slice=self._on_slice)
             _wait_for(checking, tick)
         return self._judge(checking.result(), settled, nothing_lost, until, counts)
-
-    _is_temporary = False
-
-    def remove_folder_if_killed(self) -> None:
-        """Has the folder removed even if this process is killed."""
-        self._is_temporary = True
 
     # -------------------------------------------------------------- the run
 

@@ -92,10 +92,10 @@ class Network:
             ways, self.faults = tuple(self.faults), {}
         self._ask(set=as_json((*way, PLAIN) for way in ways))
 
-    def between(self, side: Iterable[str], *, clients: bool = False) -> list[tuple[str, str]]:
-        """The ways, in both directions, between the ends in `side` and the others."""
+    def between(self, side: Iterable[str]) -> list[tuple[str, str]]:
+        """The ways, in both directions, between the nodes in `side` and the others."""
         inside = set(side)
-        outside = [end for end in [*self.ends, *([CLIENTS] if clients else [])] if end not in inside]
+        outside = [end for end in self.ends if end not in inside]
         return [way for a in sorted(inside) for b in outside for way in ((a, b), (b, a))]
 
     def all(self) -> list[tuple[str, str]]:

@@ -189,14 +189,11 @@ class AsyncClient:
             Unavailable: the node does not answer.
             Refused: the node does not accept this client.
         """
-        async with self.connections.open(node) as channel:
-            return await self._unary(channel, "Status", pb.StatusRequest(), node, timeout)
+        return await self._unary(node, "Status", pb.StatusRequest(), timeout)
 
     async def transfer_leadership(self, node: str, to: int, *, timeout: float = 1.0) -> bool:
         """Has `node` hand its leadership to node number `to`. Returns whether it leads, and so has begun to."""
-        async with self.connections.open(node) as channel:
-            request = pb.TransferRequest(to=to)
-            return bool((await self._unary(channel, "TransferLeadership", request, node, timeout)).begun)
+        return bool((await self._unary(node, "TransferLeadership", pb.TransferRequest(to=to), timeout)).begun)
 
     @property
     def is_closed(self) -> bool:
@@ -457,9 +454,10 @@ class AsyncClient:
 
     # -------------------------------------------------------------- connections
 
-    async def _unary(self, channel: Any, method: str, request: Any, node: str, timeout: float) -> Any:
+    async def _unary(self, node: str, method: str, request: Any, timeout: float) -> Any:
         try:
-            return await getattr(rpc.KVStub(channel), method)(request, timeout=timeout, metadata=self.metadata)
+            async with self.connections.open(node) as channel:
+                return await getattr(rpc.KVStub(channel), method)(request, timeout=timeout, metadata=self.metadata)
         except grpc.aio.AioRpcError as error:
             raise_if_final(error)
             raise Unavailable(f"{node} does not answer: {self.connections.explain(node, error)}") from None

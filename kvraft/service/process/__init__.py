@@ -8,7 +8,7 @@ temporary_folder.py   a folder that is removed even after SIGKILL
 serve.py        runs one node
 cluster.py      runs all nodes of a cluster on this machine
 survey.py       asks the nodes for their state: who is who, who leads, what is wrong
-display.py      the state of a cluster as text
+display.py      consoles, tables, and the state of a cluster as text
 signals.py      how Ctrl-C and SIGTERM end a command
 exits.py        exit codes
 event_loop.py   the event loop of nodes and clients: uvloop, if it is installed

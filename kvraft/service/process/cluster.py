@@ -4,30 +4,30 @@ from __future__ import annotations
 
 import contextlib
 import math
-import os
 import signal
 import socket
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from rich.console import Console, Group
+from rich.console import Group
 from rich.live import Live
 from rich.text import Text
 
 from kvraft.service.client import Client
 from kvraft.service.node.settings import check_reads
-from kvraft.service.process.display import status_lines, status_table
+from kvraft.service.process.display import console, status_lines, status_table
 from kvraft.service.process.signals import stopped_by_signals, wait_or_kill
 from kvraft.service.process.survey import Survey
-from kvraft.service.process.temporary_folder import temporary_folder
+from kvraft.service.process.temporary_folder import data_folder
 from labrpc.errors import UsageError
 
-__all__ = ["START_SECONDS", "ending_of", "free_ports", "last_words", "node_ports", "node_processes", "run_cluster"]
+__all__ = ["START_SECONDS", "Cluster", "free_ports", "last_words", "node_ports", "node_processes", "run_cluster"]
 
 REFRESH_SECONDS = 0.5
 PLAIN_SECONDS = 2.0
@@ -37,6 +37,24 @@ START_SECONDS = 60.0
 """A cluster that is started here must serve within this time."""
 
 STOP_SECONDS = 15.0
+
+
+@dataclass
+class Cluster:
+    """The addresses of the nodes; if they were started here, also their processes and the folder of their data."""
+
+    addresses: list[str]
+    processes: Sequence[subprocess.Popen[bytes]] = ()
+    folder: Path | None = None
+
+    def problem(self, expected_codes: Container[int] = ()) -> str:
+        """Why a node that was started here has ended, by its signal or the last line of its log; "" if none has."""
+        for number, process in enumerate(self.processes):
+            if (code := process.poll()) is not None and code not in expected_codes:
+                assert self.folder is not None
+                why = f"signal {-code} has killed it" if code < 0 else last_words(number, self.folder)
+                return f"node {number} has ended: {why}"
+        return ""
 
 
 def run_cluster(
@@ -56,37 +74,26 @@ def run_cluster(
     check_reads(reads)
     metrics_ports = range(metrics_port, metrics_port + nodes) if metrics_port else range(0)
     _check_ports(metrics_ports)
+    if data is not None:
+        data.mkdir(parents=True, exist_ok=True)
+        there = [path for path in data.glob("node-*") if path.is_dir()]
+        if there and len(there) != nodes:
+            raise UsageError(f"{data} holds a cluster of {len(there)} nodes, not of {nodes}")
+        for number in range(nodes):  # here, since the cluster may be ended before its last node has started
+            (data / f"node-{number}").mkdir(mode=0o700, exist_ok=True)
     stop = threading.Event()
-    with stopped_by_signals(stop), contextlib.ExitStack() as stack:
-        if data is None:
-            folder, holds = stack.enter_context(temporary_folder("kvraft-"))
-        else:
-            folder, holds = data, []
-            folder.mkdir(parents=True, exist_ok=True)
-            there = [path for path in folder.glob("node-*") if path.is_dir()]
-            if there and len(there) != nodes:
-                raise UsageError(f"{folder} holds a cluster of {len(there)} nodes, not of {nodes}")
-            for number in range(nodes):  # here, since the cluster may be ended before its last node has started
-                (folder / f"node-{number}").mkdir(mode=0o700, exist_ok=True)
-        peers = [f"127.0.0.1:{port}" for port in stack.enter_context(node_ports(nodes))]
+    with stopped_by_signals(stop), data_folder(data, "kvraft-") as (folder, holds), node_ports(nodes) as ports:
+        peers = [f"127.0.0.1:{port}" for port in ports]
         with (
             node_processes(folder, peers, ["--reads", reads], metrics_ports, holds) as processes,
             Client(peers) as client,
         ):
-            problem = _show(client, peers, processes, folder, seconds, metrics_ports, stop)
-        for number, process in enumerate(processes):
-            if process.returncode not in (0, -signal.SIGTERM):  # a node that is just starting has no handler yet
-                problem = problem or ending_of(number, process, folder)
+            cluster = Cluster(peers, processes, folder)
+            problem = _show(client, cluster, seconds, metrics_ports, stop)
+        problem = problem or cluster.problem((0, -signal.SIGTERM))  # a node that is just starting has no handler yet
     if problem:
         print(problem, flush=True)
     return 1 if problem else 0
-
-
-def ending_of(number: int, process: subprocess.Popen[bytes], folder: Path) -> str:
-    """Says why a node of `node_processes` has ended: by a signal, or as the last line of its log says."""
-    if process.returncode < 0:
-        return f"node {number} has ended: signal {-process.returncode} has killed it"
-    return f"node {number} has ended: {last_words(number, folder)}"
 
 
 def last_words(number: int, folder: Path) -> str:
@@ -142,7 +149,7 @@ def node_processes(
     Args:
         options: for `kvraft serve`.
         metrics_ports: one for each node, or none at all.
-        holds: file descriptors for the nodes to inherit; see `temporary_folder`.
+        holds: file descriptors for the nodes to inherit; see `data_folder`.
     """
     processes: list[subprocess.Popen[bytes]] = []
     try:
@@ -172,43 +179,33 @@ def node_processes(
             process.stdin.close()
 
 
-def _show(
-    client: Client,
-    peers: list[str],
-    processes: list[subprocess.Popen[bytes]],
-    folder: Path,
-    seconds: float | None,
-    metrics_ports: range,
-    stop: threading.Event,
-) -> str:
+def _show(client: Client, cluster: Cluster, seconds: float | None, metrics_ports: range, stop: threading.Event) -> str:
     """Shows the nodes' state until the cluster is to end. Returns what has gone wrong; "" if nothing has."""
-    console = Console(no_color="NO_COLOR" in os.environ or None)
-    hint = f"export KVRAFT_NODES={','.join(peers)}"
+    out = console()
     counts: dict[str, tuple[float, int]] = {}
     end = None if seconds is None else time.monotonic() + seconds
-    console.print(hint, highlight=False, soft_wrap=True)
-    console.print(f"data and logs in {folder}; Ctrl-C ends the cluster", markup=False, highlight=False, soft_wrap=True)
+    out.print(f"export KVRAFT_NODES={','.join(cluster.addresses)}", soft_wrap=True)
+    out.print(f"data and logs in {cluster.folder}; Ctrl-C ends the cluster", soft_wrap=True)
     if metrics_ports:
         first, last = metrics_ports[0], metrics_ports[-1]
         others = f", node {len(metrics_ports) - 1}'s on port {last}" if last > first else ""
-        console.print(f"metrics: http://127.0.0.1:{first}/metrics is node 0's{others}", highlight=False, soft_wrap=True)
-    live = Live(console=console, auto_refresh=False) if console.is_terminal else None
+        out.print(f"metrics: http://127.0.0.1:{first}/metrics is node 0's{others}", soft_wrap=True)
+    live = Live(console=out, auto_refresh=False) if out.is_terminal else None
     has_served = False
     with live or contextlib.nullcontext():
         while not stop.is_set():
-            codes = [process.poll() for process in processes]
-            for number, code in enumerate(codes):
-                if code:  # a removed node ends with 0
-                    return ending_of(number, processes[number], folder)
-            survey = Survey(client, peers, REFRESH_SECONDS)
-            if None not in codes and not survey.answers:
+            have_all_ended = all(process.poll() is not None for process in cluster.processes)
+            if problem := cluster.problem((0,)):  # a removed node ends with 0
+                return problem
+            survey = Survey(client, cluster.addresses, REFRESH_SECONDS)
+            if have_all_ended and not survey.answers:
                 return "all nodes have ended"
             has_served = has_served or not survey.problem
             rates = _rates(survey.answers, counts)
             if live is not None:
                 live.update(Group(status_table(survey, rates), Text(f"{sum(rates.values()):.0f} op/s")), refresh=True)
             else:
-                console.print(status_lines(survey, rates), highlight=False, soft_wrap=True)
+                out.print(status_lines(survey, rates), soft_wrap=True)
             left = math.inf if end is None else end - time.monotonic()
             if left <= (0 if has_served else -START_SECONDS):
                 return "" if has_served else f"the cluster does not serve: {survey.problem}"

@@ -19,12 +19,12 @@ from kvraft.rpc import Err
 from kvraft.service.client import Client, Refused, Unavailable
 from kvraft.service.consensus.timing import Timing
 from kvraft.service.node.settings import MOST_OPERATION_BYTES, Limits, Settings, Tls, parse_peers, read_token
-from kvraft.service.process.display import status_table
+from kvraft.service.process.display import console, status_table
 from kvraft.service.process.event_loop import run
 from kvraft.service.process.exits import DONE, NOT_DONE
 from kvraft.service.process.exits import one_line_errors as _errors
 from kvraft.service.process.joining import join as ask_to_join
-from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, with_access
+from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, parse_election, with_access
 from kvraft.service.process.serve import log_to_stderr
 from kvraft.service.process.serve import serve as serve_node
 from kvraft.service.process.signals import end_with_stdin
@@ -318,7 +318,6 @@ def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
     Exit code 1: clients are not served, because no node leads, the leader has no majority, or a restore has not ended.
     """
     from google.protobuf.json_format import MessageToDict
-    from rich.console import Console
 
     with _errors(), access.connect(nodes, STATUS_SECONDS) as client:
         survey = Survey(client, parse_peers(nodes), STATUS_SECONDS)
@@ -329,8 +328,7 @@ def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
             for node, each in survey.answers.items():
                 print(json.dumps({"address": node, **MessageToDict(each, always_print_fields_with_no_presence=True)}))
         else:
-            width = None if sys.stdout.isatty() else 200  # a pipe gets whole addresses
-            Console(width=width).print(status_table(survey))
+            console().print(status_table(survey))
             for node, error in survey.errors.items():
                 print(f"kvraft: {f'{node}: ' if isinstance(error, Refused) else ''}{error}", file=sys.stderr)
             for row in survey.rows:
@@ -406,13 +404,11 @@ def _tls(certificate: Path | None, key: Path | None, authority: Path | None) -> 
 
 
 def _timing(heartbeat: float, election: str) -> Timing:
-    low, dash, high = election.partition("-")
+    bounds = parse_election(election)
     try:
-        return Timing(heartbeat=heartbeat, election=(float(low), float(high)))
+        return Timing(heartbeat=heartbeat, election=bounds)
     except ValueError as error:
-        raise UsageError(
-            f"--election {election!r}: {error if dash else 'write SHORTEST-LONGEST, in seconds'}"
-        ) from None
+        raise UsageError(f"--election {election!r}: {error}") from None
 
 
 def _dial(options: list[str]) -> dict[int | str, str]:

@@ -1,38 +1,65 @@
-"""The state of a cluster, as a table or as a line."""
+"""What the commands display alike: consoles, tables, bar charts, and the state of a cluster.
+
+The functions import rich themselves, since that is slow and nodes do not need it.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from kvraft.service.process.survey import Survey
 
 if TYPE_CHECKING:
+    from rich.console import Console
     from rich.table import Table
 
-__all__ = ["status_lines", "status_table"]
+__all__ = ["ROLE_STYLES", "bar_chart", "console", "new_table", "status_lines", "status_table"]
 
-_STYLES = {"leader": "bold green", "candidate": "yellow", "follower": ""}
+ROLE_STYLES = {"leader": "bold green", "candidate": "yellow", "follower": ""}
+
+PLAIN_WIDTH = 200
+"""Columns of output that goes to no terminal: a pipe gets whole addresses."""
+
+
+def console(*, stderr: bool = False, is_plain: bool = False) -> Console:
+    """A console that prints text without markup and respects NO_COLOR. `is_plain`: it acts as without a terminal."""
+    from rich.console import Console
+
+    made = Console(stderr=stderr, highlight=False, markup=False, force_terminal=False if is_plain else None)
+    if not made.is_terminal:
+        made.width = PLAIN_WIDTH
+    return made
+
+
+def new_table(*titles: str, left: Container[str]) -> Table:
+    """An empty table without borders. Columns are aligned to the right, except those whose title is in `left`."""
+    from rich.table import Column, Table
+
+    columns = [Column(title, justify="left" if title in left else "right") for title in titles]
+    return Table(*columns, box=None, pad_edge=False)
+
+
+def bar_chart(counts: Sequence[int]) -> str:
+    """A bar chart with one character for each count."""
+    most = max(counts, default=0)
+    return "".join(" ▁▂▃▄▅▆▇█"[round(8 * count / most)] if most else " " for count in counts)
 
 
 def status_table(survey: Survey, rates: Mapping[str, float] | None = None) -> Table:
     """A table with a row for each node. `rates`: operations a second, by address."""
-    from rich.markup import escape  # slow, and nodes do not need it
-    from rich.table import Table
-
-    table = Table(box=None, pad_edge=False)
-    for title in ("node", "address", "role", "term", "commit", "applied", "lag", "log MB", "keys", "op/s"):
-        table.add_column(title, justify="left" if title in ("address", "role") else "right")
+    titles = ("node", "address", "role", "term", "commit", "applied", "lag", "log MB", "keys", "op/s")
+    table = new_table(*titles, left=("address", "role"))
     newest = max((each.commit_index for each in survey.answers.values()), default=0)
     roles = {member.id: "" if member.is_voter else "learner" for member in survey.members.members}
     for number, address, each in survey.rows:
         if each is None:
             silent = "answers only the leader" if number in survey.with_leader else "does not answer"
-            table.add_row("?" if number is None else str(number), escape(address), silent, style="red")
+            table.add_row("?" if number is None else str(number), address, silent, style="red")
             continue
         table.add_row(
             str(each.id),
-            escape(address),
+            address,
             roles.get(each.id, "no member") or each.role,
             str(each.term),
             str(each.commit_index),
@@ -41,7 +68,7 @@ def status_table(survey: Survey, rates: Mapping[str, float] | None = None) -> Ta
             f"{each.log_bytes / 1e6:.1f}",
             str(each.keys),
             f"{rates.get(address, 0):.0f}" if rates is not None else "",
-            style=_STYLES.get(each.role, ""),
+            style=ROLE_STYLES.get(each.role, ""),
         )
     return table
 

@@ -16,18 +16,18 @@ INTERRUPTED = 130
 
 
 @contextlib.contextmanager
-def one_line_errors() -> Iterator[None]:
-    """Turns an exception into one line on stderr and an exit code."""
+def one_line_errors(*, failure_code: int = FAILED, failure_prefix: str = "") -> Iterator[None]:
+    """Turns an exception into one line on stderr and an exit code. The options are for errors other than misuse."""
     try:
         yield
     except (UsageError, ValueError) as error:
-        _complain(error, MISUSE)
+        _complain(str(error), MISUSE)
     except (Unavailable, Refused, HarnessError, OSError) as error:
-        _complain(error, FAILED)
+        _complain(f"{failure_prefix}{error}", failure_code)
     except KeyboardInterrupt:
         raise SystemExit(INTERRUPTED) from None
 
 
-def _complain(error: Exception, code: int) -> None:
-    print(f"kvraft: {error}", file=sys.stderr)
+def _complain(text: str, code: int) -> None:
+    print(f"kvraft: {text}", file=sys.stderr)
     raise SystemExit(code) from None

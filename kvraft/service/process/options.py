@@ -1,9 +1,10 @@
-"""The options that the commands of clients share."""
+"""The options that the commands share, and options for the fields of a dataclass."""
 
 from __future__ import annotations
 
 import functools
 import inspect
+import os
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,9 +14,20 @@ import typer
 
 from kvraft.service.client import Client
 from kvraft.service.node.settings import parse_peers, read_token
+from kvraft.service.process.exits import one_line_errors
 from labrpc.errors import UsageError
 
-__all__ = ["NODES_VARIABLE", "Access", "AsJson", "Nodes", "Timeout", "with_access"]
+__all__ = [
+    "NODES_VARIABLE",
+    "Access",
+    "AsJson",
+    "Nodes",
+    "Timeout",
+    "check_writable",
+    "parse_election",
+    "with_access",
+    "with_fields",
+]
 
 NODES_VARIABLE = "KVRAFT_NODES"
 
@@ -37,17 +49,10 @@ AsJson = Annotated[bool, typer.Option("--json", help="Print one JSON object a li
 class Access:
     """The options by which nodes and clients trust each other. See `with_access`."""
 
-    token_file: Annotated[
-        Path | None, typer.Option(envvar="KVRAFT_TOKEN_FILE", help="A file with the token that clients must show.")
-    ]
-    tls_ca: Annotated[
-        Path | None,
-        typer.Option(envvar="KVRAFT_TLS_CA", help="PEM file of the authority that signed the certificates."),
-    ]
-    tls_cert: Annotated[
-        Path | None, typer.Option(envvar="KVRAFT_TLS_CERT", help="PEM file of this program's own certificate.")
-    ]
-    tls_key: Annotated[Path | None, typer.Option(envvar="KVRAFT_TLS_KEY", help="PEM file of the key of --tls-cert.")]
+    token_file: Path | None = None
+    tls_ca: Path | None = None
+    tls_cert: Path | None = None
+    tls_key: Path | None = None
 
     def for_client(self) -> dict[str, Any]:
         """The same as arguments of `Client`. Raises: UsageError: the token cannot be read."""
@@ -61,20 +66,71 @@ class Access:
         return Client(parse_peers(nodes), timeout=timeout, **self.for_client())
 
 
-_ACCESS = [
-    inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, default=None, annotation=option)
-    for name, option in get_type_hints(Access, include_extras=True).items()
-]
+def with_fields(
+    parameter: str, kind: type, /, *, listed_last: bool = False, **fields: Any
+) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Gives a command options for fields of the dataclass `kind`. Its `parameter` gets the `kind` that they make.
+
+    An option has the type and the default of its field. If `kind` refuses the values, the command ends as misused.
+
+    Args:
+        listed_last: whether the help lists these options at its end, and not in the place of `parameter`.
+        fields: the help of each option, or a `typer.Option`.
+    """
+    types = get_type_hints(kind)
+    added = [
+        inspect.Parameter(
+            name,
+            inspect.Parameter.KEYWORD_ONLY,
+            default=getattr(kind, name),
+            annotation=Annotated[types[name], typer.Option(help=option) if isinstance(option, str) else option],
+        )
+        for name, option in fields.items()
+    ]
+
+    def decorate(command: Callable[..., None]) -> Callable[..., None]:
+        @functools.wraps(command)
+        def run(**options: Any) -> None:
+            with one_line_errors():
+                options[parameter] = kind(**{name: options.pop(name) for name in fields})
+            command(**options)
+
+        own = inspect.signature(command, eval_str=True).parameters
+        listed = [each.replace(kind=each.KEYWORD_ONLY) for each in own.values() if each.name != parameter]
+        place = len(listed) if listed_last else list(own).index(parameter)
+        listed[place:place] = added
+        run.__signature__ = inspect.Signature(listed)  # type: ignore[attr-defined]  # typer reads it
+        return run
+
+    return decorate
 
 
-def with_access(command: Callable[..., None]) -> Callable[..., None]:
-    """Gives a command an option for each field of `Access`. Its first parameter gets their values."""
-    _, *own = inspect.signature(command, eval_str=True).parameters.values()
+with_access = with_fields(
+    "access",
+    Access,
+    listed_last=True,
+    token_file=typer.Option(envvar="KVRAFT_TOKEN_FILE", help="A file with the token that clients must show."),
+    tls_ca=typer.Option(envvar="KVRAFT_TLS_CA", help="PEM file of the authority that signed the certificates."),
+    tls_cert=typer.Option(envvar="KVRAFT_TLS_CERT", help="PEM file of this program's own certificate."),
+    tls_key=typer.Option(envvar="KVRAFT_TLS_KEY", help="PEM file of the key of --tls-cert."),
+)
 
-    @functools.wraps(command)
-    def run(**options: Any) -> None:
-        access = Access(*(options.pop(each.name) for each in _ACCESS))
-        command(access, **options)
 
-    run.__signature__ = inspect.Signature([*own, *_ACCESS])  # type: ignore[attr-defined]  # typer reads it
-    return run
+def parse_election(text: str) -> tuple[float, float]:
+    """The shortest and the longest timeout in the value of --election. Raises: UsageError: it is malformed."""
+    low, _, high = text.partition("-")
+    try:
+        return float(low), float(high)
+    except ValueError:
+        raise UsageError(f"--election {text!r}: write SHORTEST-LONGEST, in seconds") from None
+
+
+def check_writable(file: Path) -> None:
+    """Checks before a long run that its result can be written to `file`. Raises: UsageError: it cannot."""
+    folder = file.absolute().parent
+    if not folder.is_dir():
+        raise UsageError(f"{folder} is not a directory, so {file.name} cannot be written there")
+    if file.is_dir():
+        raise UsageError(f"cannot write {file}: it is a directory; name a file in it")
+    if not os.access(file if file.exists() else folder, os.W_OK):
+        raise UsageError(f"cannot write {file}: permission denied; name another file")

@@ -9,17 +9,20 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-__all__ = ["temporary_folder"]
+__all__ = ["data_folder"]
 
 _REMOVER = "import shutil, sys; sys.stdin.read(); shutil.rmtree(sys.argv[1], ignore_errors=True)"
 
 
 @contextlib.contextmanager
-def temporary_folder(prefix: str) -> Iterator[tuple[Path, list[int]]]:
-    """Yields a new folder, and file descriptors for the processes that write to it.
+def data_folder(data: Path | None, prefix: str) -> Iterator[tuple[Path, list[int]]]:
+    """Yields `data` or else a temporary folder, and file descriptors for the processes that write to it.
 
-    Another process removes the folder when the block has ended, and so have all that have inherited the descriptors.
+    Another process removes a temporary folder when the block has ended, and so have all that hold the descriptors.
     """
+    if data is not None:
+        yield data, []
+        return
     folder = tempfile.mkdtemp(prefix=prefix)
     command = [sys.executable, "-I", "-S", "-c", _REMOVER, folder]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, start_new_session=True) as remover:

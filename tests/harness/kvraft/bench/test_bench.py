@@ -162,7 +162,7 @@ def test_a_good_file_is_not_replaced_by_a_worse_one(quick_disks, local, tmp_path
         (("--nodes-at", "nowhere"), 2, "'nowhere' is no address"),
         (("--nodes-at", "127.0.0.1:1", "--data", "x"), 2, "for a cluster that is started here"),
         (("--nodes", "1", "--nodes-at", "127.0.0.1:1"), 2, "--nodes starts a cluster, --nodes-at names a running one"),
-        (("--json", "/nowhere/x.json"), 2, "/nowhere, the folder for x.json, is not a directory"),
+        (("--json", "/nowhere/x.json"), 2, "/nowhere is not a directory, so x.json cannot be written there"),
         (("--nodes", "1", "--node-option=--batches=0"), 1, "node 0 has ended: kvraft: snapshot_bytes and batches"),
     ],
     ids=["seconds", "share", "address", "data", "both", "json", "node"],

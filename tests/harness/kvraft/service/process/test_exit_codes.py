@@ -118,7 +118,7 @@ def test_a_put_whose_answer_was_lost_finds_out_what_it_can(monkeypatch, options,
 )
 def test_the_exit_code_of_a_cluster(monkeypatch, tmp_path, running, stopped, answers, code):
     processes = mock.MagicMock()
-    processes().__enter__.return_value = [mock.Mock(returncode=stopped, **{"poll.return_value": running})]
+    processes().__enter__.return_value = [mock.Mock(poll=lambda: stopped if processes().__exit__.called else running)]
     client = mock.MagicMock()
     client().__enter__.return_value = mock.Mock(status=mock.Mock(side_effect=None if answers else Unavailable))
     client().__enter__().status.return_value = status(0)
