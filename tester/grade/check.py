@@ -8,12 +8,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from rich.console import Console
-from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.attempts.interrupts import STOPPED, stops_on_sigterm
 from tester.attempts.worker_count import worker_count
-from tester.grade import grading_options
+from tester.grade import commands, grading_options
+from tester.grade.check_command import CheckRequest
+from tester.grade.commands import say, warn
 from tester.grade.course_rules import FILE, Course, load_course
 from tester.grade.current_score import score
 from tester.grade.github_report import GitHubReport
@@ -31,46 +32,34 @@ from tester.parts import PARTS
 from tester.run import reference_root
 from tester.waiting.run_times import RUN_TIMES, RunTimes
 
-__all__ = ["check", "do_with_progress", "warn"]
+__all__ = ["check", "do_with_progress"]
 
 _RUNS = 20
 
 
-def check(
-    out: Console,
-    err: Console,
-    *,
-    folder: Path,
-    parts: Sequence[str],
-    runs: int | None,
-    seeds: Path | None,
-    course_file: Path | None,
-    workers: int | None,
-    wall_limit_s: float,
-    all_runs: bool = False,
-    github: bool = False,
-) -> int:
-    """Grades `folder`, part by part; returns the exit code: 0 if no points are lost, else 1.
+def check(out: Console, err: Console, request: CheckRequest) -> int:
+    """Grades a folder, part by part; returns the exit code: 0 if no points are lost, else 1.
 
     Raises:
         UsageError: there is nothing to grade, or an argument is invalid.
     """
-    report = GitHubReport() if github else None
+    folder, course_file, runs = request.folder, request.course, request.runs
+    report = GitHubReport() if request.github else None
     if not folder.is_dir():
         raise UsageError(f"there is no folder {folder}")
     if course_file is None and (reference_root() / FILE).exists():
         course_file = reference_root() / FILE
-    known = None if seeds is None else read_seeds(seeds)
+    known = None if request.seeds is None else read_seeds(request.seeds)
     if runs is None and course_file is None:
         runs = _RUNS if known is None else known.most
-    course = load_course(course_file, parts=parts, runs=runs)
-    course = course.with_all_runs() if all_runs else course
+    course = load_course(course_file, parts=commands.names(request.parts), runs=runs)
+    course = course.with_all_runs() if request.all_runs else course
     submission = take_folder(folder, parts=course.parts)
     if isinstance(submission, Refusal):
         raise UsageError(f"{folder} would be refused: {submission.reason}")
     source = known or PublicSeeds(range(1, max(rule.runs for rule in course.tests) + 1))
     check_runs(course, source)
-    workers = workers or worker_count()
+    workers = request.workers or worker_count()
     why_not = grading_options.why_not_sandboxed()
     if why_not:
         warn(err, f"your code runs without the sandbox that the grading uses: {why_not}")
@@ -83,7 +72,7 @@ def check(
         times = RunTimes(RUN_TIMES, "graded", workers, folder)
         announce(err, missing, workers, times)
         is_stopped = False
-        with LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=wall_limit_s)) as pool:
+        with LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit)) as pool:
             for part in course.parts:
                 try:
                     jobs = [job for job in missing if job.part == part]
@@ -100,12 +89,6 @@ def check(
     if is_stopped:
         return STOPPED
     return 0 if all(test.points == test.of for test in found.tests) else 1
-
-
-def warn(err: Console, *texts: str) -> None:
-    """Prints each text as a warning."""
-    for text in texts:
-        err.print(Text(text, style="yellow"), soft_wrap=True)
 
 
 def do_with_progress(
@@ -130,16 +113,14 @@ def do_with_progress(
 def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) -> None:
     part = next(each for each in found.parts if each.part == name)
     title = f"part {part.part}, {PARTS[part.part]}: {shown(part.points)} of {shown(part.of)} points"
-    out.print(Text(title, style="bold"))
+    say(out, title, "bold")
     if all(test.absent for test in part.tests):
-        out.print(Text(f"  {part.tests[0].sentence}", style="red"), soft_wrap=True)
+        say(out, f"  {part.tests[0].sentence}", "red")
         return
     firsts = [_first(test) for test in part.tests if test.counted or not test.never_starts]
     verdicts = {str(first.verdict) for first in firsts if first is not None}
-    if (
-        len(part.tests) > 1 and None not in firsts and len(verdicts) == 1
-    ):  # for instance, since none of the part is written yet
-        out.print(Text(f"  every test fails in the same way: {verdicts.pop()}", style="red"), soft_wrap=True)
+    if len(part.tests) > 1 and None not in firsts and len(verdicts) == 1:  # for instance, the part is not written yet
+        say(out, f"  every test fails in the same way: {verdicts.pop()}", "red")
         return
     for test in part.tests:
         _show(out, test, folder)
@@ -155,11 +136,11 @@ def _show(out: Console, test: TestScore, folder: Path) -> None:
     passed = test.sentence if test.lost or test.absent else f"{len(test.passed)} of {rule.runs} runs passed"
     points = "" if test.points is None else f", {shown(test.points)} of {shown(test.of)} points"
     style = "green" if test.passed and not (test.failed or test.unresolved) else "red"
-    out.print(Text(f"  {rule.test}: {passed}{points}", style=style), soft_wrap=True)
+    say(out, f"  {rule.test}: {passed}{points}", style)
     first = _first(test)
     if first is not None:
-        out.print(Text(f"      {first.verdict}"), soft_wrap=True)
+        say(out, f"      {first.verdict}")
         command = replay_command(rule.test, first.job.seed)
         if folder.resolve() != reference_root().resolve():
             command += f" --solution {shlex.quote(str(folder))}"
-        out.print(Text(f"      {command}", style="bold"), soft_wrap=True)
+        say(out, f"      {command}", "bold")

@@ -2,34 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Protocol
+from collections.abc import Collection, Iterable
 
 from tester.grade.course_rules import Course, TestRule
-from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Submission
+from tester.grade.grades_database import Store
+from tester.grade.jobs_and_outcomes import Submission
 from tester.grade.scores import SubmissionScore, score_submission
 from tester.parts import packages_of
 
-__all__ = ["Grades", "score"]
+__all__ = ["score"]
 
 
-class Grades(Protocol):
-    """The part of `tester.grade.grades_database.Store` that scores and results read."""
-
-    def submissions(self) -> Sequence[Submission]: ...
-
-    def refusals(self) -> Sequence[Refusal]: ...
-
-    def outcomes(self, digest: str) -> Iterable[Outcome]:
-        """The outcomes on the submission with this digest."""
-        ...
-
-    def artefacts(self, job: Job) -> Mapping[str, bytes]:
-        """File name -> content; empty if none are stored."""
-        ...
-
-
-def score(submission: Submission, store: Grades, course: Course, parts: Collection[str] = ()) -> SubmissionScore:
+def score(submission: Submission, store: Store, course: Course, parts: Collection[str] = ()) -> SubmissionScore:
     """The submission's score so far in `parts`; if that is empty, in all parts of the course."""
     rules = [rule for rule in course.tests if not parts or rule.part in parts]
     known = store.outcomes(submission.digest)

@@ -20,7 +20,6 @@ import zlib
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
-from types import TracebackType
 from typing import Any
 
 import msgspec
@@ -109,9 +108,7 @@ class Store:
     def __enter__(self) -> Store:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
 
     # ------------------------------------------------------------------ what is graded
@@ -128,12 +125,6 @@ class Store:
     def suite(self) -> str:
         """The digest of the tester's code. Outcomes from another version of the tester do not count."""
         return self.fact("suite")
-
-    @property
-    def settings(self) -> dict[str, Any]:
-        """The grading's settings, for example `{"not_sandboxed": "", "seeds": "hidden"}`."""
-        settings: dict[str, Any] = json.loads(self.fact("settings", "{}"))
-        return settings
 
     @property
     def ids(self) -> dict[str, list[str]]:
@@ -164,6 +155,7 @@ class Store:
             suite: see the property `suite`.
             seeds: the fingerprint of the seeds' source.
             course: the course's rules in JSON, for programs that read the file.
+            settings: likewise, for example `{"not_sandboxed": "", "seeds": "hidden"}`.
             only: whether to drop all other submissions for these parts; their outcomes stay.
 
         Raises:
@@ -251,6 +243,10 @@ class Store:
             Refusal(name, why, original, tuple(sorted(parts.split(","))), handed_in)
             for name, why, original, parts, handed_in in rows
         ]
+
+    def handed_in(self) -> list[Submission | Refusal]:
+        """All submissions, then all refusals."""
+        return [*self.submissions(), *self.refusals()]
 
     # ------------------------------------------------------------------ what is known
 

@@ -19,14 +19,16 @@ from typing import Any
 
 import msgspec
 
-from labrpc.errors import HarnessError
+from labrpc.errors import HarnessError, UsageError
+from tester.grade.folders_and_archives import Refused
+from tester.grade.graded_files import one_line
 
 __all__ = ["Overrun", "apart"]
 
 _MOST_RESULT = 1 << 30
 
 
-class Overrun(Exception):
+class Overrun(Refused):
     """The function did not finish: it took too much time or memory."""
 
 
@@ -38,7 +40,8 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
 
     Raises:
         Overrun: the function exceeded a limit, or was killed.
-        HarnessError: the function raised an exception, whose traceback is in the text.
+        Refused, UsageError: the function raised that.
+        HarnessError: the function raised another exception, whose traceback is in the text.
     """
     reader, writer = os.pipe()
     with warnings.catch_warnings():
@@ -57,8 +60,8 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
     if not data:
         raise Overrun("reading it takes more time or memory than is allowed")
     kind, result = msgspec.msgpack.decode(data)
-    if kind == "error":
-        raise HarnessError(f"a submission could not be read:\n{result}")
+    if kind != "result":
+        raise {"refused": Refused, "usage": UsageError, "error": HarnessError}[kind](result)
     return result
 
 
@@ -75,8 +78,12 @@ def _do(function: Callable[[], Any], reader: int, writer: int, cpu_s: int, memor
             said = ("result", function())
         except MemoryError:
             os._exit(1)
+        except Refused as error:
+            said = ("refused", one_line(str(error)))
+        except UsageError as error:
+            said = ("usage", str(error))
         except Exception:
-            said = ("error", traceback.format_exc())
+            said = ("error", f"a submission could not be read:\n{traceback.format_exc()}")
         data = msgspec.msgpack.encode(said)
         with open(writer, "wb") as file:
             file.write(data)

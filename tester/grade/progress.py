@@ -4,21 +4,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from types import TracebackType
 from typing import Self
 
 from rich.console import Console
-from rich.progress import (
-    BarColumn,
-    MofNCompleteColumn,
-    Progress,
-    ProgressColumn,
-    TextColumn,
-    TimeElapsedColumn,
-    TimeRemainingColumn,
-)
-from rich.text import Text
+from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn, TimeRemainingColumn
 
+from tester.grade.commands import say, warn
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status
 from tester.waiting.changing_text import ChangingText
 from tester.waiting.line_pace import LinePace
@@ -34,7 +25,7 @@ def announce(err: Console, jobs: Sequence[Job], workers: int, times: RunTimes) -
     known, must_pass = times.known(tests)
     line = announced(len(jobs), TimeLeft(tests, workers, known).seconds, must_pass=must_pass)
     if line:
-        err.print(Text(line), soft_wrap=True)
+        say(err, line)
 
 
 class RunProgress:
@@ -53,55 +44,45 @@ class RunProgress:
         self._ended, self._solutions, self._kind = 0, solutions, kind
         self._runs_ended, self._all_runs, self._pace = 0, runs, LinePace()
         self._time_left = time_left
-        columns: list[ProgressColumn] = [TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn()]
-        columns += [TimeElapsedColumn()]
+        columns = [TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn()]
         if time_left is None:
             columns += [TextColumn("elapsed,"), TimeRemainingColumn(), TextColumn("left")]
         else:
             columns += [ChangingText(lambda: f"elapsed{time_left}")]
-        self._bars = Progress(*columns, console=err, transient=True) if err.is_terminal else None
-        if self._bars is not None:
-            self._runs_bar = self._bars.add_task("runs", total=runs)
-            self._solutions_bar = self._bars.add_task(kind, total=solutions)
+        self._bars = Progress(*columns, console=err, transient=True, disable=not err.is_terminal)
+        self._runs_bar = self._bars.add_task("runs", total=runs)
+        self._solutions_bar = self._bars.add_task(kind, total=solutions)
 
     def run_ended(self, name: str) -> None:
         """A run on the solution `name` has ended."""
         self._runs_ended += 1
-        if self._bars is not None:
-            self._bars.update(self._runs_bar, advance=1, description=name)
-        elif self._pace.is_due():
+        self._bars.update(self._runs_bar, advance=1, description=name)
+        if self._bars.disable and self._pace.is_due():
             text = f"{self._runs_ended} of {self._all_runs} runs{self._time_left or ''}"
-            self._err.print(Text(text), soft_wrap=True)
+            say(self._err, text)
 
     def skip(self, runs: int) -> None:
         """So many runs need not be made."""
         self._all_runs -= runs
-        if self._bars is not None:
-            self._bars.update(self._runs_bar, advance=runs)
+        self._bars.update(self._runs_bar, advance=runs)
 
     def solution_ended(self, name: str, result: str) -> None:
         """All runs on the solution `name` have ended, with this result."""
         self._ended += 1
-        if self._bars is not None:
-            self._bars.update(self._solutions_bar, advance=1)
-        else:
-            self._err.print(Text(f"[{self._ended}/{self._solutions}] {name}: {result}"), soft_wrap=True)
+        self._bars.update(self._solutions_bar, advance=1)
+        if self._bars.disable:
+            say(self._err, f"[{self._ended}/{self._solutions}] {name}: {result}")
 
     def note(self, text: str) -> None:
         """Adds `text` to the description of the solutions' bar."""
-        if self._bars is not None:
-            self._bars.update(self._solutions_bar, description=f"{self._kind}, {text}")
+        self._bars.update(self._solutions_bar, description=f"{self._kind}, {text}")
 
     def __enter__(self) -> Self:
-        if self._bars is not None:
-            self._bars.start()
+        self._bars.start()
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if self._bars is not None:
-            self._bars.stop()
+    def __exit__(self, *_: object) -> None:
+        self._bars.live.stop()
 
 
 class GradingProgress(RunProgress):
@@ -146,7 +127,7 @@ class GradingProgress(RunProgress):
         self.run_ended(self._names[digest][0])
         if outcome.status is Status.HARNESS:
             text = f"{names}, {outcome.job.test}, seed {outcome.job.seed}: {outcome.verdict}"
-            self._err.print(Text(text, style="yellow"), soft_wrap=True)
+            warn(self._err, text)
         self._one_less(digest)
 
     def needless(self, job: Job) -> None:

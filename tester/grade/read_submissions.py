@@ -19,6 +19,7 @@ from typing import Any
 
 from labrpc.errors import UsageError
 from tester.grade.class_archives import ClassArchive, archives_below
+from tester.grade.commands import on_os_error
 from tester.grade.download_names import METADATA, Owner, is_download, owners_in, submitters_in
 from tester.grade.folders_and_archives import (
     ARCHIVES,
@@ -135,7 +136,7 @@ def _take_argument(argument: str, parts: Collection[str]) -> Iterator[Taken]:
     elif not path.exists():
         raise UsageError(f"{argument} does not exist; name a folder, an archive or a git repository (also PATH@REV)")
     place = path.resolve()
-    owners = owners_in([place.name], place.parent.name)
+    owners = {name: (owner,) for name, owner in owners_in([place.name], place.parent.name).items()}
     if rev or (path.is_dir() and _is_repository(path)):
         taken = [_take_repository(path, parts, rev or "HEAD")]
     elif path.is_file():
@@ -201,32 +202,26 @@ def _submitters(source: Callable[[], Source]) -> dict[str, list[tuple[str, str, 
         UsageError: that does not work, so nobody knows whose the submissions are.
     """
 
-    def read() -> dict[str, Any]:
+    def read() -> dict[str, list[tuple[str, str, str]]]:
         try:
             files = source()
             paths = [each.path for each in files.members() if each.path.rpartition("/")[2] == METADATA]
             path = min(paths, key=lambda path: path.count("/"))  # students may have a file of that name, too
-            return {"submitters": submitters_in(files.read([path], _MOST_METADATA)[path])}
+            return submitters_in(files.read([path], _MOST_METADATA)[path])
         except ImportError:
-            return {"why": f"{METADATA} cannot be read without PyYAML: pip install pyyaml"}
+            raise UsageError(f"{METADATA} cannot be read without PyYAML: pip install pyyaml") from None
         except (Refused, ValueError) as error:
-            return {"why": one_line(str(error))}
+            raise UsageError(one_line(str(error))) from None
 
     try:
-        said = apart(read)
+        return dict(apart(read))
     except Overrun as error:
-        said = {"why": f"{METADATA} cannot be read: {error}"}
-    if "why" in said:
-        raise UsageError(said["why"])
-    found: dict[str, list[tuple[str, str, str]]] = said["submitters"]
-    return found
+        raise UsageError(f"{METADATA} cannot be read: {error}") from None
 
 
 def _entries(folder: Path) -> list[Path]:
-    try:
+    with on_os_error(f"{folder} cannot be read"):
         return sorted(folder.iterdir())
-    except OSError as error:
-        raise UsageError(f"{folder} cannot be read: {error.strerror or error}") from None
 
 
 def _may_be_submitted(entry: Path) -> bool:
@@ -238,12 +233,11 @@ def _may_be_submitted(entry: Path) -> bool:
     return entry.is_symlink() or entry.is_dir() or is_archive(entry) or _is_loose(entry.name)
 
 
-def _owned(taken: Taken, name: str, owners: Mapping[str, Owner | tuple[Owner, ...]]) -> Taken:
+def _owned(taken: Taken, name: str, owners: Mapping[str, tuple[Owner, ...]]) -> Taken:
     """`taken` with its owners, if it is what is called `name`, and not from a class inside that."""
     if taken.among:
         return taken
-    owner = owners.get(name, ())
-    return replace(taken, handed_in=readable(name), owners=owner if isinstance(owner, tuple) else (owner,))
+    return replace(taken, handed_in=readable(name), owners=owners.get(name, ()))
 
 
 # ------------------------------------------------------------------ files
@@ -280,21 +274,18 @@ def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -
     name = plain_name(path.name)
 
     def look() -> dict[str, Any]:
-        try:
-            archive = ClassArchive(path, only_downloads=only_downloads)
-            if not archive.names:
-                return _said(lambda: archive_source(path), parts)
-            students = [
-                (
-                    readable(each),
-                    _said(partial(archive.source_of, each), parts) if archive.is_folder(each) else {"loose": True},
-                    [os.fsencode(path) for path in archive.archives(each)],
-                )
-                for each in archive.names
-            ]
-            return {"folder": readable(archive.folder or path.stem), "students": students}
-        except Refused as error:
-            return {"refused": one_line(str(error))}
+        archive = ClassArchive(path, only_downloads=only_downloads)
+        if not archive.names:
+            return _said(lambda: archive_source(path), parts)
+        students = [
+            (
+                readable(each),
+                _said(partial(archive.source_of, each), parts) if archive.is_folder(each) else {"loose": True},
+                [os.fsencode(path) for path in archive.archives(each)],
+            )
+            for each in archive.names
+        ]
+        return {"folder": readable(archive.folder or path.stem), "students": students}
 
     said = _apart(look)
     if "students" not in said:
@@ -316,19 +307,15 @@ def _passed_over_in(path: Path) -> list[str]:
     """The files in an archive of a class that are nobody's."""
 
     def look() -> list[str]:
-        try:
-            archive = ClassArchive(path, only_downloads=False)
-        except Refused:
-            return []
+        archive = ClassArchive(path, only_downloads=False)
         known = {METADATA, *owners_in(archive.names, archive.folder or path.stem)}
         loose = [name for name in archive.names if not archive.is_folder(name) and not archive.archives(name)]
         return [readable(name) for name in loose if name not in known and not _is_loose(name)]
 
     try:
-        found: list[str] = apart(look)
-    except Overrun:
+        return list(apart(look))
+    except Refused:
         return []
-    return found
 
 
 def _take_from_archive(
@@ -418,10 +405,10 @@ def _take(name: str, make_source: Callable[[], Source], parts: Collection[str]) 
 
 
 def _apart(look: Callable[[], dict[str, Any]]) -> dict[str, Any]:
-    """What `look` says in a process of its own; a refusal if it exceeds the limits."""
+    """What `look` says in a process of its own; a refusal if it raises one, or exceeds the limits."""
     try:
         return dict(apart(look))
-    except Overrun as error:
+    except Refused as error:
         return {"refused": str(error)}
 
 
@@ -436,13 +423,9 @@ def _said(make_source: Callable[[], Source], parts: Collection[str]) -> dict[str
         return {"refused": one_line(str(error)), "nothing": True}
     except Refused as error:
         return {"refused": one_line(str(error))}
-    except UsageError as error:
-        return {"usage": str(error)}
 
 
 def _taken(name: str, said: dict[str, Any]) -> Taken:
-    if "usage" in said:
-        raise UsageError(said["usage"])
     if "refused" in said:
         return _refusal(name, said["refused"])
     files = said["files"]

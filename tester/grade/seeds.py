@@ -15,9 +15,9 @@ import hmac
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Protocol
 
 from labrpc.errors import UsageError
+from tester.grade.commands import on_os_error
 from tester.stored_files import decoded
 
 __all__ = ["HiddenSeeds", "PublicSeeds", "Seeds", "read_secret", "read_seeds"]
@@ -25,25 +25,6 @@ __all__ = ["HiddenSeeds", "PublicSeeds", "Seeds", "read_secret", "read_seeds"]
 _LARGEST = (1 << 63) - 1
 _SHORTEST_SECRET = 16
 _MOST_SEEDS = 100_000
-
-
-class Seeds(Protocol):
-    """A source of seeds.
-
-    Attributes:
-        fingerprint: identifies the source; a grading can only be continued with the same source.
-        most: the number of runs that there are seeds for; None if there is no limit.
-    """
-
-    @property
-    def fingerprint(self) -> str: ...
-
-    @property
-    def most(self) -> int | None: ...
-
-    def seed(self, digest: str, test: str, run: int) -> int:
-        """The seed of run `run` (from 0) of `test` on the submission with `digest`."""
-        ...
 
 
 class PublicSeeds:
@@ -62,17 +43,11 @@ class PublicSeeds:
         twice = [seed for seed, times in Counter(seeds).items() if times > 1]
         if twice:
             raise UsageError(f"seed {twice[0]} occurs twice, so the same run would count twice")
-        self.seeds = tuple(seeds)
-
-    @property
-    def fingerprint(self) -> str:
-        return "public " + " ".join(map(str, self.seeds))
-
-    @property
-    def most(self) -> int | None:
-        return len(self.seeds)
+        self.seeds, self.most = tuple(seeds), len(seeds)
+        self.fingerprint = "public " + " ".join(map(str, seeds))
 
     def seed(self, digest: str, test: str, run: int) -> int:
+        """The seed of run `run` (from 0) of `test` on the submission with `digest`."""
         return self.seeds[run]
 
 
@@ -102,6 +77,11 @@ class HiddenSeeds:
     def seed(self, digest: str, test: str, run: int) -> int:
         said = f"{digest}\0{test}\0{run}".encode()
         return int.from_bytes(hmac.digest(self._secret, said, "sha256")[:8], "big") >> 1
+
+
+Seeds = PublicSeeds | HiddenSeeds
+"""A source of seeds. A grading can only be continued with a source of the same `fingerprint`. `most` is the number of
+runs that there are seeds for; None if there is no limit."""
 
 
 def read_seeds(path: Path) -> PublicSeeds:
@@ -151,7 +131,5 @@ def read_secret(path: Path) -> HiddenSeeds:
 
 
 def _read(path: Path, option: str) -> bytes:
-    try:
+    with on_os_error(f"{option} {path} cannot be read"):
         return path.read_bytes()
-    except OSError as error:
-        raise UsageError(f"{option} {path} cannot be read: {error.strerror or error}") from None

@@ -192,45 +192,36 @@ class _Watch:
 # ------------------------------------------------------------------ the process
 
 
-class _Trees:
-    """Where the submission that is graded lies: one at a time, under a name of ours."""
+def _tree(task: Task, trees: Path) -> Path:
+    """The folder of the submission of `task`. There is one at a time in `trees`, under a name of ours.
 
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder / "trees"
-        self._digest = ""
-
-    def tree(self, task: Task) -> Path:
-        """The folder of the submission of `task`.
-
-        Raises:
-            HarnessError: its files did not come along, and are not here.
-        """
-        path = self._folder / task.job.digest
-        if task.files is not None:
-            shutil.rmtree(self._folder, ignore_errors=True)
-            for name, content in task.files.items():
-                if not is_name(name):
-                    raise HarnessError(f"{name!r} is no name of a student's file")
-                file = path / name
-                file.parent.mkdir(parents=True, exist_ok=True)
-                file.write_bytes(content)
-            self._digest = task.job.digest
-        elif task.job.digest != self._digest:
-            raise HarnessError(f"the files of {task.job.digest} are not here")
-        return path
+    Raises:
+        HarnessError: its files did not come along, and are not here.
+    """
+    path = trees / task.job.digest
+    if task.files is not None:
+        shutil.rmtree(trees, ignore_errors=True)
+        path.mkdir(parents=True)
+        for name, content in task.files.items():
+            if not is_name(name):
+                raise HarnessError(f"{name!r} is no name of a student's file")
+            (path / name).parent.mkdir(parents=True, exist_ok=True)
+            (path / name).write_bytes(content)
+    elif not path.is_dir():
+        raise HarnessError(f"the files of {task.job.digest} are not here")
+    return path
 
 
 def main(connection: socket.socket, folder: Path, answer_to: Callable[[Task, Path], Result]) -> None:
     """Answers what is asked over `connection` until that is closed."""
     sending = threading.Lock()
     threading.Thread(target=_beat, args=(connection, sending, folder), name="beat", daemon=True).start()
-    trees = _Trees(folder)
     done = 0
     gc.collect()
     gc.freeze()
     while (asked := receive(connection)) is not None:
         task = decode_task(asked)
-        solution = trees.tree(task)
+        solution = _tree(task, folder / "trees")
         answer = answer_to(task, solution)
         with sending:
             send(connection, encode(answer))

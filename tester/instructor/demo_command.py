@@ -18,6 +18,7 @@ from labrpc.code.disk_cache import cache_folder
 from labrpc.errors import HarnessError, UsageError
 from tester.attempts.pytest_command import run_pytest
 from tester.attempts.worker_count import worker_count
+from tester.grade.commands import say
 from tester.material import LABS, material_root
 from tester.run import reference_root
 
@@ -139,7 +140,7 @@ def _give_up(console: Console, reason: str) -> int:
 
 
 def _pytest(console: Console, here: Path, arguments: list[str], *not_shown: str) -> int:
-    console.print(Text("$ pytest " + shlex.join(arguments), style="dim"), soft_wrap=True)
+    say(console, "$ pytest " + shlex.join(arguments), "dim")
     colour = "yes" if console.is_terminal and not console.no_color else "no"
     return run_pytest([*arguments, *not_shown, f"--color={colour}"], folder=here)
 

@@ -60,14 +60,6 @@ class Mutant(Planted, frozen=True):
         """
         return self.solution(root).difference()
 
-    def changed_files(self, root: Path) -> dict[str, str]:
-        """The text of each file that the mistake changes, by its path in the solution.
-
-        Raises:
-            UsageError: `before` does not occur exactly once.
-        """
-        return self.solution(root).changed_files()
-
     def solution(self, root: Path) -> ChangedSolution:
         changes = Change(self.file, self.before, self.after), *self.also
         return ChangedSolution(f"mutant {self.name}", root, self.of, changes)

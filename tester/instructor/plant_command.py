@@ -9,9 +9,9 @@ from typing import Annotated
 
 import typer
 from rich.console import Console
-from rich.text import Text
 
 from labrpc.errors import UsageError
+from tester.grade.commands import on_os_error, say
 from tester.parts import PACKAGES
 
 __all__ = ["register"]
@@ -44,11 +44,9 @@ def plant(
     for package in PACKAGES:
         if (folder / package).exists():
             raise UsageError(f"{folder / package} already exists; remove it, or name another folder")
-    try:
+    with on_os_error(f"cannot write into {folder}"):
         mutant.plant(reference_root(), folder)
-    except OSError as error:
-        raise UsageError(f"cannot write into {folder}: {error.strerror or error}") from None
-    console.print(Text(f"{folder} holds the reference with one mistake: it {mutant.title}"), soft_wrap=True)
+    say(console, f"{folder} holds the reference with one mistake: it {mutant.title}")
     labs = "" if Path(LABS).is_dir() else f"{shlex.quote(os.path.relpath(material_root() / LABS))} "
     command = f"pytest {labs}-m {mutant.part} --runs 20 --solution={shlex.quote(str(folder))}"
-    console.print(Text(f"to catch it: {command}"), soft_wrap=True)
+    say(console, f"to catch it: {command}")

@@ -179,6 +179,9 @@ class RunsUnderPytest:
 
     def pytest_enter_pdb(self) -> None:
         """A run that somebody looks into may take as long as it likes, and the terminal is his."""
+        self._fall_silent()
+
+    def _fall_silent(self) -> None:
         if self._bar is not None:
             self._bar.stop()
         if self.long_runs is not None:
@@ -186,10 +189,7 @@ class RunsUnderPytest:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_sessionfinish(self) -> None:
-        if self._bar is not None:
-            self._bar.stop()
-        if self.long_runs is not None:
-            self.long_runs.close()
+        self._fall_silent()
         if self._times is not None and self._config.pluginmanager.has_plugin("cacheprovider"):
             self._times.save()  # -p no:cacheprovider: nothing is to be kept for the next session
 

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import tomllib
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Any
 
 from tester.parts import part_of
 from tester.update.apply import kept_folder, new_marker
@@ -13,7 +11,7 @@ from tester.update.changed_tests import changed_tests
 from tester.update.changes import BESIDE, Changes, Release
 from tester.update.marker import MARKER
 from tester.update.missing_methods import missing_methods
-from tester.update.student_tree import CODE, StudentTree
+from tester.update.student_tree import CODE, StudentTree, project_in
 
 __all__ = ["report"]
 
@@ -37,7 +35,7 @@ def report(tree: StudentTree, release: Release, changes: Changes) -> Iterator[st
         missing = missing_methods(_below(folder, release.files), _below(folder, tree.files))
         lines = [f"{name}  {todo}".rstrip() for name, todo in missing.items()]
         yield from _paragraph(f"tests may need what the release's skeletons have and your {folder}/ does not:", lines)
-    if _needs(changes.written.get("pyproject.toml")) - _needs(tree.files.get("pyproject.toml")):
+    if {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}:
         yield "the lab needs more packages now: pip install -c constraints.txt -e ."
 
 
@@ -80,12 +78,3 @@ def _tests(tree: StudentTree, changes: Changes) -> dict[str, str]:
 
 def _below(folder: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
     return {file: content for file, content in files.items() if file.startswith(f"{folder}/")}
-
-
-def _needs(pyproject: bytes | None) -> set[str]:
-    """The packages that a pyproject.toml names."""
-    try:
-        data: dict[str, Any] = tomllib.loads((pyproject or b"").decode())
-    except ValueError:
-        return set()
-    return {*data.get("project", {}).get("dependencies", ())}

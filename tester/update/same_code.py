@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 
-__all__ = ["code_of", "same_code"]
+__all__ = ["code_of", "is_text", "same_code"]
 
 
 def same_code(one: bytes, other: bytes) -> bool:
@@ -19,11 +19,11 @@ def code_of(tree: ast.AST) -> str:
     """The code of a syntax tree, from which this removes the docstrings."""
     for node in ast.walk(tree):
         if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef):
-            node.body = [each for each in node.body if not _is_text(each)]
+            node.body = [each for each in node.body if not is_text(each)]
     return ast.dump(tree)
 
 
-def _is_text(statement: ast.stmt) -> bool:
+def is_text(statement: ast.stmt) -> bool:
     """Whether this is a docstring, also one of an attribute."""
     match statement:
         case ast.Expr(value=ast.Constant(value=str())):

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import subprocess
+import tomllib
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from labrpc.errors import UsageError
 from tester.update.marker import MARKER, Marker, marker_in, read_marker
 
-__all__ = ["CODE", "StudentTree", "read_tree"]
+__all__ = ["CODE", "StudentTree", "project_in", "read_tree"]
 
 CODE = ("labrpc", "raftlab", "tester")
 """Folders in which only the lab has files."""
@@ -60,6 +62,14 @@ def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]
     found = {file: _content(folder, file) for file in sorted({*of_lab, *own, *base, *released})}
     files = {file: content for file, content in found.items() if content is not None}
     return StudentTree(folder, base, files, marker is not None, marker.student if marker else ())
+
+
+def project_in(files: Mapping[str, bytes]) -> dict[str, Any]:
+    """The table [project] of the pyproject.toml among `files`; empty if there is none, or it is damaged."""
+    try:
+        return dict(tomllib.loads(files.get("pyproject.toml", b"").decode()).get("project", {}))
+    except ValueError:
+        return {}
 
 
 def _marker_in_git(folder: Path) -> Marker | None:

@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 import re
-import tomllib
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
 from rich.console import Console
-from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.course_parts import FILE as COURSE
+from tester.grade.commands import say
 from tester.grade.course_rules import load_course
 from tester.parts import part_of
 from tester.update.apply import apply
 from tester.update.changes import Changes, Release, decide
 from tester.update.current_release import LAB, current_release
 from tester.update.report import report
-from tester.update.student_tree import StudentTree, read_tree
+from tester.update.student_tree import StudentTree, project_in, read_tree
 
 __all__ = ["update_tree"]
 
@@ -50,10 +49,10 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     if not dry_run:
         apply(tree, release, changes)
     for line in lines:
-        console.print(Text(line), soft_wrap=True)
+        say(console, line)
     is_new = changes.written or changes.removed or changes.beside
     if not is_new:
-        console.print(Text(f"{folder} has everything of the lab in {LAB}"), soft_wrap=True)
+        say(console, f"{folder} has everything of the lab in {LAB}")
     elif dry_run:
         console.print("nothing was written (--dry-run)")
 
@@ -72,20 +71,11 @@ def _with_own_parts(release: Release, tree: StudentTree) -> Release:
 
 
 def _check_version(folder: Path, present: Mapping[str, bytes], released: Mapping[str, bytes]) -> None:
-    has, gets = _version(present), _version(released)
+    has, gets = (str(project_in(files).get("version", "")) for files in (present, released))
     if _numbers(has) > _numbers(gets):
         raise UsageError(
             f"{folder} has version {has} of the lab, and the one in {LAB} is {gets}: install a newer package first"
         )
-
-
-def _version(files: Mapping[str, bytes]) -> str:
-    """The version in a tree's pyproject.toml; "" if it has none."""
-    try:
-        data = tomllib.loads(files.get("pyproject.toml", b"").decode())
-    except ValueError:
-        return ""
-    return str(data.get("project", {}).get("version", ""))
 
 
 def _numbers(version: str) -> list[int]:

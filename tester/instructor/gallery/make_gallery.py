@@ -12,6 +12,7 @@ from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import HarnessError, UsageError
+from tester.grade.commands import on_os_error, say
 from tester.instructor import mutants
 from tester.instructor.gallery.entries import Entry, chosen, load_entries
 from tester.instructor.gallery.exhibit import Exhibit, Progress, catch, replay
@@ -66,10 +67,10 @@ def make_gallery(
             made |= pages(exhibit, exhibit.mutant.difference(root))
     if check:
         return _compare(out, folder, made, lost)
-    with _written(folder):
+    with on_os_error(f"cannot write into {folder}"):
         for file, text in made.items():
             (folder / file).write_text(text, encoding="utf-8")
-    out.print(Text(f"{len(made)} files written into {os.path.relpath(folder)}"), soft_wrap=True)
+    say(out, f"{len(made)} files written into {os.path.relpath(folder)}")
     return 0
 
 
@@ -89,7 +90,7 @@ def _found(entry: Entry, mutant: Mutant, solution: Path, folder: Path, progress:
     exhibit = replay(entry, mutant, solution, kept)
     if exhibit is None:
         raise HarnessError(f"{mutant.name}: the shrunk run does not fail when it is repeated")
-    with _written(folder):
+    with on_os_error(f"cannot write into {folder}"):
         kept.save(folder / f"{mutant.name}.json")
     return exhibit
 
@@ -97,14 +98,14 @@ def _found(entry: Entry, mutant: Mutant, solution: Path, folder: Path, progress:
 def _compare(out: Console, folder: Path, made: dict[str, str], lost: list[str]) -> int:
     for name in lost:
         text = f"{name}: {name}.json holds no failing run; update it with: tester gallery {name} --search"
-        out.print(Text(text, style="red"), soft_wrap=True)
+        say(out, text, "red")
     differ = [file for file, text in made.items() if _text(folder / file) != text]
     for file in differ:
         what = "is out of date" if (folder / file).exists() else "is missing"
-        out.print(Text(f"{file} {what}; update it with: tester gallery", style="red"), soft_wrap=True)
+        say(out, f"{file} {what}; update it with: tester gallery", "red")
     if lost or differ:
         return 1
-    out.print(Text(f"{len(made)} files are up to date"), soft_wrap=True)
+    say(out, f"{len(made)} files are up to date")
     return 0
 
 
@@ -113,15 +114,6 @@ def _text(file: Path) -> str | None:
         return file.read_text(encoding="utf-8")
     except (OSError, UnicodeDecodeError):
         return None
-
-
-@contextlib.contextmanager
-def _written(folder: Path) -> Iterator[None]:
-    """Turns an `OSError` in this block into a `UsageError`."""
-    try:
-        yield
-    except OSError as error:
-        raise UsageError(f"cannot write into {folder}: {error.strerror or error}") from None
 
 
 @contextlib.contextmanager

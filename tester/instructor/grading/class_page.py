@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import statistics
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
 from decimal import Decimal
 
 from tester.failures.likeness import alike
@@ -59,6 +58,16 @@ def class_page(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], c
     for heading, name, pieces in there:
         body.append(tag("section", tag("h2", heading, id=name), *pieces))
     return render(title, [tag("main", *body)])
+
+
+def _table(caption: str, columns: Sequence[Column], rows: Sequence[Sequence[str]]) -> list[Markup]:
+    """The table of a section; nothing without rows, so that the section is left out."""
+    return [table(caption, columns, rows, stacked=True)] if rows else []
+
+
+def _some(pieces: Sequence[Markup], most: int = _MOST_NAMES) -> Markup:
+    """The first few pieces, and the number of the others."""
+    return join([join(pieces[:most], ", "), f" and {len(pieces) - most} more" if len(pieces) > most else ""])
 
 
 def _cards(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> Markup:
@@ -118,88 +127,45 @@ def _parts(scores: Sequence[SubmissionScore]) -> list[Markup]:
         Column("part"), Column("runs that pass"), Column("", "number"), Column("mean points", "number"),
         Column("full points", "number"),
     ]  # fmt: skip
-    return (
-        [
-            table(
-                "Mean pass rates of each part's tests. Mean points do not include pending points.",
-                columns,
-                rows,
-                stacked=True,
-            )
-        ]
-        if rows
-        else []
-    )
+    return _table("Mean pass rates of each part's tests. Mean points do not include pending points.", columns, rows)
 
 
-@dataclass(frozen=True)
-class _ClassTest:
-    """A test, over the class.
-
-    Attributes:
-        scores: (whose, score), of the submissions that it was run on.
-    """
-
-    part: str
-    test: str
-    scores: tuple[tuple[SubmissionScore, TestScore], ...]
-
-    @property
-    def rate(self) -> float:
-        """The mean share of its runs that passed; 1 if none counts."""
-        share = _share([score for _, score in self.scores])
-        return 1.0 if share is None else share
-
-    def count(self, wanted: Callable[[TestScore], bool]) -> int:
-        return sum(wanted(score) for _, score in self.scores)
-
-    @property
-    def commonest(self) -> str:
-        """The verdict of the commonest kind of failure, "" without failures."""
-        found = kinds(failure for _, score in self.scores for failure in score.failed)
-        return found[0].verdict if found else ""
-
-
-def _class_tests(scores: Sequence[SubmissionScore]) -> list[_ClassTest]:
-    return [
-        _ClassTest(
-            test.rule.part,
-            test.rule.test,
-            tuple((score, score.tests[place]) for score in scores if not score.tests[place].absent),
-        )
-        for place, test in enumerate(scores[0].tests if scores else ())
-    ]
+def _by_test(scores: Sequence[SubmissionScore]) -> Iterator[tuple[Markup, list[TestScore]]]:
+    """Each test's name, and its scores on the submissions that it was run on."""
+    for same in zip(*(score.tests for score in scores), strict=True):
+        yield join([f"{same[0].rule.part} ", code(same[0].rule.test)]), [test for test in same if not test.absent]
 
 
 def _hardest(scores: Sequence[SubmissionScore]) -> list[Markup]:
     passing = [score for score in scores if any(test.passed for test in score.tests)]
-    tests = [test for test in _class_tests(passing) if test.rate < 1]
+    hard = [
+        (share, name, same) for name, same in _by_test(passing) if (share := _share(same)) is not None and share < 1
+    ]
     rows = []
-    for test in sorted(tests, key=lambda test: test.rate)[:_HARDEST]:
-        name = join([f"{test.part} ", code(test.test)])
-        rows.append([name, *_rate([score for _, score in test.scores]), test.commonest])
+    for _, name, same in sorted(hard, key=lambda each: each[0])[:_HARDEST]:
+        found = kinds(failure for test in same for failure in test.failed)
+        rows.append([name, *_rate(same), found[0].verdict if found else ""])
     columns = [Column("test"), Column("runs that pass"), Column("", "number"), Column("commonest verdict", "words")]
     caption = "The tests of which the fewest runs pass, without submissions of which none does."
-    return [table(caption, columns, rows, stacked=True)] if rows else []
+    return _table(caption, columns, rows)
 
 
 def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = []
-    for test in _class_tests(scores):
+    for name, same in _by_test(scores):
         counts = [
-            test.count(lambda score: bool(score.passed) and not score.failed and not score.unresolved),
-            test.count(lambda score: score.flaky),
-            test.count(lambda score: bool(score.failed or score.never_starts) and not score.passed),
-            test.count(lambda score: score.unresolved),
+            sum(bool(test.passed) and not test.failed and not test.unresolved for test in same),
+            sum(test.flaky for test in same),
+            sum(bool(test.failed or test.never_starts) and not test.passed for test in same),
+            sum(test.unresolved for test in same),
         ]
-        name = join([f"{test.part} ", code(test.test)])
-        rows.append([name, *_rate([score for _, score in test.scores]), *map(str, counts)])
+        rows.append([name, *_rate(same), *map(str, counts)])
     columns = [Column("test"), Column("runs that pass"), Column("", "number"), *(
         Column(title, "number") for title in ("pass", "flaky", "fail", "unresolved"))]  # fmt: skip
     caption = (
         "For each test, the numbers of submissions on which it always passes, is flaky, always fails, or is unresolved."
     )
-    return [table(caption, columns, rows, stacked=True)] if rows else []
+    return _table(caption, columns, rows)
 
 
 def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
@@ -211,11 +177,8 @@ def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
         names = list({score.name: score for score, _, _ in same}.values())
         tests = list(dict.fromkeys(test.rule.test for _, test, _ in same))
         where = {score.name: test for score, test, _ in reversed(same)}
-        linked = [_to(score, anchor(where[score.name])) for score in names[:_MOST_NAMES]]
-        more = f" and {len(names) - _MOST_NAMES} more" if len(names) > _MOST_NAMES else ""
-        cells = [verdict_of(same[0][2]), str(len(names)), str(len(same)), join(map(code, tests[:3]), ", ")]
-        cells[3] = join([cells[3], f" and {len(tests) - 3} more" if len(tests) > 3 else ""])
-        rows.append([*cells, join([join(linked, ", "), more])])
+        linked = _some([_to(score, anchor(where[score.name])) for score in names])
+        rows.append([verdict_of(same[0][2]), str(len(names)), str(len(same)), _some([*map(code, tests)], 3), linked])
     columns = [
         Column("verdict", "words"), Column("submissions", "number"), Column("runs", "number"), Column("tests", "words"),
         Column("of", "names"),
@@ -223,7 +186,7 @@ def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
     caption = "Failures that break one rule at one place are grouped; each row shows an example."
     left = len(groups) - _MOST_VERDICTS
     rest = [tag("p", f"And {left} more, each in fewer submissions.", class_="soft")] if left > 0 else []
-    return [table(caption, columns, rows, stacked=True), *rest] if rows else []
+    return [*_table(caption, columns, rows), *rest]
 
 
 def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:
@@ -235,11 +198,7 @@ def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:
     caption = (
         "Runs that were not made, or in which the harness failed. Run the same grading command again to repeat them."
     )
-    return (
-        [table(caption, [Column("submission"), Column("test", "names"), Column("", "words")], rows, stacked=True)]
-        if rows
-        else []
-    )
+    return _table(caption, [Column("submission"), Column("test", "names"), Column("", "words")], rows)
 
 
 def _why_open(test: TestScore) -> Iterator[str]:
@@ -253,7 +212,7 @@ def _refused(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> 
     rows |= {refusal.name: [_to(refusal), plain(refusal.reason)] for refusal in refusals}
     caption = "Submissions that could not be graded, and so have no total."
     columns = [Column("submission"), Column("why", "words")]
-    return [table(caption, columns, [row for _, row in sorted(rows.items())], stacked=True)] if rows else []
+    return _table(caption, columns, [row for _, row in sorted(rows.items())])
 
 
 def _flaky(scores: Sequence[SubmissionScore]) -> list[Markup]:
@@ -261,12 +220,10 @@ def _flaky(scores: Sequence[SubmissionScore]) -> list[Markup]:
     for score in scores:
         flaky = [test for test in score.tests if test.flaky]
         if flaky:
-            more = f" and {len(flaky) - _MOST_NAMES} more" if len(flaky) > _MOST_NAMES else ""
-            which = join([join(map(_odds, flaky[:_MOST_NAMES]), ", "), more])
-            rows.append([_to(score), str(len(flaky)), which])
+            rows.append([_to(score), str(len(flaky)), _some([*map(_odds, flaky)])])
     caption = "Submissions with tests that pass only under some seeds, and how often each test passes."
     columns = [Column("submission"), Column("flaky tests", "number"), Column("which", "words")]
-    return [table(caption, columns, rows, stacked=True)] if rows else []
+    return _table(caption, columns, rows)
 
 
 def _odds(test: TestScore) -> Markup:
@@ -280,17 +237,9 @@ def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) ->
         cells = [badge("pending", "doubt") if part.unresolved else shown(part.points) for part in score.parts]
         late = f"−{shown(score.deduction)}" if score.deduction else ""
         remarks = [*map(plain, filter(None, (why_no_points(score), *score.notes, score.refused)))]
-        rows[score.name] = [
-            _to(score), _total(score), *cells, late, join(remarks, "; ")
-        ]  # fmt: skip
+        rows[score.name] = [_to(score), _total(score), *cells, late, join(remarks, "; ")]
     for refusal in refusals:
-        rows[refusal.name] = [
-            _to(refusal),
-            badge("refused", "bad"),
-            *([""] * len(parts)),
-            "",
-            plain(refusal.reason),
-        ]
+        rows[refusal.name] = [_to(refusal), badge("refused", "bad"), *[""] * len(parts), "", plain(refusal.reason)]
     columns = [Column("submission"), Column("total", "number"), *(Column(part.part, "number") for part in parts),
                Column("late", "number"), Column("notes")]  # fmt: skip
     of = ", ".join(f"{part.part} {shown(part.of)}" for part in parts)

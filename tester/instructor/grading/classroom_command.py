@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from tester.grade.check_command import PARTS, names
+from tester.grade.commands import PARTS, names
 
 __all__ = ["register"]
 
@@ -40,9 +40,9 @@ def github_command(
 
     For example: tester github ../lab-2027 --parts 2A
     """
-    from tester.instructor.grading.classroom_workflow import write_plain_workflow
+    from tester.instructor.grading.classroom_workflow import PLAIN_WORKFLOW, write_workflow
 
-    path = write_plain_workflow(tree, parts=names(parts), runs=runs, minutes=minutes, force=force)
+    path = write_workflow(tree, PLAIN_WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the repository that students copy")
     _warn_of_others(tree, path)
 
@@ -88,9 +88,9 @@ def classroom_command(
 
     For example: tester classroom ../lab-2027 --parts 2A
     """
-    from tester.instructor.grading.classroom_workflow import write_workflow
+    from tester.instructor.grading.classroom_workflow import WORKFLOW, write_workflow
 
-    path = write_workflow(tree, parts=names(parts), runs=runs, minutes=minutes, force=force)
+    path = write_workflow(tree, WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the assignment's template repository")
     typer.echo("GitHub Classroom was retired on 2026-08-28: use tester github or tester classroom50", err=True)
     _warn_of_others(tree, path)

@@ -14,10 +14,11 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from tester.grade.commands import on_os_error
 from tester.grade.course_rules import FILE, load_course
 from tester.update.marker import MARKER, marker_in
 
-__all__ = ["PLAIN_WORKFLOW", "WORKFLOW", "write_autograder", "write_plain_workflow", "write_workflow"]
+__all__ = ["PLAIN_WORKFLOW", "WORKFLOW", "write_autograder", "write_workflow"]
 
 PLAIN_WORKFLOW = Path(".github", "workflows", "points.yml")
 WORKFLOW = Path(".github", "workflows", "classroom.yml")
@@ -142,27 +143,23 @@ if __name__ == "__main__":
 '''
 
 
-def write_plain_workflow(tree: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
-    """Writes the workflow for plain GitHub Actions into the students' tree `tree`; returns its path.
+def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
+    """Writes the workflow `file`, `PLAIN_WORKFLOW` or `WORKFLOW`, into the students' tree `tree`; returns its path.
 
     Raises:
         UsageError: `tree` is no students' tree of this version, it has another workflow, or there is no such part.
     """
-    options = _options(tree, parts, runs, needs="classroom50_result.py")
-    return _write(tree / PLAIN_WORKFLOW, _workflow(_PLAIN, options, minutes), force)
-
-
-def write_workflow(tree: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
-    """Like `write_plain_workflow`, for GitHub Classroom."""
-    options = _options(tree, parts, runs, needs="github_report.py")
-    return _write(tree / WORKFLOW, _workflow(_CLASSROOM, options, minutes), force)
+    text, needs = (_CLASSROOM, "github_report.py") if file == WORKFLOW else (_PLAIN, "classroom50_result.py")
+    options = " ".join(["", *_options(tree, parts, runs, needs=needs)])
+    text = text.format(options=options, minutes=minutes, job_minutes=minutes + _SET_UP_MINUTES)
+    return _write(tree / file, text, force)
 
 
 def write_autograder(tree: Path, out: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
     """Writes Classroom 50's autograder.py for the students' tree `tree` into the folder `out`; returns its path.
 
     Raises:
-        UsageError: as for `write_plain_workflow`.
+        UsageError: as for `write_workflow`.
     """
     options = _options(tree, parts, runs, needs="classroom50_result.py")
     return _write(out / "autograder.py", _AUTOGRADER.format(options=json.dumps(options), minutes=minutes), force)
@@ -178,16 +175,10 @@ def _options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list
     return [*(["--parts", ",".join(course.parts)] if parts else []), "--runs", str(runs)]
 
 
-def _workflow(text: str, options: Sequence[str], minutes: int) -> str:
-    return text.format(options=" ".join(["", *options]), minutes=minutes, job_minutes=minutes + _SET_UP_MINUTES)
-
-
 def _write(path: Path, text: str, force: bool) -> Path:
-    try:
+    with on_os_error(f"{path} cannot be written"):
         if path.exists() and not force and path.read_bytes().replace(b"\r\n", b"\n") != text.encode():
             raise UsageError(f"{path} exists, with other content; replace it with --force")
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(text.encode())
-    except OSError as error:
-        raise UsageError(f"{path} cannot be written: {error.strerror or error}") from None
     return path

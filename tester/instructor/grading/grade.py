@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -16,8 +15,9 @@ from rich.text import Text
 from labrpc.errors import UsageError
 from tester.attempts.interrupts import STOPPED, stops_on_sigterm
 from tester.attempts.worker_count import worker_count
-from tester.grade import grading_options
-from tester.grade.check import do_with_progress, warn
+from tester.grade import commands, grading_options
+from tester.grade.check import do_with_progress
+from tester.grade.commands import say, warn
 from tester.grade.course_rules import FILE, Course, load_course
 from tester.grade.download_names import Owner, owners_in
 from tester.grade.grades_database import Store
@@ -32,6 +32,7 @@ from tester.grade.submission_names import safe_name
 from tester.grade.worker_pool import Limits, LocalPool, Pool
 from tester.instructor.grading import lateness
 from tester.instructor.grading.classroom50_names import all_new
+from tester.instructor.grading.grade_command import GradeRequest
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_failures import kinds
 from tester.instructor.grading.students_in_list import read_names
@@ -39,7 +40,7 @@ from tester.instructor.grading.write_results import check_place, write
 from tester.text import some
 from tester.waiting.run_times import RUN_TIMES, RunTimes
 
-__all__ = ["Request", "grade", "table_of"]
+__all__ = ["grade"]
 
 _UNFINISHED = 1
 _WORK = ".raftlab-work"
@@ -47,31 +48,7 @@ _WORK = ".raftlab-work"
 _MOST_NAMES = 8
 
 
-@dataclass(frozen=True)
-class Request:
-    """The options of `tester grade`; see its --help."""
-
-    submissions: Sequence[str]
-    out: Path
-    parts: Sequence[str] = ()
-    runs: int | None = None
-    seeds: Path | None = None
-    hidden_seed: str | None = None
-    hidden_seed_file: Path | None = None
-    workers: int | None = None
-    course: Path | None = None
-    submitted: Path | None = None
-    late_by_commit: bool = False
-    allow_unsandboxed: bool = False
-    scheduler: str | None = None
-    wall_limit_s: float = Limits.wall_s
-    as_json: bool = False
-    only: bool = False
-    names: Path | None = None
-    all_runs: bool = False
-
-
-def grade(out: Console, err: Console, request: Request) -> int:
+def grade(out: Console, err: Console, request: GradeRequest) -> int:
     """Grades; returns the exit code: 0, or 1 if a submission was refused, a run is unresolved, or a student uncertain.
 
     Raises:
@@ -81,7 +58,7 @@ def grade(out: Console, err: Console, request: Request) -> int:
     runs = request.runs
     if runs is None and request.course is None:
         runs = seeds.most
-    course = load_course(request.course, parts=request.parts, runs=runs)
+    course = load_course(request.course, parts=commands.names(request.parts), runs=runs)
     course = course.with_all_runs() if request.all_runs else course
     check_runs(course, seeds)
     warn(err, *course.unused)
@@ -116,12 +93,12 @@ def grade(out: Console, err: Console, request: Request) -> int:
             _tell_of_earlier(err, store, course, {each.result.name for each in taken}, changed)
             _do(err, store, course, request, submissions)
         except KeyboardInterrupt:
-            err.print(Text("stopped; the results are kept, and the same command continues from there"), soft_wrap=True)
+            say(err, "stopped; the results are kept, and the same command continues from there")
             return STOPPED
         return _show(out, err, store, whole, request, refusals) or (_UNFINISHED if has_namesakes else 0)
 
 
-def _seeds(err: Console, request: Request) -> Seeds:
+def _seeds(err: Console, request: GradeRequest) -> Seeds:
     given = [each for each in (request.seeds, request.hidden_seed, request.hidden_seed_file) if each is not None]
     if len(given) != 1:
         raise UsageError(
@@ -152,7 +129,7 @@ def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
     if why_not:
         warn(err, f"not sandboxed: {why_not}")
     else:
-        err.print(Text(f"sandbox: {grading_options.sandbox()}"), soft_wrap=True)
+        say(err, f"sandbox: {grading_options.sandbox()}")
     return why_not
 
 
@@ -168,13 +145,15 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
     return course.without(added)
 
 
-def _taken(err: Console, store: Store, request: Request, course: Course) -> list[Taken]:
-    names = {} if request.names is None else read_names(request.names, lambda text: warn(err, text))
+def _taken(err: Console, store: Store, request: GradeRequest, course: Course) -> list[Taken]:
+    names = {} if request.names_file is None else read_names(request.names_file, lambda text: warn(err, text))
     taken = take_all(request.submissions, names, parts=course.parts)
-    earlier: list[Submission | Refusal] = [*store.submissions(), *store.refusals()]
+    earlier = store.handed_in()
     met = {each.result.name for each in taken} | {each.name for each in earlier if {*each.parts} & {*course.parts}}
     if unmet := [plain(student) for student in dict.fromkeys(names.values()) if safe_name(student) not in met]:
-        warn(err, f"{request.names} names {some(unmet, _MOST_NAMES)}, but no submission has the name in their lines")
+        warn(
+            err, f"{request.names_file} names {some(unmet, _MOST_NAMES)}, but no submission has the name in their lines"
+        )
     beside = passed_over(request.submissions)
     if beside:
         text = f"ignored: {', '.join(beside)}; a submission is a folder, an archive or a repository, "
@@ -200,8 +179,7 @@ def _tell_of_namesakes(err: Console, store: Store, taken: Iterable[Taken]) -> bo
 
     Canvas's numbers tell, except those of groups: they are of any member.
     """
-    known: list[Submission | Refusal] = [*store.submissions(), *store.refusals()]
-    before = [(each, owner.number) for each in known for owner in _in_canvas(each.handed_in)]
+    before = [(each, owner.number) for each in store.handed_in() for owner in _in_canvas(each.handed_in)]
     found = False
     for each in taken:
         numbers = [owner.number for owner in _in_canvas(each.handed_in)]
@@ -212,7 +190,7 @@ def _tell_of_namesakes(err: Console, store: Store, taken: Iterable[Taken]) -> bo
                 f"{each.handed_in} counts for the same student as {others[0]} before; if these are two students, or to "
             )
             text += "confirm that they are one, use --names with a line for each"
-            err.print(Text(plain(text), style="red"), soft_wrap=True)
+            say(err, plain(text), "red")
     return found
 
 
@@ -245,61 +223,52 @@ def _tell_of_earlier(
     Args:
         changed: the parts that were graded by other rules before.
     """
-    known: list[Submission | Refusal] = [*store.submissions(), *store.refusals()]
-    there = [(each, part) for each in known for part in each.parts]
+    there = [(each, part) for each in store.handed_in() for part in each.parts]
     others = sorted(
         {plain(each.original or each.name) for each, part in there if part in course.parts and each.name not in names}
     )
     parts = sorted({part for _, part in there} - set(course.parts))
     if others:
         text = f"earlier results are kept for: {some(others, _MOST_NAMES)} (drop them with --only)"
-        err.print(Text(text), soft_wrap=True)
+        say(err, text)
     if others and changed:
         text = f"{', '.join(changed)} was graded by other rules before, but the new rules now apply to all: "
         text += "use the earlier --course and --runs, or grade everybody again"
         warn(err, text)
     if parts:
-        err.print(Text(f"earlier results are kept for part {', '.join(parts)}"), soft_wrap=True)
+        say(err, f"earlier results are kept for part {', '.join(parts)}")
 
 
-def _do(err: Console, store: Store, course: Course, request: Request, submissions: Iterable[Submission]) -> None:
+def _do(err: Console, store: Store, course: Course, request: GradeRequest, submissions: Iterable[Submission]) -> None:
     missing, count = needed_jobs(store, course.tests), store.count()
     if len(missing) < count:
         needless = ", or not needed" if len(missing) < len(store.missing()) else ""
-        err.print(Text(f"{count - len(missing)} of {count} runs are already known{needless}"), soft_wrap=True)
+        say(err, f"{count - len(missing)} of {count} runs are already known{needless}")
     if not missing:
         return
     names: dict[str, list[str]] = {}
     for submission in submissions:
         names.setdefault(submission.digest, []).append(plain(submission.original or submission.name))
-    with _pool(request) as pool:
+    with contextlib.closing(_pool(request)) as pool:
         times = RunTimes(RUN_TIMES, "graded" if request.scheduler is None else "graded on Dask", pool.size)
         announce(err, missing, pool.size, times)
         do_with_progress(err, store, pool, course, names, missing, times)
 
 
-@contextlib.contextmanager
-def _pool(request: Request) -> Iterator[Pool]:
-    limits = Limits(wall_s=request.wall_limit_s)
-    pool: Pool
+def _pool(request: GradeRequest) -> Pool:
+    limits = Limits(wall_s=request.wall_limit)
     if request.scheduler is None:
-        workers = worker_count() if request.workers is None else request.workers
-        pool = LocalPool(workers, request.out / _WORK, limits=limits)
-    else:
-        from tester.instructor.grading.dask_pool import DaskPool
+        return LocalPool(request.workers or worker_count(), request.out / _WORK, limits=limits)
+    from tester.instructor.grading.dask_pool import DaskPool
 
-        pool = DaskPool(request.scheduler, allow_unsandboxed=request.allow_unsandboxed, limits=limits)
-    try:
-        yield pool
-    finally:
-        pool.close()
+    return DaskPool(request.scheduler, allow_unsandboxed=request.allow_unsandboxed, limits=limits)
 
 
 # ------------------------------------------------------------------ results
 
 
 def _show(
-    out: Console, err: Console, store: Store, course: Course, request: Request, refusals: Sequence[Refusal]
+    out: Console, err: Console, store: Store, course: Course, request: GradeRequest, refusals: Sequence[Refusal]
 ) -> int:
     kept: dict[Path, Path] = {}
     scores = write(store, course, request.out, kept.__setitem__)
@@ -307,23 +276,21 @@ def _show(
         said = json.loads((request.out / "class.json").read_text(encoding="utf-8"))
         out.print(json.dumps(said), soft_wrap=True, markup=False, emoji=False)
     else:
-        out.print(table_of(course, scores))
+        out.print(_table(course, scores))
     for file, copy in kept.items():
         warn(err, f"{file} was changed by hand, and is written anew without these changes; your version is {copy}")
     for refusal in refusals:
-        err.print(
-            Text(f"refused: {plain(refusal.original or refusal.name)}: {refusal.reason}", style="red"), soft_wrap=True
-        )
+        say(err, f"refused: {plain(refusal.original or refusal.name)}: {refusal.reason}", "red")
     lost = len(needed_jobs(store, course.tests))
     if lost:
         text = (
             f"{lost} runs failed twice through no fault of the submissions; run the same command again to repeat them"
         )
-        err.print(Text(text, style="red"), soft_wrap=True)
+        say(err, text, "red")
     return _UNFINISHED if refusals or lost else 0
 
 
-def table_of(course: Course, scores: Sequence[SubmissionScore]) -> Table:
+def _table(course: Course, scores: Sequence[SubmissionScore]) -> Table:
     """A table with a row for each submission: its points by part, and its failing tests with their passing runs."""
     table = Table(title=course.name or None)
     table.add_column("submission", overflow="fold")

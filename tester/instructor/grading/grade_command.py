@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
 import typer
 from rich.console import Console
 
-from tester.grade.check_command import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, names
+from tester.grade.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command
 
-__all__ = ["register"]
+__all__ = ["GradeRequest", "register"]
 
 
 def register(app: typer.Typer) -> None:
@@ -19,73 +20,11 @@ def register(app: typer.Typer) -> None:
         "grade",
         epilog="Exit codes: 0 graded; 1 some submissions were refused, some runs are unresolved, or a submission may "
         "be another student's; 2 a usage error; 3 a harness error; 130 stopped by Ctrl-C.",
-    )(grade_command)
+    )(as_command(GradeRequest))
 
 
-def grade_command(
-    submissions: Annotated[
-        list[str],
-        typer.Argument(
-            metavar="SUBMISSION…",
-            help="A folder, .zip, .tar(.gz, .xz, .bz2), git repository (PATH@REV), or a folder or archive of many.",
-            show_default=False,
-        ),
-    ],
-    out: Annotated[Path, typer.Option(help="The folder for the results.", show_default=False)],
-    parts: Annotated[str, PARTS] = "",
-    runs: Annotated[
-        int | None, typer.Option(min=1, help="Runs of each test, each under its own seed.", show_default="20")
-    ] = None,
-    seeds: Annotated[
-        Path | None, typer.Option(help="A file with public seeds, one on each line.", show_default=False)
-    ] = None,
-    hidden_seed_file: Annotated[
-        Path | None,
-        typer.Option(
-            help="A file with a secret of 16 characters or more, from which hidden seeds are made.", show_default=False
-        ),
-    ] = None,
-    hidden_seed: Annotated[
-        str | None, typer.Option(help="The secret itself. Others on this machine can see it.", show_default=False)
-    ] = None,
-    course: Annotated[
-        Path | None,
-        typer.Option(help="The course's rules; docs/course.toml shows every rule.", show_default="every run must pass"),
-    ] = None,
-    submitted: Annotated[
-        Path | None,
-        typer.Option(
-            help="A list of who is late: name,days_late or name,timestamp, or the course system's own list.",
-            show_default=False,
-        ),
-    ] = None,
-    names_file: Annotated[
-        Path | None,
-        typer.Option(
-            "--names", help="A list that gives submissions the names of students: name,student.", show_default=False
-        ),
-    ] = None,
-    late_by_commit: Annotated[
-        bool,
-        typer.Option("--late-by-commit", help="Take lateness from the dates of last commits, which students can set."),
-    ] = False,
-    workers: Annotated[int | None, WORKERS] = None,
-    scheduler: Annotated[
-        str | None,
-        typer.Option(
-            help="Run on the Dask cluster at tcp://HOST:PORT; see docs/grading-at-scale.md.", show_default=False
-        ),
-    ] = None,
-    wall_limit: Annotated[float, WALL_LIMIT] = 600.0,
-    allow_unsandboxed: Annotated[
-        bool, typer.Option("--allow-unsandboxed", help="Grade even where submissions cannot be sandboxed.")
-    ] = False,
-    as_json: Annotated[bool, typer.Option("--json", help="Print class.json on one line instead of the table.")] = False,
-    only: Annotated[
-        bool, typer.Option("--only", help="Drop the other submissions that were graded for these parts before.")
-    ] = False,
-    all_runs: Annotated[bool, ALL_RUNS] = False,
-) -> None:
+@dataclass(frozen=True)
+class GradeRequest:
     """Grade submissions: run every test on each of them, under many seeds.
 
     Only the Python files in the packages of parts, such as raft/, are graded.
@@ -104,26 +43,71 @@ def grade_command(
 
     tester grade hand-ins/ --parts 2A,2B --runs 20 --hidden-seed-file secret --out grades
     """
-    from tester.instructor.grading.grade import Request, grade
 
-    request = Request(
-        submissions=submissions,
-        out=out,
-        parts=names(parts),
-        runs=runs,
-        seeds=seeds,
-        hidden_seed=hidden_seed,
-        hidden_seed_file=hidden_seed_file,
-        workers=workers,
-        course=course,
-        submitted=submitted,
-        late_by_commit=late_by_commit,
-        allow_unsandboxed=allow_unsandboxed,
-        scheduler=scheduler,
-        wall_limit_s=wall_limit,
-        as_json=as_json,
-        only=only,
-        names=names_file,
-        all_runs=all_runs,
-    )
-    raise typer.Exit(grade(Console(highlight=False), Console(stderr=True, highlight=False), request))
+    submissions: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="SUBMISSION…",
+            help="A folder, .zip, .tar(.gz, .xz, .bz2), git repository (PATH@REV), or a folder or archive of many.",
+            show_default=False,
+        ),
+    ]
+    out: Annotated[Path, typer.Option(help="The folder for the results.", show_default=False)]
+    parts: Annotated[str, PARTS] = ""
+    runs: Annotated[
+        int | None, typer.Option(min=1, help="Runs of each test, each under its own seed.", show_default="20")
+    ] = None
+    seeds: Annotated[
+        Path | None, typer.Option(help="A file with public seeds, one on each line.", show_default=False)
+    ] = None
+    hidden_seed_file: Annotated[
+        Path | None,
+        typer.Option(
+            help="A file with a secret of 16 characters or more, from which hidden seeds are made.", show_default=False
+        ),
+    ] = None
+    hidden_seed: Annotated[
+        str | None, typer.Option(help="The secret itself. Others on this machine can see it.", show_default=False)
+    ] = None
+    course: Annotated[
+        Path | None,
+        typer.Option(help="The course's rules; docs/course.toml shows every rule.", show_default="every run must pass"),
+    ] = None
+    submitted: Annotated[
+        Path | None,
+        typer.Option(
+            help="A list of who is late: name,days_late or name,timestamp, or the course system's own list.",
+            show_default=False,
+        ),
+    ] = None
+    names_file: Annotated[
+        Path | None,
+        typer.Option(
+            "--names", help="A list that gives submissions the names of students: name,student.", show_default=False
+        ),
+    ] = None
+    late_by_commit: Annotated[
+        bool,
+        typer.Option("--late-by-commit", help="Take lateness from the dates of last commits, which students can set."),
+    ] = False
+    workers: Annotated[int | None, WORKERS] = None
+    scheduler: Annotated[
+        str | None,
+        typer.Option(
+            help="Run on the Dask cluster at tcp://HOST:PORT; see docs/grading-at-scale.md.", show_default=False
+        ),
+    ] = None
+    wall_limit: Annotated[float, WALL_LIMIT] = 600.0
+    allow_unsandboxed: Annotated[
+        bool, typer.Option("--allow-unsandboxed", help="Grade even where submissions cannot be sandboxed.")
+    ] = False
+    as_json: Annotated[bool, typer.Option("--json", help="Print class.json on one line instead of the table.")] = False
+    only: Annotated[
+        bool, typer.Option("--only", help="Drop the other submissions that were graded for these parts before.")
+    ] = False
+    all_runs: Annotated[bool, ALL_RUNS] = False
+
+    def run(self, out: Console, err: Console) -> int:
+        from tester.instructor.grading.grade import grade
+
+        return grade(out, err, self)

@@ -15,6 +15,7 @@ from decimal import ROUND_HALF_UP, Decimal
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from tester.grade.commands import on_os_error
 from tester.grade.course_rules import Course
 from tester.grade.grades_database import FILE, Store
 from tester.grade.jobs_and_outcomes import Submission
@@ -69,12 +70,10 @@ class Filled:
         text = io.StringIO()
         csv.writer(text, lineterminator="\n").writerows(self.lines)
         content = text.getvalue().encode()
-        try:
+        with on_os_error(f"--out {path} cannot be written"):
             is_other = path.is_file() and path.read_bytes() not in (b"", content)
             copy = keep_copy(path, path.with_stem(f"{path.stem}-before")) if is_other else None
             path.write_bytes(content)
-        except OSError as error:
-            raise UsageError(f"--out {path} cannot be written: {error.strerror or error}") from None
         return copy
 
 

@@ -7,9 +7,9 @@ from typing import Annotated
 
 import typer
 from rich.console import Console
-from rich.text import Text
 
-from tester.grade.check_command import names as split
+from tester.grade.commands import names as split
+from tester.grade.commands import say, warn
 
 __all__ = ["register"]
 
@@ -59,8 +59,7 @@ def gradebook_command(
     found = fill(gradebook, grades=grades, parts=split(parts), column=column, most=of, teams=teams)
     err = Console(stderr=True, highlight=False)
     if copy := found.write(out):
-        err.print(Text(f"{out} had other content, which is now in {copy}", style="yellow"), soft_wrap=True)
-    err.print(Text(f"{out}: {found.column!r} of {found.count} students"), soft_wrap=True)
-    for text in (*found.notes, *found.left_out):
-        err.print(Text(text, style="yellow"), soft_wrap=True)
+        warn(err, f"{out} had other content, which is now in {copy}")
+    say(err, f"{out}: {found.column!r} of {found.count} students")
+    warn(err, *found.notes, *found.left_out)
     raise typer.Exit(1 if found.left_out else 0)

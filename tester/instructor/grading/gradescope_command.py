@@ -7,11 +7,9 @@ from typing import Annotated
 
 import typer
 from rich.console import Console
-from rich.text import Text
 
-from labrpc.errors import UsageError
-from tester.grade.check_command import WORKERS
-from tester.grade.check_command import names as split
+from tester.grade.commands import WORKERS, on_os_error, say, warn
+from tester.grade.commands import names as split
 
 __all__ = ["register"]
 
@@ -61,11 +59,9 @@ def gradescope_command(
     names = split(parts)
     settings = Settings(tuple(names), runs, minutes, workers, allow_unsandboxed)
     content = autograder_zip(course, hidden_seed_file, settings)
-    try:
+    with on_os_error(f"--out {out} cannot be written"):
         out.write_bytes(content)
         out.chmod(0o600)
-    except OSError as error:
-        raise UsageError(f"--out {out} cannot be written: {error.strerror or error}") from None
     needed = minutes_needed(load_course(course, parts=names, runs=runs))
     if needed / _DEFAULT_CPUS > minutes - 1:
         text = (
@@ -73,10 +69,8 @@ def gradescope_command(
         )
         text += f"with half a CPU, Gradescope's default, but the limit is {minutes}: missing runs are unresolved; use "
         text += "fewer --runs or --parts, or more --minutes"
-        console.print(Text(text, style="yellow"), soft_wrap=True)
+        warn(console, text)
     if allow_unsandboxed:
         text = "without a sandbox, a submission can read the secret and write its own result"
-        console.print(Text(text, style="yellow"), soft_wrap=True)
-    console.print(
-        Text(f"{out}: {len(content) / 1e6:.1f} MB; it contains your secret, so show it to nobody"), soft_wrap=True
-    )
+        warn(console, text)
+    say(console, f"{out}: {len(content) / 1e6:.1f} MB; it contains your secret, so show it to nobody")

@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from tester.grade.commands import on_os_error
 from tester.grade.submission_names import alike
 from tester.instructor.grading.safe_text import plain
 from tester.stored_files import decoded
@@ -98,11 +99,8 @@ def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bo
     Raises:
         UsageError: the file cannot be read, or has no such line.
     """
-    try:
-        with path.open("rb") as file:
-            data = file.read(_MOST_BYTES + 1)
-    except OSError as error:
-        raise UsageError(f"{option} {path} cannot be read: {error.strerror or error}") from None
+    with on_os_error(f"{option} {path} cannot be read"), path.open("rb") as file:
+        data = file.read(_MOST_BYTES + 1)
     if len(data) > _MOST_BYTES:
         raise UsageError(f"{option} {path} has more than {_MOST_BYTES >> 20} MiB, so it is no list of students")
     if data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0")):

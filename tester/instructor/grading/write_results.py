@@ -9,14 +9,15 @@ The same outcomes always give the same bytes: no file contains a date, a duratio
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import HarnessError, UsageError
 from tester.grade.course_rules import Course
-from tester.grade.current_score import Grades, score
+from tester.grade.current_score import score
+from tester.grade.grades_database import Store
 from tester.grade.jobs_and_outcomes import Job, Refusal, Submission
 from tester.grade.scores import SubmissionScore, score_submission
 from tester.instructor.grading.class_page import REPORT, class_page
@@ -45,7 +46,7 @@ def check_place(out: Path) -> None:
         )
 
 
-def scores_of(store: Grades, course: Course) -> tuple[list[SubmissionScore], list[Refusal]]:
+def scores_of(store: Store, course: Course) -> tuple[list[SubmissionScore], list[Refusal]]:
     """The scores of all students, sorted by name, and the refusals of those for whom nothing was graded."""
     graded: dict[str, list[Submission]] = {}
     for submission in store.submissions():
@@ -63,7 +64,7 @@ def scores_of(store: Grades, course: Course) -> tuple[list[SubmissionScore], lis
 
 
 def write(
-    store: Grades, course: Course, out: Path, on_kept: Callable[[Path, Path], object] = lambda file, copy: None
+    store: Store, course: Course, out: Path, on_kept: Callable[[Path, Path], object] = lambda file, copy: None
 ) -> list[SubmissionScore]:
     """Writes all results below `out`, and removes outdated ones; returns the scores, sorted by name.
 
@@ -92,7 +93,7 @@ def write(
 
 
 def _score_of_all(
-    submissions: Sequence[Submission], refusals: Sequence[Refusal], store: Grades, course: Course
+    submissions: Sequence[Submission], refusals: Sequence[Refusal], store: Store, course: Course
 ) -> SubmissionScore:
     """The score of all submissions with one name. Each part is scored by the submission that is graded for it."""
     scored = [part for each in submissions for part in score(each, store, course, each.parts).parts]
@@ -107,9 +108,9 @@ def _score_of_all(
     return SubmissionScore(tuple(parts[part] for part in course.parts), refused)
 
 
-def _write_submission(tree: Tree, score: SubmissionScore, store: Grades, course: str) -> None:
+def _write_submission(tree: Tree, score: SubmissionScore, store: Store, course: str) -> None:
     folder = f"submissions/{score.name}"
-    artefacts: dict[Job, Mapping[str, bytes]] = {}
+    artefacts: dict[Job, dict[str, bytes]] = {}
     for test, *_ in failing_alike(score.without({"hidden"}).tests):
         for failure in test.failed:
             files = store.artefacts(failure.job)

@@ -18,15 +18,16 @@ from pathlib import Path
 
 from rich.console import Console
 from rich.table import Table
-from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.attempts.graded import graded_tests
 from tester.attempts.interrupts import STOPPED
+from tester.grade.commands import say
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import REFERENCE, Variant
 from tester.instructor.markdown import markdown_table
 from tester.instructor.matrix import passed_runs_file
+from tester.instructor.matrix.false_alarms_command import FalseAlarmsRequest
 from tester.instructor.matrix.kept_results import Known, Results, Trial
 from tester.instructor.matrix.kill_matrix import check_arguments, command_words
 from tester.instructor.matrix.measurement import Measurement
@@ -94,38 +95,16 @@ class _Tally:
         return f"{least}" if least == most else f"{least} to {most}"
 
 
-def false_alarms(
-    out: Console,
-    err: Console,
-    *,
-    names: Sequence[str],
-    parts: Sequence[str],
-    runs: int,
-    workers: int,
-    fresh: bool,
-    page_file: Path | None,
-    record_file: Path | None,
-    carry_over: bool = False,
-    schedule: str,
-) -> int:
+def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int:
     """Runs the graded tests on correct solutions; returns the exit code: 0 if none has failed, else 1.
 
-    Args:
-        names: which designs to test; empty means all.
-        parts: the parts whose tests to run; empty means all.
-        runs: the number of seeds for each test.
-        workers: the number of worker processes.
-        fresh: whether to repeat runs whose results are known.
-        record_file: a record of results, also from other machines; it is updated.
-        carry_over: whether the record's passed runs count although the judge has changed.
-
     Raises:
-        UsageError: a design, part or schedule does not exist, the record is invalid, or `carry_over` is set
-            and there is no record.
+        UsageError: a design, part or schedule does not exist, the record is invalid, or --carry-over has no record.
         HarnessError: a run ended in an error that is not a verdict.
     """
-    check_arguments(parts, schedule, page_file, record_file)
-    if carry_over and (record_file is None or not record_file.exists()):
+    names, parts, schedule, record_file = request.names or [], request.part or [], request.schedule, request.record
+    check_arguments(parts, schedule, request.out, record_file)
+    if request.carry_over and (record_file is None or not record_file.exists()):
         raise UsageError("--carry-over takes its runs from a record; name one that exists with --record")
     root = reference_root()
     designs = {variant.name: variant for variant in correct_designs.load_all(root)}
@@ -133,34 +112,33 @@ def false_alarms(
         if name not in designs:
             raise UsageError(f"there is no design {name}; there are {', '.join(designs)}")
     chosen = [variant for name, variant in designs.items() if not names or name in names]
-    measurement = Measurement.here(root, command_words("false-alarms", names, parts, runs, schedule))
+    measurement = Measurement.here(root, command_words("false-alarms", names, parts, request.runs, schedule))
     keys = {(name, schedule): key_of(variant, root) for name, variant in designs.items()}
-    plans = list(_plans(chosen, parts or list(PARTS), runs, schedule))
-    again = {plan.subject for plan in plans} if fresh else ()
+    plans = list(_plans(chosen, parts or list(PARTS), request.runs, schedule))
+    again = {plan.subject for plan in plans} if request.fresh else ()
     results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, tests=keys_of_tests(), fresh=again)
     if record_file is not None:
         measurement = replace(measurement, machine=f"{measurement.machine}; recorded runs may be from other machines")
-        outdated = passed_runs_file.read(record_file, keys, results, carry_over=carry_over)
+        outdated = passed_runs_file.read(record_file, keys, results, carry_over=request.carry_over)
         if outdated:
             _keep_a_copy(err, record_file, outdated)
-    ended = run_missing(err, root, results, plans, workers, describe=_describe)
+    ended = run_missing(err, root, results, plans, request.workers, describe=_describe)
     if record_file is not None:
         passed_runs_file.write(record_file, keys, results)
     if not ended:
         return STOPPED
     tallies = {name: _tallies(variant, results.known((name, schedule))) for name, variant in designs.items()}
-    if page_file is not None:
-        page_file.write_text(_page(designs, tallies, measurement), encoding="utf-8")
+    if request.out is not None:
+        request.out.write_text(_page(designs, tallies, measurement), encoding="utf-8")
     out.print(_table(tallies))
     out.print()
-    out.print(Text(_verdict(tallies)), soft_wrap=True)
-    failed = False
-    for name, trial in _failed(tallies):
+    say(out, _verdict(tallies))
+    failed = list(_failed(tallies))
+    for name, trial in failed:
         solution = f" --solution {designs[name].plant(root, _KEPT / name)}" if name != REFERENCE else ""
-        out.print(Text(f"{name}: {trial.verdict}", style="bold red"), soft_wrap=True)
+        say(out, f"{name}: {trial.verdict}", "bold red")
         how = "" if schedule == Options.schedule else f" --schedule {schedule}"
-        out.print(Text(f"    tester replay {trial.test} --seed {trial.seed}{solution}{how}"), soft_wrap=True)
-        failed = True
+        say(out, f"    tester replay {trial.test} --seed {trial.seed}{solution}{how}")
     return 1 if failed else 0
 
 
@@ -173,7 +151,7 @@ def _keep_a_copy(err: Console, record_file: Path, outdated: int) -> None:
         f"{outdated:,} runs in {record_file} do not count: they were made on other code. They will be removed from it. "
         f"A copy of the file as it is now: {copy}"
     )
-    err.print(Text(told), soft_wrap=True)
+    say(err, told)
 
 
 def _plans(chosen: Sequence[Variant], parts: Sequence[str], runs: int, schedule: str) -> Iterator[PlannedRuns[Variant]]:

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
 import typer
 from rich.console import Console
 
+from tester.grade.commands import as_command
 from tester.instructor.matrix.mutants_command import Fresh, Page, Runs, Schedule, Workers
 from tester.run import Options
 
-__all__ = ["register"]
+__all__ = ["FalseAlarmsRequest", "register"]
 
 
 def register(app: typer.Typer) -> None:
@@ -20,37 +22,11 @@ def register(app: typer.Typer) -> None:
         "false-alarms",
         epilog="Exit codes: 0 no false positive, 1 a test fails a correct solution, 2 a usage error, "
         "3 a harness error, 130 stopped by Ctrl-C.",
-    )(false_alarms_command)
+    )(as_command(FalseAlarmsRequest))
 
 
-def false_alarms_command(
-    names: Annotated[
-        list[str] | None,
-        typer.Argument(
-            metavar="NAME", help="The designs to test: reference, or folders in tests/correct.", show_default="all"
-        ),
-    ] = None,
-    part: Annotated[
-        list[str] | None, typer.Option(help="Only the tests of this part. May be repeated.", show_default=False)
-    ] = None,
-    runs: Runs = 20,
-    workers: Workers = 2,
-    fresh: Fresh = False,
-    out: Page = None,
-    record: Annotated[
-        Path | None,
-        typer.Option(help="Skip the runs that this file records, and add the new ones.", show_default=False),
-    ] = None,
-    schedule: Schedule = Options.schedule,
-    carry_over: Annotated[
-        bool,
-        typer.Option(
-            "--carry-over",
-            help="Keep the record's passed runs although the judge has changed. Only for a change that makes "
-            "the judge more lenient and does nothing else. The page says how many runs were kept.",
-        ),
-    ] = False,
-) -> None:
+@dataclass(frozen=True)
+class FalseAlarmsRequest:
     """Look for false positives: run the graded tests on correct solutions.
 
     One of them is the reference, the others are in tests/correct. A failing run
@@ -67,19 +43,35 @@ def false_alarms_command(
 
     For example: tester false-alarms batching --part 2B --runs 100
     """
-    from tester.instructor.matrix.false_alarms import false_alarms
 
-    code = false_alarms(
-        Console(highlight=False),
-        Console(stderr=True, highlight=False),
-        names=names or [],
-        parts=part or [],
-        runs=runs,
-        workers=workers,
-        fresh=fresh,
-        page_file=out,
-        record_file=record,
-        carry_over=carry_over,
-        schedule=schedule,
-    )
-    raise typer.Exit(code)
+    names: Annotated[
+        list[str] | None,
+        typer.Argument(
+            metavar="NAME", help="The designs to test: reference, or folders in tests/correct.", show_default="all"
+        ),
+    ] = None
+    part: Annotated[
+        list[str] | None, typer.Option(help="Only the tests of this part. May be repeated.", show_default=False)
+    ] = None
+    runs: Runs = 20
+    workers: Workers = 2
+    fresh: Fresh = False
+    out: Page = None
+    record: Annotated[
+        Path | None,
+        typer.Option(help="Skip the runs that this file records, and add the new ones.", show_default=False),
+    ] = None
+    schedule: Schedule = Options.schedule
+    carry_over: Annotated[
+        bool,
+        typer.Option(
+            "--carry-over",
+            help="Keep the record's passed runs although the judge has changed. Only for a change that makes "
+            "the judge more lenient and does nothing else. The page says how many runs were kept.",
+        ),
+    ] = False
+
+    def run(self, out: Console, err: Console) -> int:
+        from tester.instructor.matrix.false_alarms import false_alarms
+
+        return false_alarms(out, err, self)

@@ -9,16 +9,17 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from rich.console import Console
-from rich.text import Text
 
 from labrpc.disturbance import SCHEDULES, check_schedule
 from labrpc.errors import UsageError
 from tester.attempts.graded import graded_tests
 from tester.attempts.interrupts import STOPPED
+from tester.grade.commands import say
 from tester.instructor import mutants
 from tester.instructor.matrix.kept_results import Known, Results
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.mutant_result import Finding
+from tester.instructor.matrix.mutants_command import MutantsRequest
 from tester.instructor.matrix.mutants_page import SURVIVES, page, rates, table
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tester.instructor.matrix.run_missing import run_missing
@@ -32,67 +33,39 @@ __all__ = ["check_arguments", "command_words", "kill_matrix"]
 _RESULTS = Path(".raftlab") / "mutants" / "runs.jsonl"
 
 
-def kill_matrix(
-    out: Console,
-    err: Console,
-    *,
-    names: Sequence[str],
-    parts: Sequence[str],
-    runs: int,
-    workers: int,
-    full: bool,
-    all_parts: bool,
-    fresh: bool,
-    json_file: Path | None,
-    page_file: Path | None,
-    folder: Path | None,
-    schedule: str = Options.schedule,
-    schedules: bool = False,
-) -> int:
+def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
     """Makes and prints the kill matrix; returns the exit code: 0 if every mutant is caught, 1 if some survive.
-
-    Args:
-        names, parts: which mutants to test; empty means all.
-        runs: the number of seeds for each test.
-        workers: the number of worker processes.
-        full: whether to continue after a mutant's first failure.
-        all_parts: whether to run the tests of the other parts, too.
-        fresh: whether to repeat runs whose results are known.
-        folder: the folder of the mutants, if it is not the project's own.
-        schedules: whether to repeat everything under the other schedules, and compare them.
 
     Raises:
         UsageError: a mutant, part or schedule does not exist, or a mutant does not fit the reference.
         HarnessError: a run ended in an error that is not a verdict.
     """
-    check_arguments(parts, schedule, json_file, page_file)
+    names, parts, schedule, folder = request.names or [], request.part or [], request.schedule, request.folder
+    check_arguments(parts, schedule, request.as_json, request.out)
     root = reference_root()
     chosen = _chosen(folder or root / mutants.FOLDER, names, parts)
-    compared = [schedule, *(name for name in SCHEDULES if schedules and name != schedule)]
+    compared = [schedule, *(name for name in SCHEDULES if request.schedules and name != schedule)]
+    flags = {"--full": request.full, "--all-parts": request.all_parts, "--schedules": request.schedules}
     command = [
-        *command_words("mutants", names, parts, runs, schedule),
+        *command_words("mutants", names, parts, request.runs, schedule),
         *(["--folder", folder.name if folder.is_absolute() else str(folder)] if folder else []),
-        *(
-            flag
-            for flag, is_set in (("--full", full), ("--all-parts", all_parts), ("--schedules", schedules))
-            if is_set
-        ),
+        *(flag for flag, is_set in flags.items() if is_set),
     ]
     measurement = Measurement.here(root, command)
     keys = {mutant.name: key_of(mutant, root) for mutant in chosen}
-    plans = [_plan(mutant, name, runs=runs, full=full, all_parts=all_parts) for name in compared for mutant in chosen]
+    plans = [_plan(mutant, name, request) for name in compared for mutant in chosen]
     subjects = {plan.subject: keys[plan.planted.name] for plan in plans}
-    results = Results(Path.cwd() / _RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if fresh else ())
-    if not run_missing(err, root, results, plans, workers, describe=_caught):
+    results = Results(Path.cwd() / _RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if request.fresh else ())
+    if not run_missing(err, root, results, plans, request.workers, describe=_caught):
         return STOPPED
     all_findings = [Finding.of(plan, results.known(plan.subject)) for plan in plans]
     by_schedule = {name: [each for each in all_findings if each.schedule == name] for name in compared}
     findings = by_schedule[schedule]
-    comparison = compare(by_schedule) if schedules else []
-    if json_file is not None:
-        json_file.write_text(json.dumps(_as_json(findings, comparison), indent=1) + "\n", encoding="utf-8")
-    if page_file is not None:
-        page_file.write_text(page(findings, measurement, comparison), encoding="utf-8")
+    comparison = compare(by_schedule) if request.schedules else []
+    if request.as_json is not None:
+        request.as_json.write_text(json.dumps(_as_json(findings, comparison), indent=1) + "\n", encoding="utf-8")
+    if request.out is not None:
+        request.out.write_text(page(findings, measurement, comparison), encoding="utf-8")
     out.print(table(findings))
     _print_rates(out, findings)
     if comparison:
@@ -101,14 +74,14 @@ def kill_matrix(
     missed = [finding.mutant for finding in findings if finding.catch is None]
     for mutant in missed:
         if mutant.survives:
-            out.print(Text(f"{mutant.name} {SURVIVES}, as expected: {mutant.survives}"), soft_wrap=True)
+            say(out, f"{mutant.name} {SURVIVES}, as expected: {mutant.survives}")
     survivors = [mutant.name for mutant in missed if not mutant.survives]
     if survivors:
         text = (
             f"{len(survivors)} of {len(findings)} {SURVIVES if len(survivors) == 1 else 'survive'}: "
-            f"{', '.join(survivors)}; try more seeds (--runs {10 * runs}), or make a test of its part stricter"
+            f"{', '.join(survivors)}; try more seeds (--runs {10 * request.runs}), or make a test of its part stricter"
         )
-        out.print(Text(text, style="bold red"), soft_wrap=True)
+        say(out, text, "bold red")
     return 1 if survivors else 0
 
 
@@ -167,21 +140,21 @@ def _caught(plan: PlannedRuns[Mutant], known: Known) -> str:
     return f"{catch.trial.test} under seed {catch.trial.seed}: {catch.trial.verdict}" if catch else SURVIVES
 
 
-def _plan(mutant: Mutant, schedule: str, *, runs: int, full: bool, all_parts: bool) -> PlannedRuns[Mutant]:
-    parts = [mutant.part, *(part for part in PARTS if all_parts and part != mutant.part)]
-    groups = {part: order([test.name for test in graded_tests(part)], range(1, runs + 1)) for part in parts}
-    return PlannedRuns(mutant, groups, runs, full, schedule)
+def _plan(mutant: Mutant, schedule: str, request: MutantsRequest) -> PlannedRuns[Mutant]:
+    parts = [mutant.part, *(part for part in PARTS if request.all_parts and part != mutant.part)]
+    groups = {part: order([test.name for test in graded_tests(part)], range(1, request.runs + 1)) for part in parts}
+    return PlannedRuns(mutant, groups, request.runs, request.full, schedule)
 
 
 def _print_rates(out: Console, findings: Sequence[Finding]) -> None:
     out.print()
     for name, count, caught, _ in rates(findings):
         where = "in all" if name == "all" else f"part {name}"
-        out.print(Text(f"{where}: {caught} of {count} caught ({100 * caught // count} %)"))
+        say(out, f"{where}: {caught} of {count} caught ({100 * caught // count} %)")
     times = [finding.catch.cpu_s for finding in findings if finding.catch]
     if times:
         text = f"CPU time to the first catch: median {statistics.median(times):.1f} s, longest {max(times):.1f} s"
-        out.print(Text(text), soft_wrap=True)
+        say(out, text)
 
 
 def _as_json(findings: Sequence[Finding], comparison: Sequence[Row]) -> dict[str, object]:

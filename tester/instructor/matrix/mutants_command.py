@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
@@ -9,9 +10,10 @@ import typer
 from rich.console import Console
 
 from labrpc.disturbance import SCHEDULES
+from tester.grade.commands import as_command
 from tester.run import Options
 
-__all__ = ["Fresh", "Page", "Runs", "Schedule", "Workers", "register"]
+__all__ = ["Fresh", "MutantsRequest", "Page", "Runs", "Schedule", "Workers", "register"]
 
 # Options that `tester false-alarms` has, too.
 Runs = Annotated[int, typer.Option(min=1, help="Runs of each test, under the seeds 1, 2, 3, …")]
@@ -27,36 +29,11 @@ def register(app: typer.Typer) -> None:
         "mutants",
         epilog="Exit codes: 0 every mutant is caught, 1 some survive, 2 a usage error, 3 a harness error, "
         "130 stopped by Ctrl-C.",
-    )(mutants_command)
+    )(as_command(MutantsRequest))
 
 
-def mutants_command(
-    names: Annotated[
-        list[str] | None,
-        typer.Argument(metavar="NAME", help="The mutants to test: files in tests/mutants.", show_default="all"),
-    ] = None,
-    part: Annotated[
-        list[str] | None, typer.Option(help="Only the mutants of this part. May be repeated.", show_default=False)
-    ] = None,
-    runs: Runs = 20,
-    workers: Workers = 2,
-    full: Annotated[
-        bool, typer.Option("--full", help="Continue after the first failure, to count failing seeds and tests.")
-    ] = False,
-    all_parts: Annotated[bool, typer.Option("--all-parts", help="Also run the tests of the other parts.")] = False,
-    fresh: Fresh = False,
-    as_json: Annotated[
-        Path | None, typer.Option("--json", help="Write all results into this file.", show_default=False)
-    ] = None,
-    out: Page = None,
-    folder: Annotated[
-        Path | None, typer.Option(help="The folder that holds the mutants.", show_default="tests/mutants")
-    ] = None,
-    schedule: Schedule = Options.schedule,
-    schedules: Annotated[
-        bool, typer.Option("--schedules", help="Repeat everything under the other schedules, and compare them.")
-    ] = False,
-) -> None:
+@dataclass(frozen=True)
+class MutantsRequest:
     """Show which graded tests catch which mutants: the kill matrix.
 
     A mutant is a copy of the reference with one mistake. The tests of its part
@@ -70,22 +47,34 @@ def mutants_command(
     shows which tests of part 2A catch a Raft that votes twice in a term, and
     under how many of 40 seeds.
     """
-    from tester.instructor.matrix.kill_matrix import kill_matrix
 
-    code = kill_matrix(
-        Console(highlight=False),
-        Console(stderr=True, highlight=False),
-        names=names or [],
-        parts=part or [],
-        runs=runs,
-        workers=workers,
-        full=full,
-        all_parts=all_parts,
-        fresh=fresh,
-        json_file=as_json,
-        page_file=out,
-        folder=folder,
-        schedule=schedule,
-        schedules=schedules,
-    )
-    raise typer.Exit(code)
+    names: Annotated[
+        list[str] | None,
+        typer.Argument(metavar="NAME", help="The mutants to test: files in tests/mutants.", show_default="all"),
+    ] = None
+    part: Annotated[
+        list[str] | None, typer.Option(help="Only the mutants of this part. May be repeated.", show_default=False)
+    ] = None
+    runs: Runs = 20
+    workers: Workers = 2
+    full: Annotated[
+        bool, typer.Option("--full", help="Continue after the first failure, to count failing seeds and tests.")
+    ] = False
+    all_parts: Annotated[bool, typer.Option("--all-parts", help="Also run the tests of the other parts.")] = False
+    fresh: Fresh = False
+    as_json: Annotated[
+        Path | None, typer.Option("--json", help="Write all results into this file.", show_default=False)
+    ] = None
+    out: Page = None
+    folder: Annotated[
+        Path | None, typer.Option(help="The folder that holds the mutants.", show_default="tests/mutants")
+    ] = None
+    schedule: Schedule = Options.schedule
+    schedules: Annotated[
+        bool, typer.Option("--schedules", help="Repeat everything under the other schedules, and compare them.")
+    ] = False
+
+    def run(self, out: Console, err: Console) -> int:
+        from tester.instructor.matrix.kill_matrix import kill_matrix
+
+        return kill_matrix(out, err, self)

@@ -16,10 +16,10 @@ from typing import Any
 
 from msgspec.structs import asdict
 from rich.console import Console
-from rich.text import Text
 
 from labrpc.errors import HarnessError, UsageError
 from tester.attempts import code_fingerprint as fingerprint
+from tester.grade.commands import say
 from tester.grade.jobs_and_outcomes import Job
 from tester.grade.progress import RunProgress
 from tester.grade.worker_pool import Limits, LocalPool, Lost, Task, Worker
@@ -74,10 +74,10 @@ def run_missing(
                 progress.skip(left[id(plan)])  # a failure made them needless
                 progress.solution_ended(name_of(plan), describe(plan, results.known(plan.subject)))
     except KeyboardInterrupt:
-        err.print(Text("stopped; the results are kept, and the same command continues from there"), soft_wrap=True)
+        say(err, "stopped; the results are kept, and the same command continues from there")
         return False
     seconds, cpu = time.monotonic() - began, _children_cpu() - cpu_began
-    err.print(Text(f"{seconds:.0f} s, of which the runs took {cpu:.0f} s of CPU time"), soft_wrap=True)
+    say(err, f"{seconds:.0f} s, of which the runs took {cpu:.0f} s of CPU time")
     return True
 
 

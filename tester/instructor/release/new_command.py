@@ -8,9 +8,9 @@ from typing import Annotated
 
 import typer
 from rich.console import Console
-from rich.text import Text
 
 from labrpc.errors import UsageError
+from tester.grade.commands import say
 
 __all__ = ["register"]
 
@@ -51,4 +51,4 @@ def new(
         "  pytest -m 2A          fails, and says what to write first",
         "  docs/handouts/0.md    explains the lab, and 2a.md the first part",
     ):
-        Console(highlight=False).print(Text(line), soft_wrap=True)
+        say(Console(highlight=False), line)

@@ -8,6 +8,7 @@ from labrpc.errors import UsageError
 from tester.course_parts import FILE as COURSE
 from tester.course_parts import use_course
 from tester.grade.course_rules import load_course
+from tester.grade.imported_modules import module_of
 from tester.instructor.release.dead_links import without_dead_links
 from tester.instructor.release.own_parts import files_of_own_parts
 from tester.instructor.release.release_rules import FILE, Manifest
@@ -74,12 +75,6 @@ def _filled(template: str) -> str:
 def _skeletons(manifest: Manifest) -> dict[str, str]:
     sources = {file: manifest.text(file) for file in manifest.modules}
     exported: dict[str, frozenset[str]] = {}
-    for file in sorted(
-        sources, key=lambda file: file.endswith("__init__.py")
-    ):  # last, since packages export names of modules
-        exported[_module_name(file)] = exported_names(sources[file], manifest.modules[file], exported)
+    for file in sorted(sources, key=lambda file: file.endswith("__init__.py")):  # packages export names of modules
+        exported[module_of(file)] = exported_names(sources[file], manifest.modules[file], exported)
     return {file: skeleton(source, manifest.modules[file], exported) for file, source in sources.items()}
-
-
-def _module_name(file: str) -> str:
-    return file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")

@@ -9,10 +9,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from rich.console import Console
-from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.course_parts import FILE as COURSE
+from tester.grade.commands import say
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import Tree, make_tree
@@ -167,16 +167,12 @@ def _tell(console: Console, tree: Tree, out: Path, commit: str) -> None:
         content.count(b"raise NotImplementedError(") for file, content in tree.items() if file.split("/")[0] in PACKAGES
     )
     tests = sum(content.count(b"\ndef test_") for file, content in tree.items() if file.startswith("tests/"))
-    console.print(
-        Text(f"{out}: {len(tree)} files, {functions} functions to write, {tests} graded tests"), soft_wrap=True
-    )
-    console.print(
-        Text("checked: it contains no line of the solution, and only files that release.toml names"), soft_wrap=True
-    )
+    say(console, f"{out}: {len(tree)} files, {functions} functions to write, {tests} graded tests")
+    say(console, "checked: it contains no line of the solution, and only files that release.toml names")
     if own := ", ".join(filter(_is_courses_own, tree)):
-        console.print(Text(f"and of your course, without the lines marked as solution: {own}"), soft_wrap=True)
+        say(console, f"and of your course, without the lines marked as solution: {own}")
     if commit:
-        console.print(Text(commit), soft_wrap=True)
-    console.print(Text("next:"))
-    console.print(Text(f"  cd {out} && make setup   as a student would"), soft_wrap=True)
-    console.print(Text("  make 2A                    fails, and says what to write first"), soft_wrap=True)
+        say(console, commit)
+    say(console, "next:")
+    say(console, f"  cd {out} && make setup   as a student would")
+    say(console, "  make 2A                    fails, and says what to write first")

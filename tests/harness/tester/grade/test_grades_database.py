@@ -55,7 +55,7 @@ def test_what_is_put_in_comes_out(tmp_path):
         assert store.artefacts(PLAN[3]) == failed(PLAN[3]).artefacts
         assert store.artefacts(PLAN[0]) == {}
         assert store.missing() == [job for job in PLAN if job not in (PLAN[0], PLAN[3])]
-        assert (store.settings, store.suite, store.count()) == ({"x": 1}, "s1", 16)
+        assert (store.fact("settings"), store.suite, store.count()) == ('{"x": 1}', "s1", 16)
 
 
 def test_artefacts_of_the_two_lowest_failing_runs_stay_in_whatever_order_they_come(tmp_path):

@@ -93,7 +93,7 @@ def kept() -> list[dict]:
 @pytest.mark.parametrize("path", MUTANTS, ids=lambda path: path.stem)
 def test_every_mutant_fits_the_reference_and_compiles(path):
     mutant = mutants.load(path)
-    changed = mutant.changed_files(ROOT)
+    changed = mutant.solution(ROOT).changed_files()
     base = ROOT / CORRECT / mutant.of if mutant.of else ROOT
     assert changed[mutant.file] != (base / mutant.file).read_text()
     for file, text in changed.items():

@@ -23,9 +23,11 @@ from tester.attempts.graded import graded_tests
 from tester.cli import app
 from tester.grade import grading_options
 from tester.grade.grades_database import FILE, Store
+from tester.judge.elections import ONE_VOTE
 from tests.harness.tester.grade import short_parts
 from tests.harness.tester.grade.a_class import ROOT, Student, make_class
 from tests.harness.tester.grade.test_downloads import METADATA, unpacked
+from tests.harness.verdicts import assert_breaks
 
 SECRET = "correct horse battery staple"
 CODE_OF_STOPPED = 130
@@ -448,11 +450,15 @@ def test_what_fails_can_be_had_again_with_the_command_that_is_printed(folder, st
     tree = folder / "mine"
     shutil.unpack_archive(students[1].path, tree)
     (solution,) = tree.iterdir()
+    stored, add = [], Store.add
+    monkeypatch.setattr(Store, "add", lambda store, outcome: (stored.append(outcome), add(store, outcome)))
     result = command_line("check", solution, "--parts", "2A", "--runs", 2, "-n", 1)
     assert result.exit_code == 1, result.output
     lines = result.stdout.splitlines()
     place = next(number for number, line in enumerate(lines) if "tester replay" in line)
-    assert "at most one vote per term" in lines[place - 1]
+    verdict = next(outcome.verdict for outcome in stored if outcome.verdict)
+    assert_breaks(verdict, ONE_VOTE)
+    assert lines[place - 1].strip() == verdict.text
     arguments = lines[place].split()[1:]
     assert arguments[-2:] == ["--solution", str(solution)]
     again = subprocess.run(

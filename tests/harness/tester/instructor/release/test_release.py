@@ -18,7 +18,7 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.instructor import mutants
-from tester.instructor.release.dead_links import dead_links, without_dead_links
+from tester.instructor.release.dead_links import without_dead_links
 from tester.instructor.release.release_rules import FILE, load_manifest
 from tester.instructor.release.skeleton import SUBSTANTIAL
 from tester.instructor.release.students_pyproject import constraints, pyproject
@@ -330,8 +330,8 @@ def test_nothing_that_a_mutant_changes_is_in_the_tree(tree):
 
 
 def test_no_link_leads_to_what_students_do_not_have(tree):
-    dead = {file: dead_links(file, tree[file].decode(), tree) for file in tree if file.endswith(".md")}
-    assert {file: targets for file, targets in dead.items() if targets} == {}
+    pages = {file: content.decode() for file, content in tree.items() if file.endswith(".md")}
+    assert [file for file, text in pages.items() if without_dead_links(file, text, tree) != text] == []
     assert "- The double vote: the opposite" in tree["docs/handouts/2a.md"].decode()
 
 

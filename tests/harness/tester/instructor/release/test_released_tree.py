@@ -13,8 +13,11 @@ import sys
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 
+import msgspec
 import pytest
 
+from labrpc.code_rules import IS_IMPLEMENTED
+from labrpc.verdict import Verdict
 from tester.attempts.graded import graded_tests
 from tester.grade.jobs_and_outcomes import Submission
 from tester.grade.read_submissions import take_all
@@ -24,8 +27,7 @@ from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode, students_tree
-
-MISSING = re.compile(r"[\w.]+ is not implemented yet; (?P<part>\d[A-D]): [^()]+.* \(\w+/\w+\.py:\d+\)")
+from tests.harness.verdicts import assert_breaks
 
 # Leader election and nothing more: no log, nothing saved. Each body takes the place of a `raise` in the skeleton.
 ELECTION = {
@@ -138,15 +140,49 @@ print(json.dumps({name: result.output for name, result in results.items()}))
     return said
 
 
+# pytest, with the properties of each failure in its XML: that has only those of the last report, the teardown's.
+PYTEST = """
+import sys, pytest
+
+class Details:
+    of_failures = {}
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_logreport(self, report):
+        if report.failed:
+            self.of_failures[report.nodeid] = report.user_properties
+        report.user_properties = self.of_failures.get(report.nodeid, report.user_properties)
+
+sys.exit(pytest.main(["--junitxml=results.xml", *sys.argv[1:]], plugins=[Details()]))
+"""
+
+
 def results(lab: Path, *arguments: str) -> dict[str, tuple[str, str]]:
     """test -> (failure, error or skipped; its message); of those that passed ("", "")."""
-    output = run(lab, "-m", "pytest", "-q", "--keep-no-failures", "--junitxml=results.xml", *arguments, check=False)
+    output = run(lab, "-c", PYTEST, "-q", "--keep-no-failures", *arguments, check=False)
     assert (lab / "results.xml").exists(), output
     found = {}
     for case in ElementTree.parse(lab / "results.xml").iter("testcase"):
         outcomes = [each for each in case if each.tag in ("failure", "error", "skipped")]
         found[case.get("name", "")] = (outcomes[0].tag, outcomes[0].get("message", "")) if outcomes else ("", "")
     return found
+
+
+def missing(lab: Path, test: str) -> tuple[str, str]:
+    """The function and the part that `test` missed in the last `results`. Asserts that it is told what to write."""
+    [case] = [case for case in ElementTree.parse(lab / "results.xml").iter("testcase") if case.get("name") == test]
+    verdict = msgspec.json.decode(case.find("properties/property[@name='details']").get("value"), type=Verdict)
+    assert_breaks(verdict, IS_IMPLEMENTED)
+    file, line = verdict.place.split(":")
+    [(function, todo)] = [
+        (function.name, node.exc.args[0].value)
+        for function in ast.walk(ast.parse((lab / file).read_text()))
+        if isinstance(function, ast.FunctionDef)
+        for node in function.body
+        if isinstance(node, ast.Raise) and node.lineno == int(line)
+    ]
+    assert all(fact in case.find("failure").get("message") for fact in (function, todo, verdict.place)), verdict
+    return function, todo.partition(":")[0]
 
 
 # ------------------------------------------------------------------ as it is
@@ -209,9 +245,7 @@ def test_every_graded_test_fails_with_the_sentence_that_helps(lab):
     for test, (outcome, message) in found.items():
         if test not in skipped:
             assert outcome == "failure", f"{test}: {message}"
-            match = MISSING.fullmatch(message)
-            assert match, f"{test}: {message}"
-            parts.add(match["part"])
+            parts.add(missing(lab, test)[1])
     assert parts <= PARTS.keys()
     assert {"2A", "2B", "3A", "4A"} <= parts
 
@@ -221,9 +255,9 @@ def test_every_graded_test_fails_with_the_sentence_that_helps(lab):
 def test_the_sentence_is_the_same_in_other_worlds(lab, world):
     found = results(lab, "-k", "test_initial_election or test_lock_one_client", "--seed", "1", *world)
     assert len(found) == 3
-    for outcome, message in found.values():
+    for test, (outcome, _) in found.items():
         assert outcome == "failure"
-        assert MISSING.fullmatch(message), message
+        assert missing(lab, test)[1] in PARTS
 
 
 # ------------------------------------------------------------------ once something is written
@@ -251,9 +285,9 @@ def test_who_has_written_2a_passes_2a_and_is_told_of_2b(own):
     with_election(own)
     found = results(own, "-m", "2A", "--runs", "2", "--seed", "1", "-n", "0")
     assert set(found.values()) == {("", "")}, found
-    [(outcome, message)] = results(own, "-k", "test_basic_agree", "--seed", "1").values()
+    [(outcome, _)] = results(own, "-k", "test_basic_agree", "--seed", "1").values()
     assert outcome == "failure"
-    assert message.startswith("Raft.start is not implemented yet; 2B: append the command")
+    assert missing(own, "test_basic_agree") == ("start", "2B")
 
 
 @pytest.mark.slow
@@ -337,8 +371,8 @@ def test_it_installs_into_a_fresh_environment(own, tmp_path):
     ]  # fmt: skip
     assert "timeline" in do(tmp_path / "venv" / "bin" / "tester", "--help")
     assert not (tmp_path / "venv" / "bin" / "kvraft").exists()
-    text = do(python, "-m", "pytest", "-m", "2A", "-x", "-p", "no:cacheprovider", expected=1)
-    assert "Raft.get_state is not implemented yet; 2A" in text
+    do(python, "-c", PYTEST, "-m", "2A", "-x", "-p", "no:cacheprovider", expected=1)
+    assert missing(own, "test_initial_election") == ("get_state", "2A")
 
 
 # ------------------------------------------------------------------ its README and its Makefile

@@ -1,0 +1,66 @@
+"""What the grading commands and the instructor's commands share: options, printing, and errors of files."""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+from collections.abc import Callable, Iterator
+from typing import Protocol
+
+import typer
+from rich.console import Console
+from rich.text import Text
+
+from labrpc.errors import UsageError
+
+__all__ = ["ALL_RUNS", "PARTS", "WALL_LIMIT", "WORKERS", "as_command", "names", "on_os_error", "say", "warn"]
+
+PARTS = typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in course.toml, or 2A to 4B")
+ALL_RUNS = typer.Option("--all-runs", help="Go on when the points of a test are certain, to see how often it passes.")
+WALL_LIMIT = typer.Option(min=1, help="The most seconds of real time for a run.")
+WORKERS = typer.Option(
+    "--workers", "-n", min=1, help="How many runs at the same time.", show_default="one per CPU, as memory allows"
+)
+
+
+class Request(Protocol):
+    """A dataclass that declares a command: its fields are the arguments and options, and its docstring is the help."""
+
+    def run(self, out: Console, err: Console) -> int:
+        """Does the command; returns the exit code."""
+
+
+def as_command(request: type[Request]) -> Callable[..., None]:
+    """The function that Typer needs for `request`."""
+
+    def command(**options: object) -> None:
+        raise typer.Exit(request(**options).run(Console(highlight=False), Console(stderr=True, highlight=False)))
+
+    command.__doc__ = request.__doc__
+    command.__signature__ = inspect.signature(request, eval_str=True)  # type: ignore[attr-defined]
+    return command
+
+
+def names(text: str) -> list[str]:
+    """The names in a list separated by commas."""
+    return [name.strip() for name in text.split(",") if name.strip()]
+
+
+@contextlib.contextmanager
+def on_os_error(text: str) -> Iterator[None]:
+    """Turns an `OSError` in this block into a `UsageError` with `text` and the system's reason."""
+    try:
+        yield
+    except OSError as error:
+        raise UsageError(f"{text}: {error.strerror or error}") from None
+
+
+def say(console: Console, text: str, style: str = "") -> None:
+    """Prints `text` as it is: without markup, and without breaking its lines."""
+    console.print(Text(text, style=style), soft_wrap=True)
+
+
+def warn(err: Console, *texts: str) -> None:
+    """Prints each text as a warning."""
+    for text in texts:
+        say(err, text, "yellow")
