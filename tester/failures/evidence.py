@@ -182,7 +182,8 @@ class Evidence:
         for symptom in symptoms:
             console.print(Text(f"later symptom: {symptom}", style="dim"), soft_wrap=True)
         console.print()
-        facts = [("test", f"{title or self.test} at {place}"), ("rule", self.verdict.rule), ("seed", _seed_text(run))]
+        facts = [("test", f"{title or self.test} at {place}"), ("rule", Verdict.of(error).rule)]
+        facts.append(("seed", _seed_text(run)))
         if run.clusters:
             facts.append((_time_title(run), f"{self.seconds:.6f} s"))
             facts.append(("journal", f"{len(run.clusters[-1].journal)} events, hash {run.journal_hash}"))
