@@ -244,7 +244,7 @@ def _rows(reading: Reading, error: Exception, block: Block) -> list[Any]:
         start=None if block.start is None else round(block.start * 1e9),
         end=None if block.end is None else round(block.end * 1e9),
         hosts=block.servers,
-        verdict=Verdict.of(error).text,
+        verdict=Verdict.of(error),
     )
     return list(rows)
 
