@@ -11,6 +11,7 @@ from labrpc.verdict import Rule
 __all__ = [
     "CALLS_RETURN",
     "ENDS_AFTER_KILL",
+    "HANDLERS_RETURN",
     "IS_IMPLEMENTED",
     "NOT_PAUSED",
     "NO_DEADLOCK",
@@ -36,6 +37,8 @@ NO_MISUSE = Rule("no-misuse", "The code uses the lab's interfaces as they are do
 OUTPUT_LIMIT = Rule("output-limit", "A host prints and annotates no more than it may.")
 CALLS_RETURN = Rule("calls-return", "A call from the test returns in time.")
 """Facts: `call`, the method's name; `in_constructor`, whether it waits for a constructor that has not returned."""
+HANDLERS_RETURN = Rule("handlers-return", "Once nothing fails any more, every handler returns.")
+"""Facts: `call`, the method's name."""
 NOT_PAUSED = Rule("not-paused", "A test waits for no host that it has paused.")
 """Facts: `call`, the method's name."""
 ENDS_AFTER_KILL = Rule("ends-after-kill", "All threads of a server return after `kill()`.")

@@ -109,7 +109,11 @@ class Coordinator(EventLoop):
         self._crash_streams = streams.sub("crash")
         if streams.ledger is not None:
             streams.ledger.clock = lambda: self.clock.now
-        self._message_count = 0
+        self.calls_wait_until_ns = 0
+        """The limit of a call from the test counts from this time on, if the call is older."""
+        self._slow_disks: dict[str, int] = {}
+        self.messages = 0
+        """How many messages have been sent."""
         self._delivery_count = 0
         self._control_count = 0
         self._controls: dict[int, _PendingControl] = {}
@@ -155,6 +159,8 @@ class Coordinator(EventLoop):
             self.clock.at(self.clock.now, self.clock.deliver, node, frames.SetClock(*self._clocks[name]))
         boot = frames.Boot(program, ends, encode(config), contents.raft_state, contents.snapshot)
         self.clock.at(self.clock.now, self.clock.deliver, node, boot)
+        if self._slow_disks.get(name):
+            self.clock.at(self.clock.now, self.clock.deliver, node, frames.Disturb("slow disk", self._slow_disks[name]))
 
     def settings(self, name: str, incarnation: int) -> frames.HostSettings:
         """Everything that makes one incarnation. Its random key does not reveal that of another."""
@@ -164,13 +170,17 @@ class Coordinator(EventLoop):
             name, incarnation, streams.key, streams.path, streams.overrides(), disturbance.mean_gap_of(name),
             disturbance.longest_stall_ns, disturbance.longest_async_save_ns, self._output_limit, streams.calm,
             disturbance.longest_sync_save_ns, disturbance.stretch_steps, disturbance.changes,
-            disturbance.locks_between_stalls, disturbance.stalls_calls_only,
+            disturbance.locks_between_stalls, disturbance.stalls_calls_only, disturbance.is_stormy,
         )  # fmt: skip
 
     def is_up(self, name: str) -> bool:
         """Whether host `name` runs and is not shut down."""
         node = self._nodes.get(name)
         return node is not None and node.alive and not node.detached
+
+    def is_paused(self, name: str) -> bool:
+        """Whether host `name` is up and paused."""
+        return self.is_up(name) and self._nodes[name].paused
 
     @property
     def hosts(self) -> list[str]:
@@ -209,6 +219,22 @@ class Coordinator(EventLoop):
             node.crash_after = before_effect
         else:
             self._crash(node)
+
+    def disturb(self, name: str, kind: str, seconds: float, count: int = 0) -> None:
+        """Causes a fault within host `name` of a storm, on the virtual clock.
+
+        Args:
+            kind: "slow disk": from now on each save takes `seconds` longer, also after a restart; "stall": the thread
+                that comes to the `count`-th lock from now stalls before it; "hurry": its time jumps ahead, as after a
+                pause that nobody else notices.
+        """
+        ns, node = round(seconds * 1e9), self._nodes[name]
+        self.journal.append(Faulted(self.clock.now, kind if ns else f"end of {kind}", f"{name} {seconds:g} s"))
+        if kind == "slow disk":
+            self._slow_disks[name] = ns
+        elif kind == "hurry":
+            node.ahead_ns += ns
+        self.clock.at(self.clock.now, self.clock.deliver, node, frames.Disturb(kind, ns, count))
 
     def shutdown(self, name: str) -> Shutdown:
         """Cuts host `name` off, detaches its disk and calls its program's `kill`. It runs on for `SHUTDOWN_NS`."""
@@ -321,6 +347,10 @@ class Coordinator(EventLoop):
         pending = self._controls.get(number)
         if pending is None:
             return
+        if self.clock.now < self.calls_wait_until_ns + pending.limit_ns:
+            due = min(self.calls_wait_until_ns, self.clock.now) + pending.limit_ns
+            self.clock.at(due, self._control_overdue, number)
+            return
         host, call = pending.node.name, pending.name
 
         def fail(report: frames.Report) -> None:
@@ -334,6 +364,26 @@ class Coordinator(EventLoop):
             text = f"{host_title(host)} is paused and cannot answer {call}()"
             self._fail(code_rules.NOT_PAUSED.broken(text, host, call=call).error(CodeFault))
         self._ask_for_threads(pending.node, fail, call)
+
+    def unanswered(self, messages: int) -> list[Rpc]:
+        """The requests among the run's first `messages` whose handlers still run."""
+        nodes = (node for node in self._nodes.values() if node.alive)
+        return [rpc for node in nodes for rpc in node.answering.values() if rpc.message <= messages]
+
+    def blame_handler(self, messages: int, waited: float) -> None:
+        """Ends the run because of the first of `unanswered(messages)`, after the test has `waited` seconds."""
+        rpc = self.unanswered(messages)[0]
+
+        def fail(report: frames.Report) -> None:
+            text = (
+                f"{host_title(rpc.target)} has not answered {rpc.method} of {host_title(rpc.source.name)} after "
+                f"{waited:g} s without any fault: {report.text}"
+            )
+            verdict = code_rules.HANDLERS_RETURN.broken(text, rpc.target, place=report.site, call=rpc.method)
+            self._fail(verdict.error(CodeFault, report.detail, is_overdue=True))
+
+        self.clock.at(self.clock.now, self._ask_for_threads, self._nodes[rpc.target], fail, rpc.method)
+        self.sleep_ns(CONTROL_LIMIT_NS)
 
     # -------------------------------------------------------------- effects
 
@@ -350,7 +400,7 @@ class Coordinator(EventLoop):
     # -------------------------------------------------------------- RPC
 
     def _on_call(self, node: Node[Any], effect: frames.Call) -> None:
-        self._message_count = message = self._message_count + 1
+        self.messages = message = self.messages + 1
         rpc = Rpc(node, effect.call, effect.target, effect.method, effect.payload, message)
         if node.detached:
             self.clock.at(
@@ -392,7 +442,7 @@ class Coordinator(EventLoop):
         if effect.payload is None:
             self._lose(rpc, closed=False)
             return
-        self._message_count = message = self._message_count + 1
+        self.messages = message = self.messages + 1
         source = rpc.source.name
         self.journal.append(
             Sent(self.clock.now, message, rpc.message, node.name, node.incarnation, source, rpc.method, effect.payload)

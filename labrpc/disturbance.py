@@ -77,6 +77,7 @@ class Disturbance:
         self.longest_async_save_ns = self._pick("async-save", self._SAVES)
         self.longest_sync_save_ns = 0
         self.climate = Climate()
+        self.is_stormy = False
         if self.schedule == "uniform":
             self.mean_gap_steps = self._pick("stall-gap", self._GAPS)
         elif self.schedule == "swarm":
@@ -105,6 +106,17 @@ class Disturbance:
         else:
             self.mean_gap_steps, self.longest_stall_ns, self.longest_async_save_ns = 5, 5 * MS, 0
             self.stalls_calls_only = where == "calls"
+
+    def storm(self) -> None:
+        """Leaves messages and disks to the steps of a storm: its runs have few decisions, and so they shrink well."""
+        self.is_stormy = True
+        self.longest_async_save_ns = self.longest_sync_save_ns = 0
+        self.climate = Climate(is_steady=True, spread_ns=self._pick("storm/spread", (0, 0, 2 * MS, 10 * MS)))
+        stalls = self._pick("storm/stalls", ("", "", "", "drawn", "locks", "locks"))
+        if stalls == "locks":
+            self.stall(stalls)
+        elif not stalls:
+            self.mean_gap_steps = self.stretch_steps = 0
 
     def mean_gap_of(self, host: str) -> int:
         """The mean number of preemption points between stalls of `host`'s threads; 0 means no stalls."""

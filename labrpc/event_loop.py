@@ -75,10 +75,14 @@ class EventLoop:
     def spawn(self, function: Callable[[], Any]) -> HarnessTask:
         """Runs `function` as a harness task of its own, from now on. What it raises fails the test."""
         self._check_usable()
+        return self.spawn_after(0, function)
+
+    def spawn_after(self, ns: int, function: Callable[[], Any]) -> HarnessTask:
+        """As `spawn`, from `ns` later on. A listener of the journal may call it, too."""
         task = HarnessTask()
         task.greenlet = greenlet(lambda *_: self._run_task(task, function), parent=self._hub)
         self._tasks[task] = None
-        self.clock.at(self.clock.now, self._resume, task, 0)
+        self.clock.at(self.clock.now + ns, self._resume, task, 0)
         return task
 
     def join(self, task: HarnessTask) -> Any:

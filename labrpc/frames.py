@@ -19,6 +19,7 @@ __all__ = [
     "Boot",
     "Call",
     "Control",
+    "Disturb",
     "Dump",
     "Effect",
     "HostSettings",
@@ -42,7 +43,8 @@ class HostSettings(msgspec.Struct, array_like=True):
     """What makes one incarnation of a host: who it is, its random streams and how it is disturbed.
 
     `key`, `path` and `calm` are for its `Streams`, and so are `overrides`, which are (stream, decision, value) triples.
-    `stretch_steps`, `changes`, `locks_between_stalls` and `stalls_calls_only` are for its `StallPlan`.
+    `stretch_steps`, `changes`, `locks_between_stalls` and `stalls_calls_only` are for its `StallPlan`. A host
+    that `is_stormy` can be stalled at locks, and may wait for a lock for any time.
     """
 
     name: str
@@ -60,6 +62,7 @@ class HostSettings(msgspec.Struct, array_like=True):
     changes: int = 0
     locks_between_stalls: int = 0
     stalls_calls_only: bool = False
+    is_stormy: bool = False
 
 
 # ------------------------------------------------------------------ inbox: coordinator to host
@@ -106,6 +109,14 @@ class SetClock(_Frame):
     drift_ppm: int
 
 
+class Disturb(_Frame):
+    """A fault within the host; see `Coordinator.disturb`."""
+
+    kind: str
+    ns: int
+    count: int = 0
+
+
 class Dump(_Frame, omit_defaults=True):
     """Answer with a `Report` of kind `threads`: every thread, its stack, what it waits for and who holds it.
 
@@ -115,7 +126,7 @@ class Dump(_Frame, omit_defaults=True):
     overdue: str = ""
 
 
-InboxItem = Boot | Request | Reply | Control | SetClock | Dump
+InboxItem = Boot | Request | Reply | Control | SetClock | Disturb | Dump
 
 # ------------------------------------------------------------------ effects: host to coordinator
 

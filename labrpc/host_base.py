@@ -229,7 +229,7 @@ class HostBase:
     def report_threads(self, item: frames.Dump, threads: Sequence[ThreadState], objects: str = "") -> None:
         """Answers `item`. Threads named `lab …` belong to the lab. `objects` is shown above the threads."""
         detail = "\n".join(filter(None, (objects, described(threads))))
-        called = next((each for each in threads if each.name == f"test calls {item.overdue}"), None)
+        called = next((each for each in threads if each.name.removeprefix("test calls ") == item.overdue), None)
         main = next((each for each in threads if each.name in ("main", "MainThread") and each.stack), None)
         site, in_constructor = "", False
         if not item.overdue:

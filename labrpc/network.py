@@ -16,7 +16,7 @@ import difflib
 import math
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from labrpc.errors import UsageError
 from labrpc.host_names import host_order, host_title, is_clerk
@@ -78,6 +78,7 @@ class _Link:
         "notice",
         "number",
         "reorder",
+        "steady",
     )
 
     def __init__(self, streams: Streams, source: str, target: str, counts: Counts, jitter_ns: int) -> None:
@@ -85,6 +86,8 @@ class _Link:
         self.jitter_ns = jitter_ns
         """How much longer than the fastest message any other may take, at most."""
         self.number = 0
+        self.steady = 0, 0
+        """With a steady profile: how much longer each message takes, and when a call fails if it is closed."""
         self.counts = counts
         """The counts of what is sent to the target."""
         self.is_between_servers = not (is_clerk(source) or is_clerk(target))
@@ -122,7 +125,7 @@ class Network:
 
     def __init__(self, streams: Streams, *, latency_ns: int | None = None, climate: Climate | None = None) -> None:
         self._streams = streams.sub("net")
-        self._events = Events(streams)
+        self.events = Events(streams)
         if latency_ns is None:
             spread = _MOST_LATENCY_NS - _LEAST_LATENCY_NS
             latency_ns = _LEAST_LATENCY_NS + self._streams.stream("latency").at(0, spread + 1)
@@ -136,6 +139,9 @@ class Network:
         for setting, value in _SETTINGS.items():
             super().__setattr__(setting, value)
         self._duplicates_per_thousand = 0
+        self._lags: dict[tuple[str, str | None], int] = {}
+        """(source, target or None for all) -> how late its messages are, in ns."""
+        self._echoes: dict[str, int] = {}
         self._isolated: set[str] = set()
         self._cut: set[tuple[str, str]] = set()
         self._group: dict[str, int] = {}
@@ -169,7 +175,7 @@ class Network:
         kind, detail = setting.replace("_", " "), "on" if value else "off"
         if setting == "reliable":
             kind, detail = "reliable" if value else "unreliable", ""
-        if value == _SETTINGS[setting] or self._events.happens(kind):
+        if value == _SETTINGS[setting] or self.events.happens(kind):
             super().__setattr__(setting, value)
             self._tell(kind, detail)
 
@@ -178,16 +184,35 @@ class Network:
         if not 0 <= per_thousand <= 1000:
             raise UsageError(f"per_thousand {per_thousand} is not in 0..1000")
         check_per_thousand(per_thousand)
-        if per_thousand and not self._events.happens("duplication", str(per_thousand)):
+        if per_thousand and not self.events.happens("duplication", str(per_thousand)):
             return
         self._duplicates_per_thousand = per_thousand
         self._tell("duplication", f"{per_thousand} of 1000")
+
+    def lag(self, host: int | str, seconds: float, *, to: int | str | None = None) -> None:
+        """Makes all that `host` sends from now on, or sends `to` one host, `seconds` late. 0 ends this."""
+        link = self.name_of(host), None if to is None else self.name_of(to)
+        self._set_time(self._lags, link, "lag", "->".join(filter(None, link)), seconds)
+
+    def echo(self, host: int | str, seconds: float) -> None:
+        """Delivers each request that `host` sends from now on again, `seconds` later. 0 ends this."""
+        self._set_time(self._echoes, self.name_of(host), "echo", self.name_of(host), seconds)
+
+    def _set_time(self, times: dict[Any, int], key: object, kind: str, hosts: str, seconds: float) -> None:
+        if not 0 <= seconds < math.inf:
+            raise UsageError(f"{kind} takes 0 or more seconds, not {seconds}")
+        if not seconds:
+            times.pop(key, None)
+            self._tell(f"end of {kind}", hosts)
+        elif self.events.happens(kind, f"{hosts} {seconds:g} s"):
+            times[key] = round(seconds * 1e9)
+            self._tell(kind, f"{hosts} {seconds:g} s")
 
     # -------------------------------------------------------------- closing links
 
     def disconnect(self, host: int | str) -> None:
         """Cuts `host` from everybody, both ways."""
-        if not self._events.happens("disconnect", self.name_of(host)):
+        if not self.events.happens("disconnect", self.name_of(host)):
             return
         self._isolated.add(self.name_of(host))
         self._changed("disconnect", self.name_of(host))
@@ -203,7 +228,7 @@ class Network:
 
     def cut(self, source: int | str, target: int | str) -> None:
         """Loses everything that `source` sends to `target`. The other direction stays open."""
-        if not self._events.happens("cut", f"{self.name_of(source)}->{self.name_of(target)}"):
+        if not self.events.happens("cut", f"{self.name_of(source)}->{self.name_of(target)}"):
             return
         self._cut.add((self.name_of(source), self.name_of(target)))
         self._changed("cut", f"{self.name_of(source)}->{self.name_of(target)}")
@@ -231,7 +256,7 @@ class Network:
                 if assigned.setdefault(host, number) != number:
                     raise UsageError(f"host {host} is in two groups of the partition")
         sides = " | ".join(" ".join(group) for group in named)
-        if not self._events.happens("partition", sides):
+        if not self.events.happens("partition", sides):
             return
         self._group = assigned
         self._changed("partition", sides)
@@ -279,7 +304,7 @@ class Network:
 
     def pause(self, host: int | str) -> None:
         """Stops `host`: it does nothing, and messages for it wait. Time goes on elsewhere."""
-        if not self._events.happens("pause", self.name_of(host)):
+        if not self.events.happens("pause", self.name_of(host)):
             return
         self._tell("pause", self.name_of(host))
         for listener in self.pause_listeners:
@@ -302,7 +327,7 @@ class Network:
         if not -0.9 <= drift <= 1.0:
             raise UsageError(f"drift {drift} is not in -0.9..1.0")
         change = f"{self.name_of(host)} offset {offset:g} s, drift {drift:g}"
-        if (offset or drift) and not self._events.happens("clock", change):
+        if (offset or drift) and not self.events.happens("clock", change):
             return
         self._tell("clock", change)
         for listener in self.clock_listeners:
@@ -332,6 +357,9 @@ class Network:
             return Fate(number, (), "lost")  # a drawn 0 must be the benign choice, so high values mean a loss
         jitter_ns = link.jitter_ns
         delay = self.latency_ns - self.latency_ns // 4 + (link.jitter.at(number, jitter_ns + 1) if jitter_ns else 0)
+        delay += link.steady[0]
+        if self._lags:
+            delay += self._lags.get((source, None), 0) + self._lags.get((source, target), 0)
         if climate.late_per_thousand:
             delay += _upper(link.late, number, climate.late_per_thousand, climate.late_ns) or 0
         if not self.reliable:
@@ -346,6 +374,8 @@ class Network:
             later = _upper(link.duplicate, number, duplicated, _DUPLICATE_LATER_NS)
             if later is not None:
                 return Fate(number, (delay, delay + 1 + later))
+        if source in self._echoes and not is_reply:
+            return Fate(number, (delay, delay + self._echoes[source]))
         return Fate(number, (delay,))
 
     def notice(self, source: str, target: str, number: int, *, closed: bool) -> int:
@@ -355,6 +385,8 @@ class Network:
         long as for a dead server.
         """
         link = self._links[source, target]
+        if closed and self.climate.is_steady:
+            return self.latency_ns + link.steady[1]
         if not closed:
             return self.latency_ns + link.delay.at(number, self.climate.delay_ns)
         return self.latency_ns + link.notice.at(number, _LONG_DELAY_NS if self.long_delays else _DEAD_NOTICE_NS)
@@ -367,7 +399,11 @@ class Network:
         jitter_ns = self.latency_ns // 2 + self.climate.spread_ns
         if self._is_slow(source, target):
             jitter_ns += self.climate.slow_ns
-        return _Link(self._streams, source, target, self.counts(target), jitter_ns)
+        link = _Link(self._streams, source, target, self.counts(target), jitter_ns)
+        if self.climate.is_steady:
+            once = self._streams.stream(f"{source}->{target}/steady")
+            link.jitter_ns, link.steady = 0, (once.draw(jitter_ns + 1), 10 * MS + once.draw(_DEAD_NOTICE_NS - 10 * MS))
+        return link
 
     def _draw_slow(self) -> Callable[[str, str], bool]:
         """Draws the slow links. Returns a function that tells whether a link is slow."""

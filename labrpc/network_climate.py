@@ -33,6 +33,7 @@ class Climate:
         delay_ns: the bound below which an unreliable network delays each message.
         duplicated_per_thousand: how many of 1000 messages between servers arrive twice. Messages of clerks never do,
             because a put that is executed twice may be refused in the reply that arrives first.
+        is_steady: whether each link draws its latency, and the time after which a call over it fails, only once.
     """
 
     spread_ns: int = 0
@@ -43,6 +44,7 @@ class Climate:
     lost_per_thousand: int = 100
     delay_ns: int = 26 * MS
     duplicated_per_thousand: int = 0
+    is_steady: bool = False
 
     def __post_init__(self) -> None:
         if self.slow not in SLOW:

@@ -145,6 +145,13 @@ class Streams:
             self.ledger.record(full, number, 1, detail=detail)
         return True
 
+    def forced(self, name: str, number: int) -> int:
+        """The override of decision `number` of stream `name`, which is recorded; 0 without one."""
+        value = self._forced.get(self._full(name), {}).get(number, 0)
+        if value and self.ledger is not None:
+            self.ledger.record(self._full(name), number, value)
+        return value
+
     def _stream_key(self, name: str) -> int:
         digest = hashlib.blake2b(name.encode(), key=self.key, digest_size=8, person=b"raftlab-stream").digest()
         return int.from_bytes(digest, "big")
@@ -165,9 +172,13 @@ class Events:
     def __init__(self, streams: Streams) -> None:
         self._streams = streams.sub("event")
         self._counts: dict[str, int] = {}
+        self.are_certain = False
+        """Whether all events happen, unrecorded: they are parts of a greater decision, such as a storm's step."""
 
     def happens(self, kind: str, detail: str = "") -> bool:
         """Whether the next event of `kind` happens. `detail` describes it, for the ledger."""
+        if self.are_certain:
+            return True
         number = self._counts.get(kind, 0)
         self._counts[kind] = number + 1
         return self._streams.event(kind, number, detail)

@@ -38,6 +38,8 @@ class Node(Generic[M]):
         """On virtual time: the instant at which its last step ended. It is busy until then."""
         self.wake: int | None = None
         """On virtual time: when to step it next if nothing arrives for it."""
+        self.ahead_ns = 0
+        """On virtual time: how far the host's time has jumped ahead of the run's."""
         self.answering: dict[int, Rpc] = {}
         """Requests that it has received and not answered yet, by delivery number."""
         self.crash_after = 0

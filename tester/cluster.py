@@ -28,6 +28,7 @@ from tester.run import Run
 
 if TYPE_CHECKING:
     from tester.clues.clue import Clue
+    from tester.judge.raft_judge import RaftJudge
     from tester.porcupine import Model, Operation
     from tester.trace.run_elements import Reading
 
@@ -118,6 +119,8 @@ class Cluster:
             check_server_name(name)
         self.run = run
         self.n = len(self.names)
+        self.rafts: list[RaftJudge] = []
+        """The judge of each of its Rafts."""
         self.program = program
         self._config = config or {}
         self.coordinator, self.machines = run.world(time_limit=time_limit, latency=latency, stalls=stalls)
@@ -266,6 +269,8 @@ class Cluster:
 
     def close(self) -> None:
         """Ends the run of this cluster."""
+        for judge in self.rafts:
+            judge.close()
         self.coordinator.close()
 
     def __enter__(self) -> Cluster:

@@ -74,12 +74,9 @@ class RaftCluster(Cluster):
     ) -> None:
         super().__init__(run, servers, program=program, **options)
         self._judge = RaftJudge(self.coordinator, self.machines, servers, opaque_snapshots=opaque_snapshots)
+        self.rafts.append(self._judge)
         self.applied, self.rules = self._judge.applied, self._judge.elections
         self.start_all()
-
-    def close(self) -> None:
-        self._judge.close()
-        super().close()
 
     def one_leader(self) -> int:
         """The current leader. Waits for one in up to 10 rounds of 450–550 ms.

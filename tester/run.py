@@ -96,6 +96,8 @@ class Run:
         self.seed = seed
         self.options = options or Options()
         self.plan = plan or Plan(overrides or {})
+        self.is_stormy = False
+        """Whether its clusters are for storms. Then no verdict depends on which faults and commands there were."""
         self.clusters: list[Cluster] = []
         self._ledgers: list[Ledger] = []
 
@@ -107,6 +109,7 @@ class Run:
         self.discard()
         self.clusters.clear()
         self._ledgers.clear()
+        self.is_stormy = False
         self.plan = plan
         self.options = options or self.options
 
@@ -140,6 +143,8 @@ class Run:
         options = self.options
         schedule = "none" if options.is_real else options.schedule
         disturbance = options.disturbance or Disturbance(streams, schedule)
+        if self.is_stormy:
+            disturbance.storm()
         if stalls:
             disturbance.stall(stalls)
         latency_ns = None if latency is None else round(latency * 1e9)

@@ -50,8 +50,12 @@ class Controller:
 
     def current(self) -> Configuration:
         """The configuration that is published."""
+        return self.parsed(self.call("current"))
+
+    def parsed(self, text: str) -> Configuration:
+        """The configuration that its `current` has returned."""
         try:
-            return Configuration.parse(self.call("current"))
+            return Configuration.parse(text)
         except UsageError as error:
             verdict = RESULT_TYPES.broken(f"{host_title(self.name)}: {error}", self.name, call="current")
             raise verdict.error(CodeFault) from None
@@ -121,7 +125,7 @@ class ShardCluster(WithClerks, Cluster):
         names = [STORE, *(f"{group}.{number}" for group in numbers for number in range(GROUP_SIZE))]
         super().__init__(run, names, program="tester.programs.shard_server", **{"time_limit": 600.0, **options})
         self._max_raft_state = max_raft_state
-        self._rafts = [
+        self.rafts = [
             RaftJudge(self.coordinator, self.machines, GROUP_SIZE, opaque_snapshots=True, group=each)
             for each in numbers
         ]
@@ -137,11 +141,6 @@ class ShardCluster(WithClerks, Cluster):
         self.controller = self.new_controller()
         """The controller that `change_to` uses: the first one, or the latest that `take_over` has started."""
         self.controller.call("start", str(self.configuration))
-
-    def close(self) -> None:
-        for judge in self._rafts:
-            judge.close()
-        super().close()
 
     # -------------------------------------------------------------- groups
 

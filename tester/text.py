@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-__all__ = ["listed", "seconds", "short_repr", "shortened", "some"]
+__all__ = ["listed", "seconds", "short_repr", "shortened", "some", "span"]
 
 
 def listed(items: Iterable[object]) -> str:
@@ -22,6 +22,13 @@ def some(names: Sequence[str], most: int = 5) -> str:
 def seconds(at: int) -> str:
     """A time in ns as verdicts write it."""
     return f"{at / 1e9:.3f} s"
+
+
+def span(length: float) -> str:
+    """A length of time in seconds, with three digits and its unit."""
+    if length >= 1:
+        return f"{length:.2f} s"
+    return f"{length * 1e3:.3g} ms" if length >= 1e-5 else f"{length * 1e6:.3g} µs"
 
 
 def shortened(text: str, most: int) -> str:

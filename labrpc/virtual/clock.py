@@ -92,9 +92,14 @@ class VirtualClock:
         inbox, node.inbox = node.inbox, []
         self._running = node
         try:
-            effects, node.clock, wake = node.machine.step(self.now, QUANTUM_NS, inbox)
+            effects, node.clock, wake = node.machine.step(self.now + node.ahead_ns, QUANTUM_NS, inbox)
         finally:
             self._running = None
+        if node.ahead_ns:
+            node.clock -= node.ahead_ns
+            wake = None if wake is None else wake - node.ahead_ns
+            for effect in effects:
+                effect.at -= node.ahead_ns
         node.wake = wake
         if wake is not None:
             self.at(max(wake, self.now), self._on_wake, node, wake)
@@ -166,7 +171,7 @@ class VirtualClock:
     def threads_of(self, node: Node[StepMachine]) -> str:
         machine = node.machine
         cast(Any, machine).interrupted = True  # so that no thread of a host in this process goes on
-        effects = machine.step(self.now, QUANTUM_NS, [frames.Dump()]).effects
+        effects = machine.step(self.now + node.ahead_ns, QUANTUM_NS, [frames.Dump()]).effects
         reports = (each for each in effects if isinstance(each, frames.Report) and each.kind == "threads")
         return next((report.detail for report in reports), "")
 

@@ -80,7 +80,7 @@ def examine_acquire(host: Kernel, lock: Any) -> bool:
 
 def overdue_acquire(host: Kernel, lock: Any) -> None:
     """Reports that the running thread has waited `LOCK_WAIT_LIMIT_NS` for `lock`."""
-    if lock.is_signal:
+    if lock.is_signal or host.settings.is_stormy:
         return
     me, owner = host.current, lock.owner
     held = ""

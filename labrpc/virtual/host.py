@@ -60,6 +60,7 @@ class Host(HostBase, Scheduler):
             settings.locks_between_stalls, settings.stalls_calls_only,
         )  # fmt: skip
         Scheduler.__init__(self, streams, stalls)
+        self.stalls_at_locks |= settings.is_stormy
         self.bundle = bundle
         self.may_hold_locks_long = bundle.project is not None
         self.loader = VirtualLoader(self, bundle)
@@ -75,6 +76,8 @@ class Host(HostBase, Scheduler):
         self._definitions: Definitions | None = None
         """What the modules under test held before anything ran, on a host that was booted again."""
         self._warned: set[str] = set()
+        self._hurried_ns = 0
+        """How far its virtual time is ahead of the run's."""
         self._offset_ns = 0
         """How far the host's clock is ahead of virtual time, in ns, with all drift up to `_drift_since`."""
         self._offset_set_ns = 0
@@ -199,6 +202,14 @@ class Host(HostBase, Scheduler):
         self._offset_set_ns = item.offset_ns
         self._drift_since, self._drift_ppm = self.now, item.drift_ppm
 
+    def _disturb(self, item: frames.Disturb) -> None:
+        if item.kind == "slow disk":
+            self.persister.extra_ns = item.ns
+        elif item.kind == "stall":
+            self.order_stall(item.count, item.ns)
+        else:
+            self._hurried_ns += item.ns
+
     def _dump(self, item: frames.Dump) -> None:
         self.report_threads(item, diagnosis.thread_states(self), diagnosis.describe_objects(self))
 
@@ -300,14 +311,14 @@ class Host(HostBase, Scheduler):
             where = f"{diagnosis.thread_name(thread)} at {diagnosis.where(self, thread)}"
             stream = lock_pin_of(self.streams, thread) if at_lock else pin_of(self.streams, thread)
             number = thread.meetings if at_lock else thread.cpu_steps
-            ledger.record(stream, number, length, at=self.clock(), detail=where)
+            ledger.record(stream, number, length, at=self.clock() - self._hurried_ns, detail=where)
 
     def on_turn(self, thread: GreenThread, overtaken: int) -> None:
         ledger = self.streams.ledger
         if ledger is not None:
             names = [diagnosis.thread_name(each) for each in (thread, *list(self.ready)[-overtaken:])]
             stream = turn_of(self.streams, thread)
-            ledger.record(stream, thread.turns, overtaken, at=self.clock(), detail="\n".join(names))
+            ledger.record(stream, thread.turns, overtaken, at=self.clock() - self._hurried_ns, detail="\n".join(names))
 
     def on_spin(self, thread: GreenThread) -> None:
         seconds = thread.cpu_steps * STEP_NS / 1e9
@@ -333,5 +344,6 @@ _ACCEPT: dict[type, Callable[[Host, Any], None]] = {
     frames.Reply: Host._reply,
     frames.Control: Host._control,
     frames.SetClock: Host._set_clock,
+    frames.Disturb: Host._disturb,
     frames.Dump: Host._dump,
 }

@@ -39,6 +39,8 @@ class HostPersister(LatestContents):
         self._latency = host.streams.weather("disk/latency")
         self._longest_sync = host.settings.longest_sync_save_ns
         self._sync_latency = host.streams.weather("disk/sync")
+        self.extra_ns = 0
+        """How much longer each save takes while the disk is slow. Saves that are handed over together overlap."""
 
     def load(self, raft_state: bytes, snapshot: bytes) -> None:
         """Sets the contents that the disk held when the host started."""
@@ -49,6 +51,8 @@ class HostPersister(LatestContents):
         number = self._begin(raft_state, snapshot)
         if self._longest_sync:
             self._free_at = max(self._free_at, host.clock()) + self._sync_latency.draw(self._longest_sync + 1)
+        if self.extra_ns:
+            self._free_at = max(self._free_at, host.clock() + self.extra_ns)
         due = self._free_at  # saves that other threads hand over while this one waits come after it
         while host.clock() < due:
             host.park(due, "waits for the disk")
@@ -58,6 +62,7 @@ class HostPersister(LatestContents):
         host = self._host
         number = self._begin(raft_state, snapshot)
         self._free_at = max(self._free_at, host.clock()) + self._latency.draw(self._longest + 1)
+        self._free_at = max(self._free_at, host.clock() + self.extra_ns)
         future = HostSave(host)
         self._pending.append((number, future))
         host.spawn("lab disk", self._finish, number, self._free_at, future)

@@ -142,6 +142,8 @@ class Scheduler:
         self.stalls_at_locks = bool(stalls.locks_between_stalls)
         """Whether `may_stall` is to be called where threads meet."""
         self._gap_locks = 0
+        self._ordered_stall = 0, 0
+        """(calls of `may_stall` until a stall that the test has ordered, its length in ns)."""
         self._stall_credit = STALL_CREDIT_NS
         self._credited_at = 0
 
@@ -233,11 +235,23 @@ class Scheduler:
         if thread is None or thread.atomic or self.ended or getcurrent() is not thread.greenlet:
             return
         thread.meetings += 1
+        if self._ordered_stall[0]:
+            left, length = self._ordered_stall
+            self._ordered_stall = left - 1, length
+            if left == 1:
+                self._settle()
+                self._pause(thread, self.now + length, "is stalled by the scheduler")
+        if not self._stalls.locks_between_stalls:
+            return
         length = self._draw_stall_at_lock(thread) if self._pins is None else self._pins.take_at_lock(thread)
         if length:
             self._settle()
             self.on_stall(thread, length, at_lock=True)
             self._pause(thread, self.now + length, "is stalled by the scheduler")
+
+    def order_stall(self, meetings: int, length: int) -> None:
+        """Has the thread that makes the `meetings`-th next call of `may_stall` stall there for `length` ns."""
+        self._ordered_stall = meetings, length
 
     def _draw_stall_at_lock(self, thread: GreenThread) -> int:
         """Draws how long `thread` stalls where it is about to take a lock, in ns; 0: not at all."""

@@ -96,7 +96,8 @@ class Answers(Check):
             return
         if (self.probe.saved_term(int(name), VOTE, vote.message.body) or 0) > term:
             return
-        if self.now - self._voted_at[name, term] < AT_ONCE_NS and not self.trace.has_own_messages:
+        is_timed = self.trace.has_true_clocks and not self.trace.has_own_messages
+        if is_timed and self.now - self._voted_at[name, term] < AT_ONCE_NS:
             self._took_back(reply, term)
         else:
             self._taken_back.setdefault((name, server.incarnation), (reply, term))

@@ -40,11 +40,12 @@ class AppliedLogs(Check):
 
     def __init__(self, group: RaftGroup, *, opaque_snapshots: bool = False) -> None:
         super().__init__(group)
-        self._opaque = opaque_snapshots
+        self.is_opaque = opaque_snapshots
         self._logs: dict[str, set[int]] = {}
         """server -> the indices that it has applied since its last start."""
         self._last: dict[str, int] = {}
         """server -> the highest index it has applied. Unknown, and absent, after a start from an opaque snapshot."""
+        self._last_commands: dict[str, int] = {}
         self._highest = 0
         """The highest index that any server has applied as a command."""
         self._agreed: dict[int, tuple[bytes, str]] = {}
@@ -76,6 +77,14 @@ class AppliedLogs(Check):
         """The highest index that the server has applied since its last start."""
         return self._last.get(server, 0)
 
+    def last_command(self, server: str) -> int:
+        """As `last_index`, without snapshots."""
+        return self._last_commands.get(server, 0)
+
+    def lacks(self, server: str, index: int) -> bool:
+        """Whether the server surely has not come as far as `index` since its last start."""
+        return self._last.get(server, index) < index
+
     def on_apply(self, server: str, message: ApplyMsg) -> None:
         if message.index is not None:
             (self._on_snapshot if message.is_snapshot else self._on_command)(server, message.index, message.content)
@@ -87,8 +96,8 @@ class AppliedLogs(Check):
 
     def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
         if type(event) is Booted:
-            self._logs[server] = set()
-            if self._opaque and event.snapshot_size:
+            self._logs[server], self._last_commands[server] = set(), 0
+            if self.is_opaque and event.snapshot_size:
                 self._last.pop(server, None)
             else:
                 self._last[server] = 0
@@ -110,7 +119,7 @@ class AppliedLogs(Check):
             self.fail(IN_ORDER, text, server, index=index, expected=expected)
         self._agree(server, index, command)
         self.moments.setdefault(index, self.now)
-        self._last[server] = index
+        self._last[server] = self._last_commands[server] = index
         self._highest = max(self._highest, index)
         self._logs.setdefault(server, set()).add(index)
 
@@ -122,7 +131,7 @@ class AppliedLogs(Check):
                 "(§7: a snapshot must not take the state back)"
             )
             self.fail(SNAPSHOT_AHEAD, text, server, index=index)
-        if not self._opaque:
+        if not self.is_opaque:
             log = self._logs.setdefault(server, set())
             for position, command in enumerate(self._commands(server, index, snapshot), start=1):
                 self._agree(server, position, command)

@@ -22,7 +22,8 @@ from typing import Any
 from labrpc.codec import Record
 from labrpc.coordinator import Coordinator
 from labrpc.virtual.step_machine import StepMachines
-from tester.judge.throwaway_server import ThrowawayServer
+from tester.judge.throwaway_server import Recovery, ThrowawayServer
+from tester.trace.payload_decoding import ApplyMsg
 from tester.trace.raft_exchanges import APPEND, VOTE
 
 __all__ = ["DurabilityProbe"]
@@ -120,6 +121,31 @@ class DurabilityProbe:
         reply = self._throwaway.ask(server, method, [request], anew=True)[-1]
         term = reply.fields.get("term") if isinstance(reply, Record) else None
         return term if type(term) is int else None
+
+    def recover(
+        self, server: int, args: Record, index: int, term: int, newest_term: int, is_opaque: bool, anew: bool
+    ) -> Recovery:
+        """Restarts `server`, and has a new leader commit one more entry behind that of `term` at `index`.
+
+        Args:
+            args: an append of this run, with entries unless `index` is 0.
+            is_opaque: whether only a service can read its snapshots. Then it is not seen what it applies.
+        """
+        requests = [_changed(args, term=0, entries=[])]  # too old to have an effect
+        if index:
+            entries = [_changed(args.entries[-1], term=newest_term + 1)]
+            request = _changed(args, term=newest_term + 1, leader_id=(server + 1) % self._servers, entries=entries)
+            requests.append(_changed(request, prev_log_index=index, prev_log_term=term, leader_commit=index + 1))
+        applied: list[ApplyMsg] = []
+
+        def applies(message: ApplyMsg) -> bool:
+            applied.append(message)
+            return (message.index or 0) > index
+
+        watches = applies if index and not is_opaque else None
+        replies = self._throwaway.ask(server, APPEND, requests, anew=anew, applies=watches)
+        saved = replies[0].fields.get("term") if isinstance(replies[0], Record) else None
+        return Recovery(saved if type(saved) is int else None, _rejects(replies[-1], newest_term + 1), applied)
 
     def has_saved_any(self) -> bool:
         """Whether any server has ever saved Raft state, even if the save is not durable yet."""

@@ -73,6 +73,8 @@ class ElectionTimers(Check):
         self._outdated: dict[str, tuple[str, int]] = {}
         """server -> (the leader of an older term whose message it last refused, when)."""
         self._has_pre_votes = False
+        self.judges = True
+        """False in a storm: there, an election may seem to start at any time."""
 
     @property
     def _is_as_in_the_paper(self) -> bool:
@@ -106,7 +108,7 @@ class ElectionTimers(Check):
         server = self.servers[name]
 
         def check(rule: Rule, since: int, least: int, why: str, **facts: Any) -> None:
-            if now - since < least:
+            if now - since < least and self.judges:
                 text = f"server {name} started an election in term {vote.term}, {(now - since) / 1e6:.1f} ms after"
                 self.fail(rule, f"{text} {why} (§5.2)", name, term=vote.term, **facts)
 

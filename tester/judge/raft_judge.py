@@ -8,16 +8,19 @@ If the code under test uses messages other than the paper's, the rules that read
 from __future__ import annotations
 
 from labrpc.coordinator import Coordinator
+from labrpc.random_streams import Stream
 from labrpc.virtual.step_machine import StepMachines
 from tester.judge.answers import Answers
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.commitment import Commitment
+from tester.judge.convergence import Convergence
 from tester.judge.durability import DurabilityProbe
 from tester.judge.election_timers import ElectionTimers
 from tester.judge.elections import Elections
 from tester.judge.following import Following
 from tester.judge.log_matching import LogMatching
 from tester.judge.raft_check import RaftGroup
+from tester.judge.recoverable import Recoverable
 from tester.judge.saved_first import EntriesSaved, TermsSaved, VotesSaved
 from tester.judge.up_to_date import UpToDate
 
@@ -37,14 +40,21 @@ class RaftJudge:
         self, coordinator: Coordinator, machines: StepMachines, size: int, *, opaque_snapshots: bool, group: str = ""
     ) -> None:
         self._probe = DurabilityProbe(machines, coordinator, size, group and f"{group}.")
-        raft = RaftGroup(coordinator, self._probe, size, group)
-        self.trace = raft.trace
+        self._raft = raft = RaftGroup(coordinator, self._probe, size, group)
+        self.group, self.trace = group, raft.trace
         self.elections, self.following, self.timers = Elections(raft), Following(raft), ElectionTimers(raft)
         self.applied = AppliedLogs(raft, opaque_snapshots=opaque_snapshots)
         # If one event breaks several rules, the first check gives the verdict.
         of_votes = TermsSaved(raft), self.elections, VotesSaved(raft), UpToDate(raft)
         of_logs = LogMatching(raft), self.following, EntriesSaved(raft), Commitment(raft)
-        self.trace.listen([*of_votes, *of_logs, *(() if group else (self.timers, Answers(raft))), self.applied])
+        self._checks = [*of_votes, *of_logs, *(() if group else (self.timers, Answers(raft))), self.applied]
+        self.convergence = Convergence(raft, self.applied)
+        self.trace.listen(self._checks)
+
+    def begin_storm(self, draws: Stream) -> None:
+        """From now on judges no timers, and probes the durable states that `draws` chooses."""
+        self.timers.judges = False
+        self.trace.listen([*self._checks, self.convergence, Recoverable(self._raft, self.applied, draws)])
 
     def close(self) -> None:
         """Must be called before the run ends."""

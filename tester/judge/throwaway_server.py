@@ -8,22 +8,35 @@ one host, which starts over each time.
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from labrpc import frames
 from labrpc.codec import CodecError, Record, encode
 from labrpc.coordinator import Coordinator
 from labrpc.persister import MemoryPersister
 from labrpc.virtual.step_machine import QUANTUM_NS, StepMachine, StepMachines
-from tester.trace.payload_decoding import message_body
+from tester.trace.payload_decoding import ApplyMsg, apply_msg, message_body
 
-__all__ = ["ThrowawayServer"]
+__all__ = ["Recovery", "ThrowawayServer"]
 
 _PATIENCE_NS = 200_000_000
 """Virtual time within which the server must answer. If it does not, it is not judged."""
 
 _PROGRAM = "tester.programs.bare_raft"
 """Boots Raft alone: the questions do not concern the service above it."""
+
+
+_WITH_SERVICE = "tester.programs.raft_server"
+"""Also shows what the Raft applies, beginning with the snapshot on its disk."""
+
+
+class Recovery(NamedTuple):
+    """What a restarted server did: the term that it told, whether it refused an append, and what it then applied."""
+
+    term: int | None
+    is_refused: bool
+    applied: list[ApplyMsg]
 
 
 class ThrowawayServer:
@@ -49,13 +62,22 @@ class ThrowawayServer:
         """The disk of the real server."""
         return self._coordinator.disk(f"{self._prefix}{server}")
 
-    def ask(self, server: int, method: str, asked: list[Record], *, anew: bool = False) -> list[Any]:
+    def ask(
+        self,
+        server: int,
+        method: str,
+        asked: list[Record],
+        *,
+        anew: bool = False,
+        applies: Callable[[ApplyMsg], bool] | None = None,
+    ) -> list[Any]:
         """Boots a server from `server`'s durable bytes and sends it the requests `asked`, one after the other.
 
         Returns its replies; [None] if one is missing.
 
         Args:
             anew: whether to take a new host, on which no code has run yet. A violation must be confirmed on one.
+            applies: is given what the server applies, until it returns True.
         """
         try:
             requests = [encode(each) for each in asked]
@@ -66,13 +88,13 @@ class ThrowawayServer:
         if self._machine is None:
             settings = self._coordinator.settings(f"{self._prefix}{server}", 0)
             settings.mean_gap_steps = settings.stretch_steps = settings.locks_between_stalls = 0
-            settings.longest_sync_save_ns = 0
+            settings.longest_sync_save_ns, settings.is_stormy = 0, False
             self._machine, self._now = self._machines.create(settings), 0
         durable = self.disk(server).durable
         config = encode({"me": server, "servers": self._servers})
         ends = [str(peer) for peer in range(self._servers)]
         inbox: list[frames.InboxItem] = [
-            frames.Boot(_PROGRAM, ends, config, durable.raft_state, durable.snapshot),
+            frames.Boot(_WITH_SERVICE if applies else _PROGRAM, ends, config, durable.raft_state, durable.snapshot),
             frames.Request(0, method, requests[0]),
         ]
         replies: list[Any] = []
@@ -82,15 +104,16 @@ class ThrowawayServer:
             effects, self._now, wake = self._machine.step(now, QUANTUM_NS, inbox)
             inbox = []
             now = None if wake is None else max(wake, self._now)
-            if any(isinstance(effect, frames.Answer) for effect in effects):
-                replies += [
-                    message_body(effect.payload or b"") for effect in effects if isinstance(effect, frames.Answer)
-                ]
-                if len(replies) == len(requests):
-                    return replies
-                inbox = [frames.Request(len(replies), method, requests[len(replies)])]
-                now = self._now
-        return [None]
+            for effect in effects:
+                if isinstance(effect, frames.Apply) and applies and applies(apply_msg(effect.payload)):
+                    applies = None
+                elif isinstance(effect, frames.Answer):
+                    replies.append(message_body(effect.payload or b""))
+                    if len(replies) < len(requests):
+                        inbox, now = [frames.Request(len(replies), method, requests[len(replies)])], self._now
+            if len(replies) == len(requests) and applies is None:
+                break
+        return replies if len(replies) == len(requests) else [None]
 
     def close(self) -> None:
         """Ends the host, if there is one."""

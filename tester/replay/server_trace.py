@@ -116,6 +116,8 @@ class _Teller:
             return "in", f"<- the test calls {item.name}({', '.join(map(words, given))})"
         if isinstance(item, frames.SetClock):
             return "in", f"its clock is {item.offset_ns / 1e9:g} s ahead and runs {item.drift_ppm} ppm fast"
+        if isinstance(item, frames.Disturb):
+            return "in", f"a fault: {item.kind}, {item.ns / 1e9:g} s"
         return "in", "its threads are counted"
 
     def deed(self, incarnation: int, effect: frames.Effect) -> tuple[str, str]:

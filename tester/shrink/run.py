@@ -10,6 +10,7 @@ leaves out the partition, "nothing was applied without a majority" accuses a cor
 So the kind of failure decides what may be left out. Random disturbances are those of messages, threads and disks:
 
     a violation of the judge's rules, or a diagnosis     everything
+    any failure of a storm                               everything
     missing progress, or a wrong history                 random disturbances and faults, but no commands
     the test's own assertion, or `no_leader`             random disturbances; the rest only if the reference Raft does
                                                          not fail in the same way
@@ -196,7 +197,7 @@ class _Search:
 
     def _what_may_go(self, error: Exception) -> Callable[[Key], bool]:
         """Tells for each decision whether it may be left out, as the module's docstring explains."""
-        if isinstance(error, InvariantViolation | CodeFault):
+        if isinstance(error, InvariantViolation | CodeFault) or self._run.is_stormy:
             return lambda key: True
         # `Clerk.demand` only raises what its caller has found.
         innermost = [each for each in traceback.extract_tb(error.__traceback__) if each.name != "demand"][-1]

@@ -15,14 +15,14 @@ from labrpc.decision_ledger import Decision
 from labrpc.host_names import host_title
 from labrpc.journal import Sent
 from labrpc.virtual.scheduler import GIVE_WAY_NS
-from tester.text import listed, shortened
+from tester.text import listed, shortened, span
 from tester.trace.faults import fault_of
 from tester.trace.payload_decoding import message_body
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
 __all__ = ["COMMANDS", "Origin", "Sentence", "origin_of", "tell", "tell_how_many"]
 
-COMMANDS = ("start", "submit")
+COMMANDS = ("start", "submit", "work")
 """Kinds of events by which the test gives commands to servers. All other kinds are faults."""
 
 _MOST_SHOWN = 40
@@ -109,7 +109,7 @@ def tell(decisions: Iterable[Decision], journals: Sequence[Iterable[Any]]) -> li
 def _about_message(kind: str, value: int, name: str, message: Sent) -> str:
     match kind:
         case "jitter" | "delay":
-            return f"{name}, takes {_span(value)} longer"
+            return f"{name}, takes {span(value / 1e9)} longer"
         case "late":
             return f"{name}, is late"
         case "drop":
@@ -117,15 +117,17 @@ def _about_message(kind: str, value: int, name: str, message: Sent) -> str:
         case "reorder":
             return f"{name}, is held back for at least 200 ms"
         case "reorder-delay":
-            return f"{name}, is held back {_span(value)} more"
+            return f"{name}, is held back {span(value / 1e9)} more"
         case "duplicate":
             return f"{name}, arrives twice"
         case "notice":
-            return f"{host_title(message.source)} learns {_span(value)} later that nothing comes of {name}"
+            return f"{host_title(message.source)} learns {span(value / 1e9)} later that nothing comes of {name}"
     return f"{name}: {kind} {value}"
 
 
 def _about_run(origin: Origin, decision: Decision) -> str:
+    if (origin.family, origin.place) == ("event", "storm"):
+        return decision.detail or "from here on the storm takes another course"
     host, detail, value = host_title(origin.place), decision.detail, decision.value
     match origin.kind:
         case "stall":
@@ -133,14 +135,14 @@ def _about_run(origin: Origin, decision: Decision) -> str:
             place = f" at {site}" if site else ""
             if value == GIVE_WAY_NS:
                 return f'{host}\'s thread "{thread}" gives way to one of higher priority{place}'
-            return f'{host}\'s thread "{thread}" is stalled for {_span(value)}{place}'
+            return f'{host}\'s thread "{thread}" is stalled for {span(value / 1e9)}{place}'
         case "turn":
             first, *others = (f'"{name}"' for name in detail.split("\n"))
             return f"{host}'s thread {first} goes ahead of {', '.join(others)}"
         case "sync save":
-            return f"a synchronous save of {host} takes {_span(value)}"
+            return f"a synchronous save of {host} takes {span(value / 1e9)}"
         case "save":
-            return f"an asynchronous save of {host} takes {_span(value)}"
+            return f"an asynchronous save of {host} takes {span(value / 1e9)}"
         case "survive":
             return f"{host} crashes, and of its saves that were pending {value} survive"
         case "crash":
@@ -173,9 +175,3 @@ def _noun(request: Sent) -> str:
         entries = None if body is None else body.fields.get("entries")
         return f"append of {len(entries)}" if entries and isinstance(entries, list) else "heartbeat"
     return {VOTE: "vote request", INSTALL: "snapshot"}.get(request.method, request.method.rpartition(".")[2])
-
-
-def _span(ns: int) -> str:
-    if ns >= 1_000_000_000:
-        return f"{ns / 1e9:.2f} s"
-    return f"{ns / 1e6:.3g} ms" if ns >= 10_000 else f"{ns / 1e3:.3g} µs"

@@ -93,6 +93,8 @@ class RaftTrace:
         """The same, of the votes that it has received."""
         self.has_own_messages = False
         """Whether a server has sent a request that is not in the paper. It may carry a vote, or start an election."""
+        self.has_true_clocks = True
+        """False once a server's timers may have fired early."""
         self._knows_logs = size > 1
         self._open: dict[int, Vote | Append] = {}
         """Message number -> request, until its sender has a reply."""
@@ -227,3 +229,4 @@ class RaftTrace:
         if event.kind == "resume" and event.detail.startswith(self._prefix):
             server = self.servers[event.detail.removeprefix(self._prefix)]
             server.resumed_at = server.knew_a_leader_at = event.at
+        self.has_true_clocks &= event.kind not in ("hurry", "clock")

@@ -6,6 +6,7 @@ from collections import Counter
 
 from tester.mapreduce_cluster import PATIENCE, TASK_TIMEOUT
 from tester.parts import part
+from tester.storm.lab_storms import job_storm
 
 TEXTS = {
     "harbour.txt": "the ferry leaves at six\nthe gulls follow the ferry\nnobody counts the gulls\n",
@@ -165,3 +166,9 @@ def test_worker_comes_back(mapreduce_cluster):
         for worker in late:
             cluster.network.resume(worker)
         cluster.finish()
+
+
+@part("1A", points=5)
+def test_job_storm(mapreduce_cluster, lab_run):
+    """Workers come, stall and crash at drawn moments. Then a new worker must finish the job."""
+    job_storm(mapreduce_cluster, lab_run, TEXTS)

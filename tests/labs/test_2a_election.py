@@ -8,6 +8,7 @@ import warnings
 from tester.judge.graded_rules import STEADY_TERM, STEPS_DOWN
 from tester.parts import part
 from tester.raft_cluster import ELECTION_TIMEOUT
+from tester.storm.lab_storms import raft_storm
 
 ALIKE = 0.01
 """Among five or more random election timeouts, the longest and the shortest differ by more seconds than this."""
@@ -191,3 +192,9 @@ def test_idle(raft_cluster):
             f"the term went from {term} to {later} in {15 * ELECTION_TIMEOUT:g} s though nothing failed "
             "(Fig. 2, Leaders: repeat heartbeats during idle periods)"
         )
+
+
+@part("2A", points=5)
+def test_election_storm(raft_cluster, lab_run):
+    """A storm of faults in the network and in time. Then one server must lead, and all must follow it."""
+    raft_storm(raft_cluster, lab_run, commands=False, crashes=False)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from tester.judge.graded_rules import FEW_RPCS, SENDS_AGAIN, STEADY_TERM, STEPS_DOWN
 from tester.parts import part
 from tester.raft_cluster import ELECTION_TIMEOUT
+from tester.storm.lab_storms import raft_storm
 
 BEHIND = 400
 IDLE_RPCS = 30
@@ -417,3 +418,9 @@ def test_lost_appends(raft_cluster):
                     leader,
                     index=index,
                 )
+
+
+@part("2B", points=5)
+def test_log_storm(raft_cluster, lab_run):
+    """A storm with commands. Then all servers must catch up, even before another command comes."""
+    raft_storm(raft_cluster, lab_run, crashes=False)

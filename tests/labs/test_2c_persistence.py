@@ -5,6 +5,7 @@ from __future__ import annotations
 from tester.judge.graded_rules import QUIET_RESTART
 from tester.parts import part
 from tester.raft_cluster import ELECTION_TIMEOUT
+from tester.storm.lab_storms import raft_storm
 
 REPAIR_TIME = 100
 """Seconds within which a healed cluster must agree. A Raft that goes back one entry a rejection, the slowest way to
@@ -327,3 +328,9 @@ def test_follower_returns(raft_cluster):
             "each time that a follower restarted, it deposed a healthy leader (§5.2): does the leader write to it "
             "in time, and does it wait for that?"
         )
+
+
+@part("2C", points=5)
+def test_persist_storm(raft_cluster, lab_run):
+    """A storm with crashes and slow disks. Every save must hold all that its server has promised."""
+    raft_storm(raft_cluster, lab_run)

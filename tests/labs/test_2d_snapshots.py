@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tester.judge.graded_rules import STEPS_DOWN
 from tester.parts import part
+from tester.storm.lab_storms import raft_storm
 
 SNAPSHOT_INTERVAL = 10
 MOST_RAFT_STATE = 2000
@@ -206,3 +207,9 @@ def restart(cluster, *servers: int) -> None:
             cluster.crash(server)
     for server in servers:
         cluster.start(server)
+
+
+@part("2D", points=5)
+def test_snapshot_storm(raft_cluster, lab_run):
+    """A storm while servers take snapshots. Every save must hold a snapshot and the log that follows it."""
+    raft_storm(raft_cluster, lab_run, snapshots=True)

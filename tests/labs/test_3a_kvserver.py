@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tester.parts import part
+from tester.storm.lab_storms import kv_storm
 
 MOST_REQUESTS = 400
 """A client may send this many requests in two seconds of waiting: one every 5 ms."""
@@ -278,3 +279,9 @@ def test_linearizable(kv_cluster):
     for task in [cluster.spawn(client) for _ in range(5)]:
         task.join()
     cluster.assert_linearizable()
+
+
+@part("3A", points=5)
+def test_kv_storm(kv_cluster, lab_run):
+    """A storm of losses, delays and pauses, while clerks share keys and a lock."""
+    kv_storm(kv_cluster, lab_run)

@@ -6,6 +6,7 @@ import reprlib
 
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
 from tester.parts import part
+from tester.storm.lab_storms import rsm_storm
 
 MAX_RAFT_STATE = 1000
 ROUNDS, DOOMED = 5, 8
@@ -326,3 +327,9 @@ def test_rsm_busy_restart(rsm_cluster):
         for client in clients:
             client.join()
         cluster.wait_for_counter(40 + 30 * (number + 1), 3)
+
+
+@part("3B", points=5)
+def test_rsm_storm(rsm_cluster, lab_run):
+    """A storm while any server gets increments. Then every submit must return, and all counters must agree."""
+    rsm_storm(rsm_cluster, lab_run)

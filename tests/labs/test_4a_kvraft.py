@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tester.kv_traffic import demand_speed, put_alone, run_traffic
 from tester.parts import part
+from tester.storm.lab_storms import service_storm
 
 MOST_REQUESTS = 400
 """A client may send this many requests in two seconds of waiting: one every 5 ms."""
@@ -215,3 +216,9 @@ def test_persist_partition_unreliable_linearizable(replicated_kv_cluster):
     """Seven servers and fifteen clients on a hundred keys, with crashes, partitions and lost messages."""
     cluster = replicated_kv_cluster(servers=7, reliable=False)
     run_traffic(cluster, 15, crashes=True, partitions=True, random_keys=True)
+
+
+@part("4A", points=5)
+def test_service_storm(replicated_kv_cluster, lab_run):
+    """A storm of faults of servers and clerks. The history must be linearizable, and every request must be answered."""
+    service_storm(replicated_kv_cluster, lab_run)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tester.kv_traffic import MOST_RAFT_STATES, demand_short_logs, demand_speed, put_alone, run_traffic
 from tester.parts import part
+from tester.storm.lab_storms import service_storm
 
 MAX_RAFT_STATE = 1000
 MOST_RAFT_STATE = MOST_RAFT_STATES * MAX_RAFT_STATE
@@ -174,3 +175,9 @@ def test_snapshot_unreliable_recover_concurrent_partition_linearizable(replicate
     """Seven servers and fifteen clients on a hundred keys, with crashes, partitions and lost messages."""
     cluster = build(replicated_kv_cluster, servers=7, reliable=False)
     run_traffic(cluster, 15, crashes=True, partitions=True, random_keys=True, most_raft_state=MOST_RAFT_STATE)
+
+
+@part("4B", points=5)
+def test_service_snapshot_storm(replicated_kv_cluster, lab_run):
+    """A storm while servers take snapshots. Afterwards their logs must be short, too."""
+    service_storm(replicated_kv_cluster, lab_run, snapshots=True)

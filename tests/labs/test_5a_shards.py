@@ -8,6 +8,7 @@ from tester.kv_traffic import put_alone
 from tester.parts import part
 from tester.shard_cluster import described
 from tester.shard_traffic import Keys, busy_clerks, force_snapshots, key_in
+from tester.storm.shard_storm import shard_storm
 
 MAX_RAFT_STATE = 1000
 MOST_GROWTH = 1.25
@@ -349,3 +350,9 @@ def test_requests_come_again(shard_cluster):
     move(7, 4, 1, 2)
     move(7, 5, 2, 1)
     keys.check([7])
+
+
+@part("5A", points=5)
+def test_shard_storm(shard_cluster, lab_run):
+    """A storm while one controller moves the shards that clerks use."""
+    shard_storm(shard_cluster, lab_run)

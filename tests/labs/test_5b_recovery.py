@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tester.parts import part
 from tester.shard_traffic import Keys, busy_clerks, change_until_cut_off
+from tester.storm.shard_storm import shard_storm
 
 MOVING = (7, 11)
 MOST_STEPS = 60
@@ -87,3 +88,9 @@ def test_controller_dies_at_each_request(shard_cluster):
             keys.check(clerk=idle[cluster.configuration.shards[MOVING[0]]])
             if not victim.has_reached_step:
                 break
+
+
+@part("5B", points=5)
+def test_recovery_storm(shard_cluster, lab_run):
+    """A storm that also crashes the controller. Its successor recovers, and goes on."""
+    shard_storm(shard_cluster, lab_run, they_fail=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from tester.parts import part
 from tester.shard_cluster import described
 from tester.shard_traffic import Keys, busy_clerks, change_until_cut_off
+from tester.storm.shard_storm import shard_storm
 
 SHARD, OTHER = 7, 11
 MOST_STEPS = 60
@@ -158,3 +159,9 @@ def test_controller_returns_at_each_request(shard_cluster):
     for step in range(1, MOST_STEPS):
         if not overtake(cluster, keys, step, later):
             break
+
+
+@part("5C", points=5)
+def test_controllers_storm(shard_cluster, lab_run):
+    """A storm while three controllers change the configuration, crash and recover at the same time."""
+    shard_storm(shard_cluster, lab_run, controllers=3, they_fail=True)

@@ -1,0 +1,61 @@
+"""A calm Raft converges without a further command: every server gets what the leader has committed."""
+
+from __future__ import annotations
+
+from labrpc.verdict import Rule, Verdict
+from tester.judge.applied_commands import AppliedLogs
+from tester.judge.progress import LEADER_IN_TIME
+from tester.judge.raft_check import Check, RaftGroup
+from tester.trace.raft_exchanges import Append
+from tester.trace.run_elements import Message
+
+__all__ = ["CONVERGES", "Convergence"]
+
+CONVERGES = Rule("converges", "Without faults, every server applies what the leader has committed.", "§5.3")
+
+
+class Convergence(Check):
+    """Tells what a Raft lacks. It ends no run.
+
+    A new leader need not know what earlier ones have committed (§5.4.2). So only what it has applied itself, or calls
+    committed, is due on the others.
+    """
+
+    def __init__(self, group: RaftGroup, applied: AppliedLogs) -> None:
+        super().__init__(group)
+        self._applied = applied
+        self._answered: dict[str, Append] = {}
+        """server -> the latest message that it has answered in the leader's own term."""
+
+    def on_append_reply(self, append: Append, reply: Message) -> None:
+        if append.reply_term == append.term:
+            self._answered[reply.source] = append
+
+    def lack(self, since: int, waited: float = 0.0) -> Verdict | None:
+        """Why it has not converged since `since` ns, `waited` seconds ago; None if it has, or if that is not known."""
+        prefix, names = self._group.prefix, [str(number) for number in range(self.size)]
+        is_running = all(self._group.coordinator.is_up(prefix + name) for name in names)
+        if self.size == 1 or not is_running or (self.trace.has_own_messages and not self._answered):
+            return None
+        term = max(self.servers[name].heard for name in names)
+        appends = [each for each in self._answered.values() if each.term == term and each.message.sent >= since]
+        group = self._group.name or None
+        if not appends:
+            text = f"{(group and f'group {group}') or 'the cluster'} has no leader after {waited:g} s without any fault"
+            return LEADER_IN_TIME.broken(text, *(prefix + name for name in names), group=group)
+        leader = appends[0].message.source
+        index = max(self._applied.last_command(leader), *(each.commit for each in appends))
+        following = {leader, *(each.message.target for each in appends)}
+        for name in names:
+            if name not in following:
+                why = f"does not follow server {prefix}{leader}, the leader of term {term}"
+            elif self._applied.lacks(name, index):
+                why = f"has not applied index {index}, which server {prefix}{leader} as the leader has committed"
+            else:
+                continue
+            text = (
+                f"after {waited:g} s without a fault or a new command, server {prefix}{name} {why} (§5.3: a leader "
+                "retries until all followers have all entries)"
+            )
+            return CONVERGES.broken(text, prefix + name, prefix + leader, term=term, index=index or None, group=group)
+        return None

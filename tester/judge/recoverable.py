@@ -1,0 +1,122 @@
+"""Every save is a crash point: each durable state holds all that the server has promised so far.
+
+    Saved --drawn--> a throwaway server restarts from it --> its term, its vote, the entries that it applies
+
+A server has promised the terms in which it has voted, followed or led, its vote, and the committed entries that it has
+acknowledged. Other entries may rightly be replaced.
+"""
+
+from __future__ import annotations
+
+from labrpc.codec import Record, encode
+from labrpc.journal import Booted, Saved, Saving, Stopped
+from labrpc.random_streams import Stream
+from labrpc.verdict import Rule
+from tester.judge.applied_commands import AppliedLogs
+from tester.judge.raft_check import Check, RaftGroup
+from tester.judge.throwaway_server import Recovery
+from tester.trace.raft_exchanges import Append, Vote
+from tester.trace.run_elements import Message
+
+__all__ = ["RECOVERABLE", "Recoverable"]
+
+RECOVERABLE = Rule("recoverable", "Every durable state holds all that the server has promised before.", "Fig. 2, §7")
+"""Facts: `lost`, "term", "vote" or "entries"."""
+
+_ONE_IN, _SNAPSHOTS_ONE_IN = 16, 3
+"""How many durable states there are for each that is probed."""
+
+
+class Recoverable(Check):
+    """Probes the durable states that `draws` chooses."""
+
+    reads_logs = True
+
+    def __init__(self, group: RaftGroup, applied: AppliedLogs, draws: Stream) -> None:
+        super().__init__(group)
+        self._applied, self._draws = applied, draws
+        self._terms: dict[str, int] = {}
+        self._votes: dict[str, Vote] = {}
+        self._entries: dict[str, tuple[int, int]] = {}
+        """server -> (index, term) of the last committed entry that it has acknowledged."""
+        self._commits: dict[int, int] = {}
+        """term -> the highest index that its leader has called committed."""
+        self._with_entries: Append | None = None
+        self._snapshots: set[tuple[str, int]] = set()
+        """(server, number) of the pending saves that have a snapshot."""
+
+    def on_append(self, append: Append) -> None:
+        self._promises(append.message.source, append.term)
+        self._commits[append.term] = max(append.commit, self._commits.get(append.term, 0))
+        if append.entries:
+            self._with_entries = append
+
+    def on_vote_reply(self, vote: Vote, reply: Message) -> None:
+        if vote.granted and vote.is_whole and not vote.is_pre_vote:
+            self._promises(reply.source, vote.term)
+            self._votes[reply.source] = vote
+
+    def on_append_reply(self, append: Append, reply: Message) -> None:
+        if not append.accepted or append.reply_term != append.term or append.said_besides():
+            return
+        self._promises(reply.source, append.term)
+        index = min(append.last, self._commits.get(append.term, 0))
+        term = append.last_term if index == append.last else self.logs.term_at(append.term, index)
+        if term and not append.is_snapshot:  # the reply to a snapshot does not say whether the server has taken it
+            self._entries[reply.source] = max((index, term), self._entries.get(reply.source, (0, 0)))
+
+    def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
+        if type(event) is Saving and event.snapshot_size >= 0:
+            self._snapshots.add((server, event.number))
+        elif type(event) is Saved and server in self._terms:
+            one_in = _SNAPSHOTS_ONE_IN if (server, event.number) in self._snapshots else _ONE_IN
+            self._snapshots.discard((server, event.number))
+            if (
+                not self._draws.draw(one_in)
+                and self._loss(server, anew=False)
+                and (loss := self._loss(server, anew=True))
+            ):
+                lost, how, index = loss
+                text = (
+                    f"if server {server} crashed right after its save number {event.number}, it would {how} (Fig. 2: "
+                    "each save must hold all persistent state, and a snapshot with the log that follows it)"
+                )
+                self.fail(RECOVERABLE, text, server, index=index, lost=lost)
+
+    def _promises(self, server: str, term: int) -> None:
+        self._terms[server] = max(term, self._terms.get(server, 0))
+
+    def _loss(self, server: str, *, anew: bool) -> tuple[str, str, int | None] | None:
+        """(what the durable state of `server` lacks, how that would show, at which index); None if nothing."""
+        append = self._with_entries or self.logs.latest
+        if append is None:
+            return None
+        index, term = self._entries.get(server, (0, 0)) if append.entries else (0, 0)
+        newest = max(each.heard for each in self.servers.values())
+        found = self.probe.recover(int(server), append.message.body, index, term, newest, self._applied.is_opaque, anew)
+        if found.term is not None and found.term < self._terms[server]:
+            return "term", f"come back in term {found.term}, though it has acted in term {self._terms[server]}", None
+        vote = self._votes.get(server)
+        if vote is not None and vote.term == found.term:
+            rival = self.probe.rival_that_wins(int(server), vote.candidate, vote.message.body)
+            if rival is not None:
+                return "vote", f"vote for {rival} in term {vote.term}, in which it has voted for {vote.candidate}", None
+        return self._lost_entries(server, found, index) if index else None
+
+    def _lost_entries(self, server: str, found: Recovery, promised: int) -> tuple[str, str, int] | None:
+        last = 0
+        for message in found.applied:
+            index = message.index or 0
+            if not message.is_snapshot and not message.is_void:
+                if index != last + 1:
+                    return "entries", f"apply index {index} when index {last + 1} is next", index
+                if index <= promised and self._differs(index, message.content):
+                    return "entries", f"apply another command at index {index} than the committed one", index
+            last = max(last, index)
+        compacted = self.logs.compacted[server] if self._applied.is_opaque else last
+        if found.is_refused and promised > compacted:
+            return "entries", f"lack index {promised}, which it has acknowledged and which is committed", promised
+        return None
+
+    def _differs(self, index: int, command: Record) -> bool:
+        return index in self._applied.moments and encode(self._applied.command(index)) != encode(command)
