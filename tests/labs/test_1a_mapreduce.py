@@ -90,7 +90,7 @@ def test_nobody_leaves_early(mapreduce_cluster):
     cluster.finish()
 
 
-@part("1A", points=7)
+@part("1A", points=5)
 def test_workers_crash_and_stall(mapreduce_cluster):
     """Workers crash or stall at drawn moments, and new ones come."""
     cluster = mapreduce_cluster(TEXTS, reduces=2)
@@ -115,7 +115,7 @@ def effects(run) -> range:
     return range(2, MOST_EFFECTS, 5 if run.options.is_real else 1)
 
 
-@part("1A", points=8)
+@part("1A", points=6)
 def test_crash_at_each_effect(mapreduce_cluster, lab_run):
     """The only worker crashes after its first request; in the next job after its second, and so on."""
     for effect in effects(lab_run):
@@ -140,7 +140,7 @@ def give_up(cluster, function: str) -> str:
     return late
 
 
-@part("1A", points=7)
+@part("1A", points=6)
 def test_worker_comes_back(mapreduce_cluster):
     """A worker was given up, and comes back when another has done its task, or is doing it. Then it may crash."""
     for function, effect in (("reduce", 2), ("map", 2), ("map", 4), ("map", 6), ("map", 0)):

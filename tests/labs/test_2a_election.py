@@ -78,7 +78,7 @@ def demand_random_timeouts(cluster, alone: int) -> None:
     )
 
 
-@part("2A", points=10)
+@part("2A", points=5)
 def test_many_elections(raft_cluster):
     """Again and again, three random servers of seven are cut off, and there is one leader each time."""
     cluster = raft_cluster(servers=7)

@@ -324,7 +324,7 @@ def leads(cluster, server: int) -> bool:
     return state is not None and state[1]
 
 
-@part("2B", points=5)
+@part("2B", points=4)
 def test_alone(raft_cluster):
     """One server is a majority of one. If it leads, it commits what it is given. That it leads is not asked for."""
     cluster = raft_cluster(servers=1)
@@ -334,7 +334,7 @@ def test_alone(raft_cluster):
             assert got == index, f"command number {index} got index {got}"
 
 
-@part("2B", points=5)
+@part("2B", points=4)
 def test_any_command(raft_cluster):
     """Commands may be 100 kB long, 0 or empty, also for a server that was cut off."""
     cluster = raft_cluster(servers=3)
@@ -362,7 +362,7 @@ def test_busy_agree(raft_cluster):
         cluster.one(cluster.command(), 3, retry=True)
 
 
-@part("2B", points=5)
+@part("2B", points=4)
 def test_deposed_by_a_loser(raft_cluster):
     """A server with an old log deposes the leader and cannot win. The old leader has the best log: it must stand."""
     cluster = raft_cluster(servers=3)
@@ -379,7 +379,7 @@ def test_deposed_by_a_loser(raft_cluster):
         cluster.connect(other)
 
 
-@part("2B", points=5)
+@part("2B", points=4)
 def test_far_ahead(raft_cluster):
     """A server is cut off for two minutes, stands for election all the time, and returns hundreds of terms ahead."""
     cluster = raft_cluster(servers=3, time_limit=200)
@@ -393,7 +393,7 @@ def test_far_ahead(raft_cluster):
         cluster.one(cluster.command(), 3, retry=True)
 
 
-@part("2B", points=5)
+@part("2B", points=4)
 def test_lost_appends(raft_cluster):
     """All messages of a moment are lost, and with them a new command. It is sent again until all servers have it."""
     cluster = raft_cluster(servers=3)

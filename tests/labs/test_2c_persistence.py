@@ -199,7 +199,7 @@ def test_figure8_unreliable(raft_cluster):
     cluster.one(cluster.command(), 5, retry=True, patience=REPAIR_TIME)
 
 
-@part("2C", points=10)
+@part("2C", points=5)
 def test_reliable_churn(raft_cluster):
     """Clients start commands while servers are cut off, crash and return, and a tenth of all messages arrives twice.
     Commands that a client saw committed must stay in the log."""

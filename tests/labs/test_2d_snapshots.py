@@ -110,7 +110,7 @@ def test_snapshot_install_unreliable(raft_cluster):
     thirty_rounds(raft_cluster(servers=3, reliable=False, config=CONFIG), away="cut")
 
 
-@part("2D", points=10)
+@part("2D", points=5)
 def test_snapshot_install_crash(raft_cluster):
     """A server that had crashed catches up with a snapshot."""
     thirty_rounds(raft_cluster(servers=3, config=CONFIG), away="crash")

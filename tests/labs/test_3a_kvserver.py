@@ -242,7 +242,7 @@ def test_lock_many_clients(kv_cluster):
     )
 
 
-@part("3A", points=10)
+@part("3A", points=5)
 def test_lock_one_client_unreliable(kv_cluster):
     """If a reply is lost, the client still finds out whether it holds the lock, and the lock is never stuck."""
     share_a_lock(kv_cluster(reliable=False), 1)

@@ -216,7 +216,7 @@ def demand_short_logs(cluster, most: int) -> None:
         )
 
 
-@part("3B", points=10)
+@part("3B", points=5)
 def test_rsm_snapshot(rsm_cluster):
     """Snapshots keep Raft's state short, and a restart restores the state from them."""
     cluster = rsm_cluster(servers=3, max_raft_state=MAX_RAFT_STATE)

@@ -211,7 +211,7 @@ def test_persist_partition_unreliable(replicated_kv_cluster):
     run_traffic(replicated_kv_cluster(servers=5, reliable=False), 5, crashes=True, partitions=True)
 
 
-@part("4A", points=10)
+@part("4A", points=5)
 def test_persist_partition_unreliable_linearizable(replicated_kv_cluster):
     """Seven servers and fifteen clients on a hundred keys, with crashes, partitions and lost messages."""
     cluster = replicated_kv_cluster(servers=7, reliable=False)

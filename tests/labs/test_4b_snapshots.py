@@ -163,7 +163,7 @@ def test_snapshot_unreliable_recover(replicated_kv_cluster):
     run_traffic(build(replicated_kv_cluster, reliable=False), 5, crashes=True, most_raft_state=MOST_RAFT_STATE)
 
 
-@part("4B", points=10)
+@part("4B", points=5)
 def test_snapshot_unreliable_recover_concurrent_partition(replicated_kv_cluster):
     """The same with crashes and partitions."""
     cluster = build(replicated_kv_cluster, reliable=False)

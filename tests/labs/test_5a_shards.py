@@ -75,7 +75,7 @@ def test_group_joins(shard_cluster):
     waiting.join()
 
 
-@part("5A", points=4)
+@part("5A", points=3)
 def test_moved_shards_are_freed(shard_cluster):
     """After a move, the snapshots of two groups together are hardly larger than that of one was."""
     cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
@@ -98,7 +98,7 @@ def test_moved_shards_are_freed(shard_cluster):
         clerk.demand(clerk.get(key) == (value, 1, "OK"), "but another value was put")
 
 
-@part("5A", points=4)
+@part("5A", points=3)
 def test_group_leaves_and_returns(shard_cluster):
     """A group leaves and is shut down, while a clerk still believes in it. Later it joins again, with its disks."""
     cluster = shard_cluster()
@@ -212,7 +212,7 @@ def test_one_clerk_during_changes_unreliable(shard_cluster):
     clerks_during_changes(shard_cluster(reliable=False), 1)
 
 
-@part("5A", points=4)
+@part("5A", points=3)
 def test_many_clerks_during_changes_unreliable(shard_cluster):
     """Ten clerks, with losses."""
     clerks_during_changes(shard_cluster(reliable=False), 10)
@@ -271,7 +271,7 @@ def test_server_misses_changes(shard_cluster):
         keys.put()
 
 
-@part("5A", points=4)
+@part("5A", points=3)
 def test_groups_restart_during_changes(shard_cluster):
     """In each change a group restarts, at a drawn moment, while clerks go on."""
     cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
@@ -302,7 +302,7 @@ def test_waiting_clerk_is_patient(shard_cluster):
     )
 
 
-@part("5A", points=5)
+@part("5A", points=4)
 def test_requests_come_again(shard_cluster):
     """The test itself moves shards away and back, and repeats its requests: at once, after a restart, and too late."""
     cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)

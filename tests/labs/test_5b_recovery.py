@@ -66,7 +66,7 @@ def test_groups_restart_in_a_change(shard_cluster):
     keys.check()
 
 
-@part("5B", points=20)
+@part("5B", points=15)
 def test_controller_dies_at_each_request(shard_cluster):
     """A controller dies before its first request, the next one before its second, and so on, while clerks go on."""
     cluster = shard_cluster()

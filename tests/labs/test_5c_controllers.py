@@ -138,7 +138,7 @@ def test_old_controllers_with_clerks_unreliable(shard_cluster):
     old_controllers(shard_cluster(reliable=False), 3)
 
 
-@part("5C", points=20)
+@part("5C", points=15)
 def test_controller_returns_at_each_request(shard_cluster):
     """A controller is cut off at its first request, the next one at its second, and so on.
 
