@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from labrpc.code.bundle import CodeBundle
+from labrpc.code.coverage import Coverage
 from labrpc.code.project import Project
 from labrpc.disturbance import Disturbance, check_schedule
 from labrpc.errors import UsageError
@@ -74,6 +75,7 @@ class Options:
             Python's own.
         disturbance: preemption, disk speed and network profile, if `schedule` is not to draw them from the seed.
         project: the code under test, if it is no solution of the lab; see `tester.own_cluster`.
+        covers: whether to record which branches of the code under test run; see `coverage`. It changes no run.
     """
 
     clock: str = "virtual"
@@ -86,6 +88,7 @@ class Options:
     switch_interval: float | None = None
     disturbance: Disturbance | None = None
     project: Project | None = None
+    covers: bool = False
 
     def __post_init__(self) -> None:
         if self.clock not in CLOCKS:
@@ -106,6 +109,8 @@ class Options:
                 raise UsageError(f"--gil-switch-interval {self.switch_interval:g} is not in 0.000001..10 seconds")
         if self.sandbox and (self.is_real or self.servers != "processes"):
             raise UsageError("a sandbox needs --clock virtual --servers processes")
+        if self.covers and (self.is_real or self.servers != "threads"):
+            raise UsageError("branches are recorded with --clock virtual --servers threads only")
         if self.servers == "processes" and not hasattr(os, "fork"):
             raise UsageError("--servers processes needs fork(); run with --servers threads on this system")
         if self.solution is not None and not self.solution.is_dir():
@@ -126,7 +131,18 @@ class Options:
             UsageError: the solution holds no server package.
         """
         code = self.project or _folders_of(self.solution)
-        return _bundle(code, tuple(sorted(self.programs.items())), instrumented)
+        return _bundle(code, tuple(sorted(self.programs.items())), instrumented, self.covers)
+
+    def coverage(self) -> Coverage:
+        """The branches of the code under test, which all runs with these options in this process mark.
+
+        Raises:
+            UsageError: `covers` is off.
+        """
+        coverage = self.bundle().coverage
+        if coverage is None:
+            raise UsageError("these options record no branches; set covers=True")
+        return coverage
 
 
 class _Solution(NamedTuple):
@@ -146,18 +162,22 @@ def _folders_of(solution: Path | None) -> _Solution:
 
 
 @functools.lru_cache(maxsize=8)
-def _bundle(code: _Solution | Project, extra: tuple[tuple[str, Path], ...], instrumented: bool) -> CodeBundle:
+def _bundle(
+    code: _Solution | Project, extra: tuple[tuple[str, Path], ...], instrumented: bool, covers: bool
+) -> CodeBundle:
     programs = {
         f"tester.programs.{path.stem}": path for path in sorted(PROGRAMS.glob("*.py")) if path.stem != "__init__"
     }
     programs.update(extra)
     if isinstance(code, Project):
-        return CodeBundle.of_project(code, programs, instrumented=instrumented)
+        return CodeBundle.of_project(code, programs, instrumented=instrumented, covers=covers)
     packages = dict(code.packages)
     service = [packages["kvraft"] / name for name in _SERVICE]
     has_service = (service[0] / "kvraft_pb2.py").is_file()  # else these are folders of a student's own
     left_out = service if has_service else ()
-    return CodeBundle.build(code.root, programs, packages=packages, instrumented=instrumented, left_out=left_out)
+    return CodeBundle.build(
+        code.root, programs, packages=packages, instrumented=instrumented, covers=covers, left_out=left_out
+    )
 
 
 def protections() -> dict[str, str]:

@@ -17,6 +17,7 @@ from pathlib import Path
 from types import CodeType
 from typing import Any, NamedTuple
 
+from labrpc.code.coverage import Coverage, add_probes
 from labrpc.code.disk_cache import cached
 from labrpc.code.instrument import instrument, order_sets
 from labrpc.code.project import Project, modules_in
@@ -67,6 +68,8 @@ class CodeBundle:
         self.under_test = under_test
         self.packages = parent_packages(modules)
         """The packages that contain the modules."""
+        self.coverage: Coverage | None = None
+        """The probes in the server packages, if they have any. Only hosts in this process can run such code."""
         self.dataclasses: dict[Any, Any] = {}
         """What the `dataclass` decorator added to earlier hosts' classes; see `labrpc.code.dataclasses`."""
 
@@ -78,6 +81,7 @@ class CodeBundle:
         *,
         packages: Mapping[str, Path] | None = None,
         instrumented: bool = True,
+        covers: bool = False,
         left_out: Sequence[Path] = (),
     ) -> CodeBundle:
         """Compiles the server packages in `root`, and the programs around them.
@@ -86,6 +90,7 @@ class CodeBundle:
             programs: the program modules, by module name. They get no preemption points.
             packages: name -> folder of each server package, which may be missing; by default raft/ in `root`.
             instrumented: whether the server packages get preemption points.
+            covers: whether they also get probes; see `labrpc.code.coverage`.
             left_out: folders to leave out because no server needs them.
 
         Raises:
@@ -97,12 +102,14 @@ class CodeBundle:
         if not wanted:
             names = ", ".join(f"{name}/" for name in packages)
             raise UsageError(f"there is none of the packages {names} in {root}; --solution names their folder")
-        return cls._of(wanted, programs, instrumented, tuple(packages), None)
+        return cls._of(wanted, programs, instrumented, covers, tuple(packages), None)
 
     @classmethod
-    def of_project(cls, project: Project, programs: Mapping[str, Path], *, instrumented: bool = True) -> CodeBundle:
+    def of_project(
+        cls, project: Project, programs: Mapping[str, Path], *, instrumented: bool = True, covers: bool = False
+    ) -> CodeBundle:
         """As `build`, for the modules of somebody's own project."""
-        return cls._of(project.modules(), programs, instrumented, tuple(dict(project.sources)), project)
+        return cls._of(project.modules(), programs, instrumented, covers, tuple(dict(project.sources)), project)
 
     @classmethod
     def _of(
@@ -110,20 +117,27 @@ class CodeBundle:
         found: Iterable[tuple[str, Path]],
         programs: Mapping[str, Path],
         instrumented: bool,
+        covers: bool,
         under_test: tuple[str, ...],
         project: Project | None,
     ) -> CodeBundle:
         modules: dict[str, ModuleCode] = {}
         files: dict[str, str] = {}
         sources: dict[str, str] = {}
+        coverage = Coverage() if covers and instrumented else None
         for name, path in found:
             is_package = path.stem == "__init__"
-            modules[name] = _compile(path, is_package, is_server=True, instrumented=instrumented)
             files[str(path)] = "/".join(path.parts[-1 - is_package - name.count(".") + path.stem.count(".") :])
+            make = (
+                functools.partial(_instrumented, file=files[str(path)], coverage=coverage) if instrumented else _code_of
+            )
+            modules[name] = _compile(path, is_package, make, is_server=True)
             sources[str(path)] = path.read_bytes().decode("utf-8", "replace")
         for name, path in programs.items():
-            modules[name] = _compile(path, is_package=False, is_server=False, instrumented=False)
-        return cls(modules, files, sources, project, under_test)
+            modules[name] = _compile(path, False, _shared_code_of)
+        bundle = cls(modules, files, sources, project, under_test)
+        bundle.coverage = coverage
+        return bundle
 
     def to_bytes(self) -> bytes:
         """Encodes the bundle for `from_bytes` in a child process of the same interpreter."""
@@ -142,24 +156,18 @@ class CodeBundle:
             linecache.cache[path] = (len(text), None, text.splitlines(keepends=True), path)
 
 
-def _compile(path: Path, is_package: bool, *, is_server: bool, instrumented: bool, ordered: bool = False) -> ModuleCode:
+def _compile(
+    path: Path, is_package: bool, make: Callable[[bytes, Path], CodeType], *, is_server: bool = False
+) -> ModuleCode:
     try:
-        source = path.read_bytes()
-        if is_server and instrumented:
-            kept = cached(lambda: marshal.dumps(_code_of(source, path, instrument)), source, _instrumenter())
-            code = _placed(marshal.loads(kept), str(path))
-        elif is_server:
-            code = _code_of(source, path, None)
-        else:
-            code = _shared_code_of(source, path, instrument if instrumented else order_sets if ordered else None)
-        return ModuleCode(str(path), is_package, is_server, code, None)
+        return ModuleCode(str(path), is_package, is_server, make(path.read_bytes(), path), None)
     except SyntaxError as error:
         return ModuleCode(str(path), is_package, is_server, None, (error.msg or "invalid syntax", error.lineno or 0))
     except (ValueError, RecursionError, MemoryError) as error:
         return ModuleCode(str(path), is_package, is_server, None, (f"cannot be compiled: {error}", 0))
 
 
-def _code_of(source: bytes, path: Path, change: Callable[[ast.Module], ast.Module] | None) -> CodeType:
+def _code_of(source: bytes, path: Path, change: Callable[[ast.Module], ast.Module] | None = None) -> CodeType:
     # Without a change there is no tree: Python 3.11 cannot parse on two threads at once.
     changed = source if change is None else change(ast.parse(source, str(path)))
     return compile(changed, str(path), "exec", dont_inherit=True)
@@ -167,6 +175,21 @@ def _code_of(source: bytes, path: Path, change: Callable[[ast.Module], ast.Modul
 
 _shared_code_of = functools.lru_cache(maxsize=128)(_code_of)
 """For the programs, which are the same in the bundles of all solutions."""
+
+
+def _instrumented(source: bytes, path: Path, *, file: str, coverage: Coverage | None) -> CodeType:
+    """The code of a server's module for virtual hosts. With `coverage` it has probes, which are added to that."""
+
+    def make() -> bytes:
+        tree = instrument(ast.parse(source, str(path)))
+        probes = None if coverage is None else add_probes(tree, len(coverage))
+        return marshal.dumps((compile(tree, str(path), "exec", dont_inherit=True), probes))
+
+    first_probe = b"" if coverage is None else b"%d" % len(coverage)
+    code, probes = marshal.loads(cached(make, source, _instrumenter(), first_probe))
+    if coverage is not None:
+        coverage.add(file, probes)
+    return _placed(code, str(path))
 
 
 def _placed(code: CodeType, path: str) -> CodeType:
@@ -177,8 +200,8 @@ def _placed(code: CodeType, path: str) -> CodeType:
 
 @functools.cache
 def _instrumenter() -> bytes:
-    """The source of what adds the preemption points."""
-    return Path(__file__).with_name("instrument.py").read_bytes()
+    """The source of what changes the code under test."""
+    return b"".join(Path(__file__).with_name(name).read_bytes() for name in ("instrument.py", "coverage.py"))
 
 
 @functools.cache
@@ -193,7 +216,8 @@ def library_code(name: str, *, instrumented: bool, ordered: bool) -> ModuleCode:
     if spec is None or spec.origin is None:
         raise ModuleNotFoundError(f"No module named {name!r}", name=name)
     is_package = spec.submodule_search_locations is not None
-    return _compile(Path(spec.origin), is_package, is_server=False, instrumented=instrumented, ordered=ordered)
+    change = instrument if instrumented else order_sets if ordered else None
+    return _compile(Path(spec.origin), is_package, functools.partial(_shared_code_of, change=change))
 
 
 def parent_packages(modules: Iterable[str]) -> frozenset[str]:

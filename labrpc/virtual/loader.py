@@ -43,6 +43,9 @@ class VirtualLoader(Loader):
             ordered=True,
             executing=_Atomic(host),
         )
+        if bundle.coverage is not None:
+            is_judges = host.settings.incarnation == 0  # what the judge's throwaway servers run does not count
+            self._server_builtins["__hits__"] = bundle.coverage.hits.copy() if is_judges else bundle.coverage.hits
 
     def set_step_functions(self, step: Callable[[], bool], stepped: Callable[[Any], Any]) -> None:
         """Replaces the functions that preemption points call. Must come before the first import."""
