@@ -22,6 +22,7 @@ from labrpc.lab_version import version_line
 from tester.failures import commands as failures_commands
 from tester.grade import check_command
 from tester.histories import check_history_command
+from tester.hunt import command as hunt_command
 from tester.replay import command as replay_command
 from tester.shrink import command as shrink_command
 from tester.terminal_encoding import replace_what_cannot_be_shown
@@ -61,6 +62,7 @@ if Path(__file__).with_name("instructor").exists():
     importlib.import_module("tester.instructor.cli").register(app)
 _IN_ORDER = (
     check_history_command,
+    hunt_command,
     shrink_command,
     replay_command,
     failures_commands,

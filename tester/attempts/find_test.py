@@ -11,7 +11,7 @@ from labrpc.errors import UsageError
 from tester.course_parts import files_of_tests, use_nearest_course
 from tester.material import LABS
 
-__all__ = ["file_name_of", "find_graded_test", "find_test", "has_own_servers"]
+__all__ = ["file_name_of", "find_graded_test", "find_test", "has_own_servers", "own_test_files"]
 
 _TEST = re.compile(r"^def (test_\w+)\(", re.MULTILINE)
 _EXAMPLE = f"{LABS}/test_2a_election.py::test_re_election"
@@ -63,8 +63,12 @@ def has_own_servers(file: Path) -> bool:
     return any(each.is_file() and b"own_cluster" in each.read_bytes() for each in (file, file.with_name("conftest.py")))
 
 
-def _own_files_with(test: str) -> list[Path]:
-    """The files here and in tests/ that test servers of one's own, and have a test of that name."""
+def own_test_files() -> list[Path]:
+    """The files here and in tests/ that test servers of one's own."""
     files = sorted((*Path().glob("test_*.py"), *Path("tests").rglob("test_*.py")))
-    texts = {file: file.read_text(encoding="utf-8", errors="replace") for file in files if file.is_file()}
-    return [file for file, text in texts.items() if test in _TEST.findall(text) and has_own_servers(file)]
+    return [file for file in files if file.is_file() and has_own_servers(file)]
+
+
+def _own_files_with(test: str) -> list[Path]:
+    texts = {file: file.read_text(encoding="utf-8", errors="replace") for file in own_test_files()}
+    return [file for file, text in texts.items() if test in _TEST.findall(text)]

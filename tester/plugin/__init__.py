@@ -10,7 +10,8 @@
 Run k (from 0) of a test has seed S + k, where S is --seed. Test ids carry the run's number, never the seed, so that
 editors and xdist collect the same ids each time.
 
-The hooks are in `session`, `fixtures`, `running` and `report`. `tester replay` also loads `replay`.
+The hooks are in `session`, `fixtures`, `running` and `report`. `tester replay` also loads `replay`, and
+`tester hunt` loads `hunt`.
 """
 
 import pytest

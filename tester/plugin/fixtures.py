@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
@@ -23,8 +23,8 @@ from tester.run import Run
 
 __all__ = ["MAKE_RUN", "run_of"]
 
-MAKE_RUN = pytest.StashKey[type[Run]]()
-"""In a config's stash: the class of its runs, if it is not `DebuggedRun`."""
+MAKE_RUN = pytest.StashKey[Callable[..., Run]]()
+"""In a config's stash: what makes its runs, if it is not `DebuggedRun`."""
 
 
 def run_of(item: pytest.Item) -> Run | None:

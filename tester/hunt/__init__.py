@@ -1,0 +1,8 @@
+"""`tester hunt`: spends CPU time on the runs that are most likely to fail.
+
+    command --pytest--> tester.plugin.hunt --> Hunt <--outcomes-- runs, in one process or several
+                                                 |                   ^
+                                                 +--- a strategy ----+ trials
+
+A strategy says which run comes next: `seeds` draws new ones, `placements` enumerates faults. `trials` makes one run.
+"""

@@ -1,0 +1,182 @@
+"""The plugin of `tester hunt`: in place of one run of each test, pytest makes the runs that a hunt chooses.
+
+Each run has fixtures of its own. Runs of the search are not reported. The one that fails is then made again as any run
+of pytest is, so it is shrunk, explained and kept in the usual way.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Generator
+from typing import Any
+
+import msgspec
+import pytest
+from _pytest.runner import runtestprotocol
+from rich.console import Console
+from rich.live import Live
+from rich.text import Text
+
+from labrpc.errors import UsageError
+from tester.attempts import interrupts
+from tester.hunt.command import Request
+from tester.hunt.search import Hunt
+from tester.hunt.seeds import Seeds
+from tester.hunt.trials import Outcome, Target, Trial
+from tester.parts import PARTS
+from tester.plugin.collected_test import PytestTest
+from tester.plugin.fixtures import MAKE_RUN, run_of
+from tester.plugin.options import SETTINGS
+from tester.plugin.prompt import without_prompts
+from tester.plugin.report import wants_colour
+from tester.run import Run
+from tester.text import listed
+from tester.waiting.line_pace import LinePace
+
+__all__ = ["HuntUnderPytest"]
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.getgroup("raftlab").addoption("--hunt", metavar="JSON", help="what tester hunt asks for")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.pluginmanager.register(HuntUnderPytest(config, msgspec.json.decode(config.option.hunt, type=Request)))
+
+
+class HuntUnderPytest:
+    """Runs a session as a hunt."""
+
+    def __init__(self, config: pytest.Config, request: Request) -> None:
+        self._config, self._request = config, request
+        self._items: dict[Target, pytest.Item] = {}
+        self._limit_s: float | None = None
+        """The CPU time that the current run of the search may take; None outside of such a run."""
+        self._outcome: Outcome | None = None
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtestloop(self, session: pytest.Session) -> bool | None:
+        if session.testsfailed:  # a file cannot be imported, and pytest's own loop says so
+            return None
+        self._items = {
+            Target(item.nodeid, next((name for name in PARTS if item.get_closest_marker(name)), "")): item
+            for item in session.items
+            if "lab_run" in getattr(item, "fixturenames", ()) and not item.get_closest_marker("xfail")
+        }
+        if not self._items:
+            raise pytest.UsageError("none of these tests builds a cluster; name a part, or tests that do")
+        targets, request, seed = list(self._items), self._request, self._config.stash[SETTINGS].seed
+        hunt = Hunt(list(targets), Seeds(targets, seed), request.seconds, request.skips_unwritten)
+        parts = sorted({each.part for each in targets} - {""})
+        of = f" of {_parts(parts)}" if parts else ""
+        _say(f"hunting in {_many(len(targets), 'test')}{of} for {request.seconds:g} CPU seconds, with --seed {seed}")
+        try:
+            self._search(hunt)
+        except KeyboardInterrupt:
+            pytest.exit(f"stopped after {_effort(hunt)}; nothing was found")
+        self._tell_what_is_left_out(hunt)
+        if hunt.finding is not None:
+            self._report(hunt, hunt.finding[0])
+            session.testsfailed = 1
+        elif not hunt.targets:
+            raise pytest.UsageError("no test is left to hunt in")
+        else:
+            _say(f"nothing found in {_effort(hunt)}")
+        return True
+
+    # -------------------------------------------------------------- the search
+
+    def _search(self, hunt: Hunt) -> None:
+        console, pace = Console(stderr=True, no_color=not wants_colour(self._config), highlight=False), LinePace()
+        with Live(
+            console=console, transient=True, auto_refresh=False, redirect_stdout=False, redirect_stderr=False
+        ) as live:
+
+            def show() -> None:
+                line = f"{_many(hunt.runs, 'run')}, {hunt.cpu_s:.0f} of {hunt.seconds:g} CPU seconds"
+                if console.is_terminal:
+                    live.update(Text(line), refresh=True)
+                elif pace.is_due():
+                    _say(line)
+
+            hunt.search(self._make, processes=self._request.processes, on_run=show)
+
+    def _make(self, trial: Trial, limit_s: float) -> Outcome:
+        self._limit_s, self._outcome = limit_s, None
+        try:
+            reports = self._run(trial)
+        finally:
+            self._limit_s = None
+        if broken := [each for each in reports if each.failed]:
+            raise pytest.UsageError(f"{trial.target.name} cannot be run:\n{broken[0].longreprtext}")
+        return self._outcome or Outcome(is_skipped=True)
+
+    def _run(self, trial: Trial) -> list[pytest.TestReport]:
+        item = self._items[trial.target]
+        self._config.stash[MAKE_RUN] = lambda _, options, plan: Run(trial.seed, options, plan=trial.plan)
+        properties = list(item.user_properties)
+        try:
+            with without_prompts(self._config):
+                return runtestprotocol(item, log=False)
+        finally:
+            item.user_properties[:], item._report_sections[:] = properties, []
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_pyfunc_call(self, pyfuncitem: pytest.Item) -> Generator[None, Any, Any]:
+        """Takes the outcome of a run of the search. For pytest the run passes."""
+        run = run_of(pyfuncitem)
+        if self._limit_s is None or run is None:
+            return (yield)
+        error: BaseException | None = None
+        try:
+            with interrupts.limits(cpu_s=self._limit_s):
+                yield
+                run.close()
+        except UsageError as mistake:
+            raise pytest.UsageError(str(mistake)) from None
+        except (Exception, pytest.fail.Exception) as raised:
+            error = raised
+        self._outcome = Outcome.of(run, error)
+        return True
+
+    # -------------------------------------------------------------- its end
+
+    def _tell_what_is_left_out(self, hunt: Hunt) -> None:
+        if hunt.unwritten:
+            _say(f"left out, since not implemented yet: {_parts(hunt.unwritten)}")
+        for trial, cpu_s in hunt.endless:
+            test, here = PytestTest(self._items[trial.target]), self._config.invocation_params.dir
+            run = Run(trial.seed, self._config.stash[SETTINGS].options)
+            command = shlex.join(["pytest", *test.arguments(run, here, None), "--timeout", f"{max(1, cpu_s):.0f}"])
+            _say(f"left out, since a run had not ended after {cpu_s:.0f} CPU seconds: {test.name}")
+            _say(f"    to see what it does: {command}")
+
+    def _report(self, hunt: Hunt, trial: Trial) -> None:
+        test = PytestTest(self._items[trial.target])
+        _say(f"found after {_effort(hunt)}: {test.name} fails under seed {trial.seed}")
+        failed = [each for each in self._run(trial) if each.failed]
+        if not failed:
+            assert hunt.finding is not None
+            _say(
+                f"{hunt.finding[1].verdict}\nit passed when it was repeated: the test or the code is not deterministic"
+            )
+            return
+        _say(f"\n{failed[0].longrepr}".rstrip())
+        if hunt.skips_unwritten and trial.target.part:
+            _say(f"\nIf you have not begun part {trial.target.part}, name the parts to hunt in: tester hunt PART…")
+
+
+def _say(text: str) -> None:
+    print(text, flush=True)
+
+
+def _many(count: int, noun: str) -> str:
+    return f"{count} {noun}{'' if count == 1 else 's'}"
+
+
+def _parts(names: list[str]) -> str:
+    return f"part{'' if len(names) == 1 else 's'} {listed(names)}"
+
+
+def _effort(hunt: Hunt) -> str:
+    return f"{_many(hunt.runs, 'run')} and {hunt.cpu_s:.1f} CPU seconds"
