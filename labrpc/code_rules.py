@@ -11,6 +11,7 @@ from labrpc.verdict import Rule
 __all__ = [
     "CALLS_RETURN",
     "ENDS_AFTER_KILL",
+    "FIGURE_2",
     "HANDLERS_RETURN",
     "IS_IMPLEMENTED",
     "NOT_PAUSED",
@@ -45,4 +46,11 @@ ENDS_AFTER_KILL = Rule("ends-after-kill", "All threads of a server return after 
 PROCESS_WORKS = Rule("process-works", "A host's process stays alive, answers, and keeps the limits of its sandbox.")
 RUN_BUDGET = Rule("run-budget", "All hosts together send no more bytes, and take no more wall time, than a run may.")
 """Facts: `resource`, "bytes" or "wall time". The host is the one that used most."""
+FIGURE_2 = Rule(
+    "figure-2",
+    "`current_term`, `commit_index` and `last_applied` never fall, and a vote stays until the term changes. "
+    "A breach is a warning: it fails no test.",
+    "Fig. 2",
+)
+"""Facts: `variable`, in snake_case; `old` and `new`, its values; `at_ns`, the time. See `labrpc.virtual.watch`."""
 RUN_LIMIT = Rule("run-limit", "A run ends within its limit of time on its own clock.")

@@ -22,6 +22,7 @@ class MessageTypes(Protocol):
     """The classes that one host sends and receives; see `labrpc.codec.Registry`."""
 
     decoder: Any
+    types: dict[str, type]
 
     def add(self, cls: type) -> None: ...
 

@@ -43,14 +43,14 @@ from labrpc.persister import MemoryPersister
 from labrpc.random_streams import Streams
 from labrpc.run_state import Node, Rpc
 from labrpc.shutdown import SHUTDOWN_NS, Shutdown
-from labrpc.verdict import Fact
+from labrpc.verdict import Fact, Verdict
 
 __all__ = ["Coordinator"]
 
 CONTROL_LIMIT_NS = 10_000_000_000
 """How long a call from the test may take before the test fails."""
 
-WARNINGS = frozenset({"rpc-under-lock", "wait-under-lock", "foreign-release"})
+WARNINGS = frozenset({"rpc-under-lock", "wait-under-lock", "foreign-release", "breach"})
 
 _NOT_ITS_FAULT = frozenset({"disk", "lab"})
 """Kinds of report that accuse the machine or the lab, not the code under test."""
@@ -99,6 +99,8 @@ class Coordinator(EventLoop):
         self.network = network or Network(streams)
         self.disturbance = disturbance or Disturbance(streams)
         self.warnings: list[str] = []
+        self.breaches: list[Verdict] = []
+        """The first breach of `code_rules.FIGURE_2` in each line of code. Their texts are among the warnings."""
         self._warned: set[tuple[str, str]] = set()
         self._output_limit = output_limit
         self._nodes: dict[str, Node[Any]] = {}
@@ -528,6 +530,8 @@ class Coordinator(EventLoop):
             if then is not None:
                 then(effect)
             return
+        if effect.kind == "breach" and node.detached:
+            return  # after kill() a server may clear its state
         self.journal.append(Reported(self.clock.now, node.name, effect.kind, effect.text, effect.site, effect.detail))
         place = f" at {effect.site}" if effect.site else ""
         text = f"{host_title(node.name)}: {effect.text}{place}"
@@ -535,7 +539,19 @@ class Coordinator(EventLoop):
             self._fail(_fault(effect, node.name, text))
         if (effect.kind, effect.site) not in self._warned:  # the same line of code warns on every server
             self._warned.add((effect.kind, effect.site))
-            self.warnings.append(f"{effect.text}{place}")
+            self.warnings.append(
+                self._breach(node.name, effect) if effect.kind == "breach" else f"{effect.text}{place}"
+            )
+
+    def _breach(self, host: str, report: frames.Report) -> str:
+        """Keeps the breach that the journal's last event tells of, and returns its warning."""
+        now = self.clock.now
+        text = f"{host_title(host)} at {now / 1e9:.3f} s: {report.text} at {report.site}, which Figure 2 does not allow"
+        facts: dict[str, Any] = {"variable": report.variable, "old": report.old, "new": report.new, "at_ns": now}
+        self.breaches.append(
+            code_rules.FIGURE_2.broken(text, host, events=[len(self.journal)], place=report.site, **facts)
+        )
+        return text
 
     # -------------------------------------------------------------- the end
 

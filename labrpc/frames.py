@@ -211,9 +211,9 @@ class Report(_Frame, omit_defaults=True):
 
     These kinds fail the test: `boot`, `died`, `deadlock`, `spin`, `misuse`, `output` and `missing`. On real time there
     are also `process` (a child process died or sent garbage), and `disk` and `lab`, which do not blame the code under
-    test. These kinds warn: `rpc-under-lock`, `wait-under-lock`, `foreign-release`. `threads` answers a `Dump`; its
-    `text` has one thread name per line, or says where the overdue call is blocked. `site` is file:line. `detail` is a
-    traceback or a list of threads. The other fields are facts for the verdict; see `labrpc.code_rules`.
+    test. These kinds warn: `rpc-under-lock`, `wait-under-lock`, `foreign-release`, `breach`. `threads` answers a
+    `Dump`; its `text` has one thread name per line, or says where the overdue call is blocked. `site` is file:line.
+    `detail` is a traceback or a list of threads. The other fields are facts for the verdict; see `labrpc.code_rules`.
     """
 
     at: int
@@ -225,6 +225,9 @@ class Report(_Frame, omit_defaults=True):
     error_type: str = ""
     is_import_error: bool = False
     in_constructor: bool = False
+    variable: str = ""
+    old: int | str | None = None
+    new: int | str | None = None
 
 
 Effect = Call | Answer | Save | Saved | Apply | Result | Output | Annotation | AnnotationEnd | Report

@@ -25,6 +25,7 @@ from labrpc.random_streams import Overrides, Streams
 from labrpc.real.clock import RealClock
 from labrpc.real.processes import RealProcessMachines
 from labrpc.real.thread_machines import RealMachines, ThreadMachines
+from labrpc.verdict import Verdict
 from labrpc.virtual.clock import VirtualClock
 from labrpc.virtual.in_process_machines import InProcessMachines
 from labrpc.virtual.processes import ProcessMachines
@@ -196,6 +197,15 @@ class Run:
     def warnings(self) -> list[str]:
         """The lab's warnings about the code under test."""
         return [text for cluster in self.clusters for text in cluster.coordinator.warnings]
+
+    @property
+    def breaches(self) -> list[Verdict]:
+        """The first breach of Figure 2's invariants in each line of the code under test, cluster by cluster."""
+        first: dict[str, Verdict] = {}
+        for cluster in self.clusters:
+            for breach in cluster.coordinator.breaches:
+                first.setdefault(breach.place, breach)
+        return list(first.values())
 
     def close(self) -> None:
         """Ends all its clusters. Their journals can still be read."""

@@ -1,6 +1,6 @@
 """What virtual and real hosts have in common in how they treat the code under test.
 
-bundle.py      compiles it once, with preemption points from instrument.py
+bundle.py      compiles it once, with preemption points from instrument.py and calls from watched_names.py
 coverage.py    adds probes to it, if a search wants to know which branches have run
 loader.py      executes it anew for each incarnation of a server
 stdlib/        gives it its own sys, os, io, …; allowed_modules.py says what else it may import

@@ -21,6 +21,7 @@ from labrpc.code.coverage import Coverage, add_probes
 from labrpc.code.disk_cache import cached
 from labrpc.code.instrument import instrument, order_sets
 from labrpc.code.project import Project, modules_in
+from labrpc.code.watched_names import watch_assignments
 from labrpc.errors import UsageError
 
 __all__ = ["CodeBundle", "ModuleCode", "library_code", "parent_packages"]
@@ -181,7 +182,7 @@ def _instrumented(source: bytes, path: Path, *, file: str, coverage: Coverage | 
     """The code of a server's module for virtual hosts. With `coverage` it has probes, which are added to that."""
 
     def make() -> bytes:
-        tree = instrument(ast.parse(source, str(path)))
+        tree = watch_assignments(instrument(ast.parse(source, str(path))))
         probes = None if coverage is None else add_probes(tree, len(coverage))
         return marshal.dumps((compile(tree, str(path), "exec", dont_inherit=True), probes))
 
@@ -201,7 +202,9 @@ def _placed(code: CodeType, path: str) -> CodeType:
 @functools.cache
 def _instrumenter() -> bytes:
     """The source of what changes the code under test."""
-    return b"".join(Path(__file__).with_name(name).read_bytes() for name in ("instrument.py", "coverage.py"))
+    return b"".join(
+        Path(__file__).with_name(name).read_bytes() for name in ("instrument.py", "watched_names.py", "coverage.py")
+    )
 
 
 @functools.cache

@@ -25,6 +25,7 @@ __all__ = [
     "describe_objects",
     "describe_threads",
     "examine_acquire",
+    "functions",
     "held_locks",
     "lock_name",
     "overdue_acquire",
@@ -177,6 +178,11 @@ def where(host: Kernel, thread: GreenThread | None) -> str:
         return ""
     stack = _server_frames(host, thread)
     return _site(host, stack[-1]) if stack else ""
+
+
+def functions(host: Kernel, thread: GreenThread) -> list[str]:
+    """The names of the functions under test on `thread`'s stack."""
+    return [frame.f_code.co_name for frame in _server_frames(host, thread)]
 
 
 def lock_name(host: Kernel, lock: Any) -> str:

@@ -65,6 +65,7 @@ class Host(HostBase, Scheduler):
         self.may_hold_locks_long = bundle.project is not None
         self.loader = VirtualLoader(self, bundle)
         self.persister = HostPersister(self)
+        self.services: tuple[object, ...] = ()
         self.lock_count = 0
         """How many numbered objects (locks, events, …) exist so far. The next one gets the next number."""
         self._effects: list[frames.Effect] = []
@@ -99,6 +100,8 @@ class Host(HostBase, Scheduler):
             wake = self.run(limit)
         finally:
             context.current = None
+        if self.loader.watch.suspicions:
+            self.loader.watch.settle(effects, now)
         return tuple.__new__(Step, (effects, self.now, wake))  # in half the time of Step(…)
 
     def collect(self) -> None:
@@ -122,7 +125,7 @@ class Host(HostBase, Scheduler):
             self._effects = []
             # The coordinator may keep this object until the run ends, so free what ran on it.
             self._controls = None
-            self._handlers = {}
+            self._handlers, self.services = {}, ()
             self._calls.clear()
             self.ends.clear()
 
@@ -163,6 +166,10 @@ class Host(HostBase, Scheduler):
             self._control(control)
         self._early.clear()
         self._early_controls.clear()
+
+    def serve(self, *services: object) -> None:
+        super().serve(*services)
+        self.services = services
 
     def _request(self, item: frames.Request) -> None:
         if self._handlers is None:
@@ -285,6 +292,12 @@ class Host(HostBase, Scheduler):
     def stop_for_debugger(self, frame: FrameType) -> bool:
         is_judges = self.settings.incarnation == 0  # it is asked for what a server has saved, and then thrown away
         return is_judges or super().stop_for_debugger(frame)
+
+    def is_constructing(self) -> bool:
+        return self._starting and self.current is not None and self.current.name == "main"
+
+    def is_message(self, value: object) -> bool:
+        return any(type(value) is each for each in self.registry.types.values())
 
     def instant(self) -> int:
         return self.clock()

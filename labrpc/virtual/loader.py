@@ -11,6 +11,7 @@ from labrpc.code.deterministic_builtins import OrderedFrozenSet, OrderedSet, set
 from labrpc.code.loader import Loader
 from labrpc.virtual import stdlib
 from labrpc.virtual.kernel import Kernel
+from labrpc.virtual.watch import Watch, WatchedHost
 
 __all__ = ["VirtualLoader"]
 
@@ -27,8 +28,9 @@ class VirtualLoader(Loader):
         private: further modules to execute privately with preemption points.
     """
 
-    def __init__(self, host: Kernel, bundle: CodeBundle, private: Sequence[str] = ()) -> None:
+    def __init__(self, host: WatchedHost, bundle: CodeBundle, private: Sequence[str] = ()) -> None:
         self._kernel = host
+        self.watch = Watch(host)
         super().__init__(
             host,
             bundle,
@@ -36,6 +38,7 @@ class VirtualLoader(Loader):
             library_builtins=_LIBRARY_BUILTINS,
             server_builtins={
                 **_SERVER_BUILTINS,
+                **self.watch.builtins(),
                 "hash": _hash_function(host),
                 "__step__": _step_function(host),
                 "__stepped__": _stepped_function(host),
@@ -50,6 +53,10 @@ class VirtualLoader(Loader):
     def set_step_functions(self, step: Callable[[], bool], stepped: Callable[[Any], Any]) -> None:
         """Replaces the functions that preemption points call. Must come before the first import."""
         self._server_builtins.update(__step__=step, __stepped__=stepped)
+
+    def clear(self) -> None:
+        super().clear()
+        self.watch.clear()
 
     def _overlay(self, full: str) -> ModuleType | None:
         return stdlib.overlay(full, self._kernel, self.modules)

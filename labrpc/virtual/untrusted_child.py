@@ -28,6 +28,7 @@ _SLACK_NS = 1_000_000_000
 _REPORTS = frozenset(
     {
         "boot",
+        "breach",
         "deadlock",
         "died",
         "foreign-release",
@@ -253,6 +254,10 @@ class Claims:
         effect.text = harmless(effect.text, _MOST_TEXT, keeps="\n")
         effect.site = harmless(effect.site, _MOST_NAME)
         effect.thread, effect.error_type = harmless(effect.thread, _MOST_NAME), harmless(effect.error_type, _MOST_NAME)
+        effect.variable = harmless(effect.variable, _MOST_NAME)
+        effect.old, effect.new = (
+            harmless(v, _MOST_NAME) if isinstance(v, str) else v for v in (effect.old, effect.new)
+        )
         effect.detail = harmless(effect.detail, _MOST_DETAIL, keeps="\t\n")
 
     def _print(self, size: int) -> None:

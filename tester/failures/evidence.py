@@ -124,13 +124,14 @@ class Evidence:
 
     @cached_property
     def clues(self) -> list[Clue]:
-        """What else the failed run tells about the cause."""
+        """What else the failed run tells about the cause. The first breach of Figure 2's invariants comes first."""
         if self.verdict is None or not self.run.clusters:
             return []
         cluster = self.run.clusters[-1]
+        breach = [Clue(each.text, self._as_kept(each.events)) for each in cluster.coordinator.breaches[:1]]
         if type(cluster).clues is not Cluster.clues:
-            return cluster.clues(self.reading, self.verdict.text)
-        return find_clues(self.reading, self.verdict, cluster.protocol)
+            return [*breach, *cluster.clues(self.reading, self.verdict.text)]
+        return [*breach, *find_clues(self.reading, self.verdict, cluster.protocol)]
 
     @cached_property
     def history(self) -> tuple[Model, LinearizationInfo] | None:
@@ -176,7 +177,8 @@ class Evidence:
         for line in _more(error):
             console.print(Text(line), soft_wrap=True)
         for warning in run.warnings:
-            console.print(Text(f"warning: {warning}", style="yellow"), soft_wrap=True)
+            if all(warning != clue.text for clue in self.clues):
+                console.print(Text(f"warning: {warning}", style="yellow"), soft_wrap=True)
         for clue in self.clues:
             console.print(Text(f"clue: {clue.text}", style="bold"), soft_wrap=True)
         for symptom in symptoms:
