@@ -31,7 +31,6 @@ def before_the_death(run: FailedRun) -> Iterator[Clue]:
             (applied[-1].order,),
         )
         return
-    yield from _older_commit(run, server)
     yield from _unusual_message(run, server)
     if run.verdict.place.startswith("raft/"):
         yield from _snapshot(run, server, thread)
@@ -41,22 +40,6 @@ def before_the_death(run: FailedRun) -> Iterator[Clue]:
             f"server {server} had restarted at {seconds(life.start)}: do all fields fit what it read back from its "
             "disk?",
             (life.order,),
-        )
-
-
-def _older_commit(run: RaftRun, server: str) -> Iterator[Clue]:
-    told = [
-        (each.message.arrival_orders[-1], each.message.arrivals[-1], each.commit)
-        for each in run.appends_to(server)
-        if each.message.arrivals and not each.is_snapshot
-    ]
-    order, at, commit = max(told, default=(0, 0, 0))
-    had = run.highest_applied(server, order)
-    if 0 < commit < had:
-        yield Clue(
-            f"the last leader_commit that reached server {server} is {commit}, at {seconds(at)}; it had applied index "
-            f"{had} by then: a commit index never goes back",
-            (order,),
         )
 
 

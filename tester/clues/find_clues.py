@@ -44,7 +44,6 @@ _FINDERS: dict[str, tuple[Finder, ...]] = {
         voting.between_two_votes,
         voting.answers_to_the_candidate,
         voting.stood_after_a_refusal,
-        following.fell_back_to_an_old_term,
         voting.led_without_standing,
         leading.own_log_overwritten,
         leading.two_terms_for_an_index,

@@ -1,4 +1,4 @@
-"""Clues about followers: terms that go back, and commands that come out of order or at another index."""
+"""Clues about followers: commands that come out of order or at another index."""
 
 from __future__ import annotations
 
@@ -7,40 +7,9 @@ from collections.abc import Iterator
 from tester.clues.clue import Clue, FailedRun, about
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.text import seconds, short_repr
-from tester.trace.raft_exchanges import Append, Vote, exchange_of, term_of
 from tester.trace.run_elements import Message
 
-__all__ = ["command_moved", "fell_back_to_an_old_term", "snapshot_out_of_order"]
-
-
-def fell_back_to_an_old_term(run: FailedRun) -> Iterator[Clue]:
-    """A server that answers with an older term than it had."""
-    highest: dict[str, int] = {}
-    requests = run.reading.messages
-    for message in requests.values():
-        server = message.source
-        term = term_of(message)
-        if term < 0 or server not in run.servers:
-            continue
-        request = requests.get(message.reply_to)
-        had = highest.get(server, 0)
-        if request is not None and request.arrival_orders and term < had:
-            before = run.term_before(server, request.arrival_orders[0])
-            if before is not None and term < before[0]:
-                was = f"server {server} was in term {before[0]} at {seconds(before[1])}, and"
-                then = f"went back to term {term} by {seconds(message.sent)}: a server's term never decreases (§5.1)"
-                if _is_refusal(exchange_of(request, message)) and term_of(request) == term:
-                    then = (
-                        f"answered a request of term {term} with term {term} at {seconds(message.sent)}: an answer has "
-                        "the server's own term, so that an old leader steps down"
-                    )
-                yield Clue(f"{was} {then}", (before[2], message.order))
-        if term > had:
-            highest[server] = term
-
-
-def _is_refusal(exchange: Vote | Append | None) -> bool:
-    return exchange is not None and not (exchange.granted if isinstance(exchange, Vote) else exchange.accepted)
+__all__ = ["command_moved", "snapshot_out_of_order"]
 
 
 @about(IN_ORDER)

@@ -70,7 +70,7 @@ def between_two_votes(run: FailedRun) -> Iterator[Clue]:
         given.append((candidacy.order, candidacy.sent, server))
     if len(given) < 2:
         return
-    (first, _, voted_for), *_, (last, at, candidate) = sorted(given)
+    (first, _, _), *_, (last, _, candidate) = sorted(given)
     life = run.life_at(server, last)
     newer = min(((at, other) for at, other in _terms_heard(run, server, last) if other > term), default=None)
     if life is not None and first < life.order:
@@ -79,31 +79,12 @@ def between_two_votes(run: FailedRun) -> Iterator[Clue]:
             "read it back?",
             (life.order,),
         )
-    elif candidate == server:
-        yield Clue(
-            f"server {server} started an election in term {term} at {seconds(at)}, in which it had voted for "
-            f"{voted_for}: a candidate enters a new term first (§5.2)",
-            (first, last),
-        )
-    elif newer is not None:
+    elif newer is not None and candidate != server:
         yield Clue(
             f"server {server} had heard of term {newer[1]} at {seconds(newer[0])}, before it voted for {candidate} "
             f"in term {term}: a request of an older term is refused (Fig. 2, RequestVote receiver 1)",
             (last,),
         )
-    else:
-        yield from _heartbeats_between(run, server, term, first, last)
-
-
-def _heartbeats_between(run: RaftRun, server: str, term: int, first: int, last: int) -> Iterator[Clue]:
-    for append in run.appends_to(server):
-        arrived = [order for order in append.message.arrival_orders if first < order < last]
-        if append.term == term and arrived:
-            yield Clue(
-                f"between its two votes, server {server} heard from {append.message.source}, the leader of term "
-                f"{term}, at {seconds(append.message.arrivals[0])}: a heartbeat does not give a vote back",
-                (arrived[0],),
-            )
 
 
 @about(MAJORITY, TRUE_ROLE)

@@ -9,6 +9,7 @@ import pytest
 from labrpc.code import bundle
 from labrpc.code.project import Project
 from labrpc.code_rules import FIGURE_2
+from labrpc.errors import CodeFault
 from labrpc.journal import Reported
 from tester import options as options_module
 from tester.failures.evidence import Evidence
@@ -96,6 +97,7 @@ def acted(tmp_path):
         cluster = ClassCluster(run, "watched:Server", 2)
         return run, [cluster.server(index).act() for index in range(2)][-1]
 
+    act.runs = runs
     yield act
     for run in runs:
         run.close()
@@ -188,6 +190,12 @@ def test_processes_report_the_same(acted, sandbox):
     threads, processes = acted(statements)[0], acted(statements, servers="processes", sandbox=sandbox)[0]
     assert len(threads.breaches) == 2
     assert (processes.breaches, processes.journal_hash) == (threads.breaches, threads.journal_hash)
+
+
+def test_a_breach_comes_before_the_failure_that_follows_it(acted):
+    with pytest.raises(CodeFault):
+        acted("self.voted_for = 0; self.voted_for = 1; assert False")
+    assert [each.place for each in acted.runs[0].breaches] == [place(1)]
 
 
 def test_a_breach_is_the_first_clue(acted):

@@ -32,7 +32,7 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     ),
     "leader-begins-with-what-is-committed": ("test_backup", 2, "then sent a new entry at index 102"),
     "says-yes-to-every-heartbeat": ("test_fail_agree", 1, "a heartbeat needs the same check as entries do"),
-    "term-falls-back-to-that-of-the-log": ("test_rejoin", 1, "was in term 4 at 2.583 s, and went back to term 1"),
+    "term-falls-back-to-that-of-the-log": ("test_rejoin", 1, "current_term fell from 4 to 1"),
     "entry-without-a-command-is-not-applied": (
         "test_any_command",
         1,
@@ -68,7 +68,6 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "installed-snapshot-not-saved": ("test_snapshot_init", 1, "is not there any more: is it saved"),
     "snapshot-not-handed-on": ("test_snapshot_basic", 1, "its service has not got it through apply_ch"),
     "snapshot-put-by-its-handler": ("test_snapshot_install", 1, "which the snapshot holds already"),
-    "commit-index-goes-back": ("test_snapshot_late", 1, "a commit index never goes back"),
     "applies-again-after-a-snapshot": ("test_snapshot_basic", 1, "what the thread had read before that is old"),
     "handed-over-counted-after-the-put": ("test_snapshot_basic", 1, "has last_applied moved by then"),
     "append-behind-the-snapshot-refused": (
