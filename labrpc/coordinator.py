@@ -101,6 +101,8 @@ class Coordinator(EventLoop):
         self.warnings: list[str] = []
         self.breaches: list[Verdict] = []
         """The first breach of `code_rules.FIGURE_2` in each line of code. Their texts are among the warnings."""
+        self.breaches_fail = False
+        """Whether a breach ends the run instead."""
         self._warned: set[tuple[str, str]] = set()
         self._output_limit = output_limit
         self._nodes: dict[str, Node[Any]] = {}
@@ -551,6 +553,8 @@ class Coordinator(EventLoop):
         self.breaches.append(
             code_rules.FIGURE_2.broken(text, host, events=[len(self.journal)], place=report.site, **facts)
         )
+        if self.breaches_fail:
+            self._fail(self.breaches[-1].error(CodeFault))
         return text
 
     # -------------------------------------------------------------- the end

@@ -76,6 +76,7 @@ class Options:
         disturbance: preemption, disk speed and network profile, if `schedule` is not to draw them from the seed.
         project: the code under test, if it is no solution of the lab; see `tester.own_cluster`.
         covers: whether to record which branches of the code under test run; see `coverage`. It changes no run.
+        breaches_fail: whether a breach of Figure 2's invariants ends the run as a failure, instead of being a warning.
     """
 
     clock: str = "virtual"
@@ -89,6 +90,7 @@ class Options:
     disturbance: Disturbance | None = None
     project: Project | None = None
     covers: bool = False
+    breaches_fail: bool = False
 
     def __post_init__(self) -> None:
         if self.clock not in CLOCKS:

@@ -154,6 +154,7 @@ class Run:
         clock: Clock = RealClock(self.real_machines()) if options.is_real else VirtualClock(machines)
         limit_ns = round(min(time_limit, self.plan.longest_s) * 1e9)
         coordinator = Coordinator(streams, clock, disturbance=disturbance, network=network, limit_ns=limit_ns)
+        coordinator.breaches_fail = options.breaches_fail
         if self.plan.carries_on:
             coordinator.tolerated = []
         return World(coordinator, machines)

@@ -20,6 +20,7 @@ from rich.markup import escape
 from rich.rule import Rule
 from rich.text import Text
 
+from labrpc.code_rules import FIGURE_2
 from labrpc.decision_ledger import Decision
 from labrpc.errors import CodeFault
 from labrpc.host_names import host_title
@@ -125,7 +126,7 @@ class Evidence:
     @cached_property
     def clues(self) -> list[Clue]:
         """What else the failed run tells about the cause. The first breach of Figure 2's invariants comes first."""
-        if self.verdict is None or not self.run.clusters:
+        if self.verdict is None or self.verdict.breaks(FIGURE_2) or not self.run.clusters:
             return []
         cluster = self.run.clusters[-1]
         breach = [Clue(each.text, self._as_kept(each.events)) for each in cluster.coordinator.breaches[:1]]

@@ -198,6 +198,13 @@ def test_a_breach_comes_before_the_failure_that_follows_it(acted):
     assert [each.place for each in acted.runs[0].breaches] == [place(1)]
 
 
+def test_a_breach_can_be_a_failure(acted):
+    with pytest.raises(CodeFault) as raised:
+        acted("self.current_term = 2", breaches_fail=True)
+    evidence = Evidence(acted.runs[0], raised.value, "test")
+    assert (evidence.verdict.kind, evidence.clues, evidence.run.warnings) == ((FIGURE_2.name, place(1)), [], [])
+
+
 def test_a_breach_is_the_first_clue(acted):
     run, _ = acted("self.current_term = 2")
     evidence, [breach] = Evidence(run, AssertionError("it failed"), "test"), run.breaches
