@@ -112,11 +112,11 @@ class Disturbance:
         self.is_stormy = True
         self.longest_async_save_ns = self.longest_sync_save_ns = 0
         self.climate = Climate(is_steady=True, spread_ns=self._pick("storm/spread", (0, 0, 2 * MS, 10 * MS)))
-        stalls = self._pick("storm/stalls", ("", "", "", "drawn", "locks", "locks"))
-        if stalls == "locks":
-            self.stall(stalls)
-        elif not stalls:
+        stalls = self._pick("storm/stalls", ("", "", "", "", "drawn", "locks", "locks", "steps"))
+        if not stalls:
             self.mean_gap_steps = self.stretch_steps = 0
+        elif stalls != "drawn":
+            self.stall(stalls)
 
     def mean_gap_of(self, host: str) -> int:
         """The mean number of preemption points between stalls of `host`'s threads; 0 means no stalls."""

@@ -35,11 +35,13 @@ class Convergence(Check):
         """Why it has not converged since `since` ns, `waited` seconds ago; None if it has, or if that is not known."""
         prefix, names = self._group.prefix, [str(number) for number in range(self.size)]
         is_running = all(self._group.coordinator.is_up(prefix + name) for name in names)
-        if self.size == 1 or not is_running or (self.trace.has_own_messages and not self._answered):
+        if self.size == 1 or not is_running:
             return None
         term = max(self.servers[name].heard for name in names)
         appends = [each for each in self._answered.values() if each.term == term and each.message.sent >= since]
         group = self._group.name or None
+        if self.trace.has_own_messages and len(appends) < self.size - 1:
+            return None  # its heartbeats may be among those messages
         if not appends:
             text = f"{(group and f'group {group}') or 'the cluster'} has no leader after {waited:g} s without any fault"
             return LEADER_IN_TIME.broken(text, *(prefix + name for name in names), group=group)

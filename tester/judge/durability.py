@@ -147,6 +147,10 @@ class DurabilityProbe:
         saved = replies[0].fields.get("term") if isinstance(replies[0], Record) else None
         return Recovery(saved if type(saved) is int else None, _rejects(replies[-1], newest_term + 1), applied)
 
+    def is_saving(self, server: str) -> bool:
+        """Whether `server` has a save that is not durable yet."""
+        return bool(self._throwaway.disk(int(server)).pending)
+
     def has_saved_any(self) -> bool:
         """Whether any server has ever saved Raft state, even if the save is not durable yet."""
         disks = [self._throwaway.disk(server) for server in range(self._servers)]

@@ -46,14 +46,15 @@ class RaftJudge:
         self.applied = AppliedLogs(raft, opaque_snapshots=opaque_snapshots)
         # If one event breaks several rules, the first check gives the verdict.
         of_votes = TermsSaved(raft), self.elections, VotesSaved(raft), UpToDate(raft)
-        of_logs = LogMatching(raft), self.following, EntriesSaved(raft), Commitment(raft)
+        self._entries_saved = EntriesSaved(raft)
+        of_logs = LogMatching(raft), self.following, self._entries_saved, Commitment(raft)
         self._checks = [*of_votes, *of_logs, *(() if group else (self.timers, Answers(raft))), self.applied]
         self.convergence = Convergence(raft, self.applied)
         self.trace.listen(self._checks)
 
     def begin_storm(self, draws: Stream) -> None:
         """From now on judges no timers, and probes the durable states that `draws` chooses."""
-        self.timers.judges = False
+        self.timers.judges, self._entries_saved.is_thorough = False, True
         self.trace.listen([*self._checks, self.convergence, Recoverable(self._raft, self.applied, draws)])
 
     def close(self) -> None:

@@ -15,6 +15,7 @@ from labrpc.verdict import Rule
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.raft_check import Check, RaftGroup
 from tester.judge.throwaway_server import Recovery
+from tester.trace.payload_decoding import ApplyMsg
 from tester.trace.raft_exchanges import Append, Vote
 from tester.trace.run_elements import Message
 
@@ -82,6 +83,27 @@ class Recoverable(Check):
                     "each save must hold all persistent state, and a snapshot with the log that follows it)"
                 )
                 self.fail(RECOVERABLE, text, server, index=index, lost=lost)
+
+    def on_apply(self, server: str, message: ApplyMsg) -> None:
+        """A leader that applies an entry while it still saves must not have counted its own copy too early."""
+        (term, _), index = self.servers[server].led, message.index or 0
+        if (
+            term != self.servers[server].heard
+            or index <= self.logs.compacted[server]
+            or not self.probe.is_saving(server)
+        ):
+            return
+        leadership = self.logs.terms.get(term)
+        if leadership is None or sum(last >= index for last in leadership.match_index.values()) > self.size // 2:
+            return
+        if (entry_term := leadership.term_at(index)) and not self.holds(server, index, entry_term):
+            holders = sum(self.holds(str(other), index, entry_term) for other in range(self.size))
+            if holders <= self.size // 2:
+                text = (
+                    f"server {server} applied index {index} while only {holders} of {self.size} disks had it; its own "
+                    "save was still under way (§5.3: an entry is committed once a majority has stored it)"
+                )
+                self.fail(RECOVERABLE, text, server, index=index, lost="entries")
 
     def _promises(self, server: str, term: int) -> None:
         self._terms[server] = max(term, self._terms.get(server, 0))

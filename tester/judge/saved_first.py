@@ -106,6 +106,9 @@ class EntriesSaved(Check):
     def __init__(self, group: RaftGroup) -> None:
         super().__init__(group)
         self._acknowledgements: Counter[str] = Counter()
+        self.is_thorough = False
+        """Whether it also probes the first acknowledgement of each term, which is the one that may replace entries."""
+        self._terms: dict[str, int] = {}
 
     def on_append_reply(self, append: Append, reply: Message) -> None:
         server = reply.source
@@ -115,6 +118,8 @@ class EntriesSaved(Check):
             return
         self._acknowledgements[server] += 1
         is_probed = self._acknowledgements[server].bit_count() == 1
+        is_probed |= self.is_thorough and self._terms.get(server) != append.term
+        self._terms[server] = append.term
         if is_probed and self.probe.forgets_entries(int(server), append.message.body, self.logs.compacted[server]):
             text = (
                 f"server {server} answered before it had saved all: it acknowledged entries up to index {append.last} "

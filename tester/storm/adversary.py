@@ -16,22 +16,20 @@ from tester.run import Run
 from tester.storm import calm
 from tester.storm.draws import Draws
 from tester.storm.faults import FAULTS, Blow, Lasting
-from tester.storm.moments import MOMENTS, Moment, Moments
+from tester.storm.mix import ACTS, Act, Job, Mix
+from tester.storm.moments import Moment, Moments
 from tester.text import listed, span
 
 __all__ = ["CLIENTS_BEAR", "TURNS", "Storm"]
 
 __tracebackhide__ = True
 
-Job = Callable[[Draws, Any], object]
 
 CLIENTS_BEAR = frozenset({"disconnect", "cut", "lag", "lose", "pause", "stall"})
 """The faults of clients, unless a test says otherwise. A request that arrives twice would be done twice."""
 
 TURNS = "event/storm/turn"
 """If a plan overrides decision n of this stream, its value draws the steps from n on anew."""
-
-_OUTAGES = ("disconnect", "crash", "pause")
 
 
 class Storm:
@@ -47,7 +45,7 @@ class Storm:
         self.random = Draws(Streams(run.seed).sub(f"storm-{len(run.clusters)}").stream("test"))
         self._jobs: dict[tuple[Job, int], Task] = {}
         """(job, the place of an actor in its list) -> the task that it has done last."""
-        self._cluster: Cluster | None = None
+        self._is_over = False
         self._end = 0.0
 
     def rage(
@@ -79,7 +77,6 @@ class Storm:
         self._cluster, self._work, self._bears, self._pace = cluster, work, bears, pace
         self._streams = cluster.coordinator.streams
         self._lasting, self._moments = Lasting(cluster), Moments(cluster.journal)
-        self._is_over = False
         for judge in cluster.rafts:
             judge.begin_storm(self._streams.sub("storm").stream(f"probes {judge.group}"))
         cluster.coordinator.calls_wait_until_ns = 1 << 62
@@ -105,7 +102,7 @@ class Storm:
             then: gives the cluster new work, once its Rafts have converged without any.
             handlers_return: False for servers whose handlers may wait for good.
         """
-        if self._cluster is None:
+        if not self._is_over:
             raise UsageError("call rage before settle")
         cluster = self._cluster
         messages = cluster.coordinator.messages
@@ -119,115 +116,86 @@ class Storm:
 
     def _take_steps(self, cluster: Cluster, until: Callable[[], object]) -> None:
         course = self._streams.sub("storm")
-        self._draw_mix(Draws(course.stream("mix")))
-        cluster.sleep(self._first_gap)
-        for step in range(self._steps):
+        mix = self._draw_mix(course)
+        cluster.sleep(mix.first_gap)
+        for step in range(mix.steps):
             if turn := self._streams.forced(TURNS, step):
                 course = course.sub(f"{step} {turn}")
-                if turn % 2:
-                    self._draw_mix(Draws(course.stream("mix")), keeps_length=True)
-            random = Draws(course.stream(f"step {step}"))
-            gap = random.seconds(0.0005, self._longest_gap)
-            self._arm(cluster, step, random, course)
-            cluster.sleep(gap)
+                mix = self._draw_mix(course) if turn % 2 else mix
+            for number, act in enumerate(mix.step(step, Draws(course.stream(f"step {step}"))), step * ACTS):
+                self._arm(act, number, course.sub(f"act {number}"))
+                cluster.sleep(act.gap)
             if until():
                 return
-        cluster.sleep(self._last_gap)
 
-    def _draw_mix(self, random: Draws, *, keeps_length: bool = False) -> None:
-        """Switches kinds of faults and work on and off: one with all kinds at once hides what one with few shows."""
-        assert self._cluster is not None
+    def _draw_mix(self, course: Streams) -> Mix:
         hosts = [*self._cluster.coordinator.hosts, "c0"]
         borne = [name for name in FAULTS if any(name in self._bears(host) for host in hosts)]
-        some = random.choice(2, 3, 5, len(FAULTS))
-        self._faults = {name: random.choice(1, 1, 3) for name in random.shuffled(borne)[:some]}
-        self._job_weights = {job: random.choice(0, 1, 3, 3) for job in self._work}
-        self._work_in_ten = random.choice(2, 4, 4, 6) if any(self._job_weights.values()) else 0
-        self._aimed_in_ten = random.choice(0, 3, 3, 6)
-        self._longest_gap = random.choice(0.06, 0.25, 0.25, 0.5) * self._pace
-        self._longest = random.choice(0.25, 1, 1, 2) * self._pace
-        self._most_at_once = random.choice(1, 2, 4, 100)
-        if not keeps_length:
-            self._steps = random.choice(15, 30, 60)
-            self._first_gap, self._last_gap = random.choice(0, 0.7, 0.7, 0.7), random.seconds(0.01, 1) * self._pace
-            self._outage = random.below(self._steps) if random.one_in(8) else -1
+        return Mix(Draws(course.stream("mix")), borne, list(self._work), self._pace)
 
-    def _arm(self, cluster: Cluster, step: int, random: Draws, course: Streams) -> None:
-        is_work = random.below(10) < self._work_in_ten or not self._faults
-        if is_work and not any(self._job_weights.values()):
-            return
-        take = partial(self._work_step, random.weighted(self._job_weights), course) if is_work else self._fault_step
-        delay = random.choice(0, random.seconds(0.0001, 0.03))
+    def _arm(self, act: Act, number: int, streams: Streams) -> None:
+        take = partial(self._fault if isinstance(act.what, str) else self._job, act, number, streams)
 
         def strike(moment: Moment) -> None:
-            when = f"{span(delay) if delay else 'right'} after {moment}, "
-            cluster.coordinator.spawn_after(round(delay * 1e9), lambda: take(cluster, step, random, moment, when))
+            when = f"{span(act.delay) if act.delay else 'right'} after {moment}, "
+            self._cluster.coordinator.spawn_after(round(act.delay * 1e9), partial(take, moment, when))
 
-        if random.below(10) < self._aimed_in_ten:
-            self._moments.wait(random.weighted(MOMENTS), random.choice(0, 0, 1, 2, random.below(16)), strike)
-        else:
-            take(cluster, step, random, None, "")
+        if act.moment:
+            self._moments.wait(act.moment, act.skipped, strike)
+        elif act.what is not None:
+            take(None, "")
 
-    def _happens(self, kind: str, step: int, sentence: str) -> bool:
-        return not self._is_over and self._streams.event(f"event/storm/{kind}", step, sentence)
+    def _happens(self, kind: str, number: int, sentence: str) -> bool:
+        return not self._is_over and self._streams.event(f"event/storm/{kind}", number, sentence)
 
-    def _work_step(
-        self, job: Job, course: Streams, cluster: Cluster, step: int, random: Draws, _: Moment | None, when: str
-    ) -> None:
+    def _job(self, act: Act, number: int, streams: Streams, _: Moment | None, when: str) -> None:
+        job, random = act.what, Draws(streams.stream("actors"))
+        assert callable(job)
         actors = self._work[job]
-        chosen = sorted(random.shuffled(range(len(actors)))[: random.choice(1, 2, None, None)])
+        chosen = sorted(random.shuffled(range(len(actors)))[: random.choice(1, 2, None, None, None)])
         idle = [place for place in chosen if (job, place) not in self._jobs or self._jobs[job, place].done]
         names = dict.fromkeys(host_title(actors[place].name) for place in idle if hasattr(actors[place], "name"))
         sentence = f"{when}the test runs {job.__name__}{f' for {listed(names)}' if names else ''}"
-        if idle and self._happens("work", step, sentence):
+        if idle and self._happens("work", number, sentence):
+            are_alike = random.one_in(2)  # actors that do the same make equal lengths and equal numbers
             for place in idle:
-                own = Draws(course.stream(f"step {step} actor {place}"))
-                self._jobs[job, place] = cluster.spawn(job, own, actors[place])
+                own = Draws(streams.stream("job" if are_alike else f"job {place}"))
+                self._jobs[job, place] = self._cluster.spawn(job, own, actors[place])
 
-    def _fault_step(self, cluster: Cluster, step: int, random: Draws, moment: Moment | None, when: str) -> None:
-        name, seconds = random.weighted(self._faults), random.seconds(self._longest / 256, self._longest)
-        if random.one_in(2):  # most faults show only if they outlast a timeout
-            seconds = random.seconds(self._longest / 4, self._longest)
-        is_outage = step == self._outage
-        if is_outage:
-            name, seconds = random.choice(*_OUTAGES), random.seconds(3, 60)
-        hosts, others = self._victims(cluster, random, name, moment, is_outage)
-        if not hosts or (len(self._lasting) >= self._most_at_once and not is_outage):
-            return
-        sentence, begin = FAULTS[name](Blow(cluster, self._lasting, random, hosts, others, seconds))
-        if self._happens(name, step, when + sentence):
+    def _fault(self, act: Act, number: int, streams: Streams, moment: Moment | None, when: str) -> None:
+        name, random = str(act.what), Draws(streams.stream("fault"))
+        hosts, others = self._victims(act, random, moment)
+        sentence, begin = FAULTS[name](Blow(self._cluster, self._lasting, random, hosts, others, act.seconds))
+        if hosts and self._happens(name, number, when + sentence):
             begin()
-            if is_outage:
-                self._end = cluster.now + seconds
+            if act.is_outage:
+                self._end = self._cluster.now + act.seconds
 
-    def _victims(
-        self, cluster: Cluster, random: Draws, fault: str, moment: Moment | None, is_outage: bool
-    ) -> tuple[list[str], list[str]]:
+    def _victims(self, act: Act, random: Draws, moment: Moment | None) -> tuple[list[str], list[str]]:
         """(the hosts that a fault strikes, the other servers that they talk to).
 
         They are drawn by their roles, so that a step means the same when a shrunk run has another leader.
         """
-        is_up = cluster.coordinator.is_up
-        able = [host for host in cluster.coordinator.hosts if fault in self._bears(host)]
-        clients = random.shuffled([host for host in able if is_clerk(host) and is_up(host)])[:1]
-        groups = random.shuffled(sorted({group_of(host) for host in able if not is_clerk(host)}))[:1]
-        aim, is_aimed = (
-            random.choice("leader", "leader", "other", "other", "two", "others", "all", "client"),
-            random.below(4),
-        )
-        servers = cluster.group(groups[0]) if groups else []
-        leader = self._moments.busiest(groups[0]) if groups else ""
+        cluster, is_up = self._cluster, self._cluster.coordinator.is_up
+        able = [host for host in cluster.coordinator.hosts if act.what in self._bears(host)]
+        client = random.shuffled([host for host in able if is_clerk(host) and is_up(host)])[:1]
+        groups = {group_of(host) for host in able if not is_clerk(host)}
+        if len(groups) > 1 and not random.one_in(4):
+            groups.discard("")  # the servers beside the groups
+        group = next(iter(random.shuffled(sorted(groups))), None)
+        servers = [] if group is None else cluster.group(group)
+        leader = "" if group is None else self._moments.busiest(group)
         rest = random.shuffled([server for server in servers if server != leader])
         hosts = {
-            "leader": [leader or "".join(rest[:1])],
-            "other": rest[:1],
+            "leader": [leader] if leader else rest[:1],
+            "other": rest[:1] or [leader],
             "two": [leader, *rest[:1]],
             "others": rest,
             "all": servers,
-            "client": clients or rest[:1],
-        }["all" if is_outage and is_aimed % 2 else aim if servers else "client"]
-        if moment is not None and is_aimed and not is_outage:
-            hosts = [moment.peer if is_aimed == 1 and moment.peer else moment.host]
+            "client": client or rest[:1],
+        }[act.aim if servers else "client"]
+        if moment is not None and (whom := random.below(6)):
+            hosts = [moment.peer if whom == 1 and moment.peer else moment.host]
         hosts = sorted(host for host in hosts if host in able and is_up(host))
         peers = cluster.names if not hosts or is_clerk(hosts[0]) else cluster.peers_of(hosts[0])
         return hosts, [server for server in peers if server not in hosts]

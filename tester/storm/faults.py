@@ -69,6 +69,11 @@ class Blow:
     others: Sequence[str]
     seconds: float
 
+    @property
+    def is_long(self) -> bool:
+        """Whether it lasts so long that it must be mild, or nothing would happen in the storm."""
+        return self.seconds > 5
+
     def on_each(self, name: str, begin: Callable[[str], object], end: Callable[[str], object]) -> Action:
         """What makes a fault last on each of the hosts."""
         return self.for_each(
@@ -115,7 +120,7 @@ def _cut(blow: Blow) -> Fault:
 
 
 def _lag(blow: Blow) -> Fault:
-    network, late = blow.cluster.network, blow.random.seconds(0.001, 2)
+    network, late = blow.cluster.network, blow.random.seconds(0.002, 0.1 if blow.is_long else 2)
     to = blow.random.choice(None, next(iter(blow.random.shuffled(blow.others)), None))
     action = blow.on_each(
         f"lag {to}", partial(network.lag, seconds=late, to=to), partial(network.lag, seconds=0, to=to)
@@ -164,7 +169,7 @@ def _crash(blow: Blow) -> Fault:
 
 
 def _slow_disk(blow: Blow) -> Fault:
-    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.001, 0.25)
+    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.004, 0.06 if blow.is_long else 0.5)
     begin, end = partial(disturb, kind="slow disk", seconds=each), partial(disturb, kind="slow disk", seconds=0)
     return blow.told(f"each save of {{}} takes {span(each)}"), blow.on_each("slow disk", begin, end)
 
@@ -181,7 +186,7 @@ def _stall(blow: Blow) -> Fault:
 
 def _hurry(blow: Blow) -> Fault:
     """Timers fire early, and on several hosts together."""
-    seconds = blow.random.seconds(0.1, 1.6)
+    seconds = blow.random.seconds(0.2, 1.6)
     sentence = f"time jumps {span(seconds)} ahead on {listed(map(host_title, blow.hosts))}"
     return sentence, blow.for_each(partial(blow.cluster.coordinator.disturb, kind="hurry", seconds=seconds))
 

@@ -13,10 +13,11 @@ from tester.mapreduce_cluster import MapReduceCluster
 from tester.raft_cluster import RaftCluster, RaftServer
 from tester.run import Run
 from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster, RSMServer, WithClerks
-from tester.storm.adversary import CLIENTS_BEAR, Job, Storm
+from tester.storm.adversary import CLIENTS_BEAR, Storm
 from tester.storm.calm import demand_rest
 from tester.storm.draws import Draws
 from tester.storm.faults import FAULTS
+from tester.storm.mix import Job
 
 __all__ = ["WITH_TRUE_CLOCKS", "KeyWork", "job_storm", "kv_storm", "raft_storm", "rsm_storm", "service_storm"]
 
@@ -45,17 +46,18 @@ def raft_storm(
             cluster.sleep(random.seconds(0.0001, 0.03))
 
     def start_commands(random: Draws, server: RaftServer) -> None:
-        for _ in range(random.spread(1, 8)):
-            if not (server.start_surely(random.below(1_000_000)) or (0, 0, False))[2]:
+        pause = random.choice(0, 0, random.seconds(0.001, 0.1))
+        for _ in range(random.spread(1, 12)):
+            if not (server.start_surely(random.below(100_000) * 10 + server.index) or (0, 0, False))[2]:
                 return
-            cluster.sleep(random.choice(0, 0, random.seconds(0.0001, 0.03)))
+            cluster.sleep(pause)
 
     def keep_the_service_busy(random: Draws, server: RaftServer) -> None:
         if random.one_in(2):
             server.ask("be_busy", random.seconds(0.01, 0.6))
 
     servers = [cluster.server(index) for index in range(size)]
-    work: dict[Job, Sequence[Any]] = {start_commands: servers * 2} if commands else {get_state: servers}
+    work: dict[Job, Sequence[Any]] = {start_commands: servers} if commands else {get_state: servers}
     if commands and storm.random.one_in(3):
         work[keep_the_service_busy] = servers
     storm.rage(cluster, work, faults=FAULTS.keys() - (() if crashes else {"crash", "slow disk"}))
@@ -71,7 +73,7 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
     results: list[int] = []
 
     def increment(random: Draws, server: RSMServer) -> None:
-        for _ in range(random.spread(1, 6)):
+        for _ in range(random.spread(1, 3)):
             highest = max(results, default=0)
             cluster.unsure += 1
             err, value = server.submit_surely("inc") or ("", 0)
@@ -106,20 +108,20 @@ class KeyWork:
         self.work: dict[Job, Sequence[Any]] = {self.get_and_put: busy, self.ask_in_vain: [cluster.clerk()]}
 
     def get_and_put(self, random: Draws, clerk: Clerk) -> None:
-        for _ in range(random.spread(1, 8)):
+        for _ in range(random.spread(1, 4)):
             key = random.choice(*self._keys)
             if random.one_in(3) or (clerk.name, key) not in self._versions:
                 self._versions[clerk.name, key] = clerk.get(key)[1]
             if not random.one_in(4):
                 self._puts += 1
                 version = self._versions.pop((clerk.name, key))
-                if clerk.put(key, f"{clerk.name}-{self._puts}", version) == "OK":
+                if clerk.put(key, "" if random.one_in(8) else f"{clerk.name}-{self._puts}", version) == "OK":
                     self._versions[clerk.name, key] = version + 1
             self._cluster.sleep(random.choice(0, random.seconds(0.0001, 0.1)))
 
     def ask_in_vain(self, random: Draws, clerk: Clerk) -> None:
         """Requests that change nothing: gets of a missing key, and puts at a version that no key reaches."""
-        for _ in range(random.spread(1, 16)):
+        for _ in range(random.spread(1, 8)):
             if random.one_in(2):
                 clerk.get("missing")
             else:

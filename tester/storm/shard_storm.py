@@ -102,6 +102,6 @@ def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: in
             cluster.controller.recover()
         changes.check("after the storm")
 
-    storm.rage(cluster, {**keys.work, changes.change_configuration: range(controllers)}, faults=bears)
+    storm.rage(cluster, {changes.change_configuration: range(controllers), **keys.work}, faults=bears)
     storm.settle(finish_changes)
     keys.check()

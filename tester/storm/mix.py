@@ -1,0 +1,110 @@
+"""Draws what a storm consists of. It does not look at the cluster.
+
+    mix:   which faults and jobs are on, and how strong; lasting faults from the first step on
+    step:  [work]  a fault that takes a server away  [work]  [a lesser fault]  [something at the next moment]  a gap
+
+A storm with all kinds of faults at once hides mistakes that one with few shows (Groce et al., Swarm Testing, 2012).
+Most mistakes need several changes of the leader, each with requests under way. So work comes right before and after a
+fault, and most faults and gaps outlast an election timeout.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from tester.storm.draws import Draws
+from tester.storm.moments import MOMENTS
+
+__all__ = ["ACTS", "Act", "Job", "Mix"]
+
+Job = Callable[[Draws, Any], object]
+
+ACTS = 16
+"""No step has more acts."""
+
+_TAKE_AWAY = ("disconnect", "partition", "pause", "crash", "hurry", "cut")
+_LASTING = ("slow disk", "lag", "echo", "lose")
+_OUTAGES = ("disconnect", "crash", "pause")
+_AIMS = {"leader": 3, "other": 3, "two": 1, "others": 1, "all": 1, "client": 2}
+_MAIN_AIMS = {"leader": 9, "other": 4, "two": 2, "others": 1, "all": 1}
+
+
+@dataclass
+class Act:
+    """One decision of a storm, and the `gap` until the next. Times are in seconds.
+
+    Attributes:
+        what: a fault's name, or a job; None: only the gap.
+        aim, seconds: whom a fault strikes, and for how long.
+        moment, skipped, delay: if it waits, for which kind of moment, how many of them pass, and how much later it is.
+        is_outage: whether the storm lasts until this fault ends.
+    """
+
+    what: str | Job | None
+    gap: float = 0.0
+    aim: str = "all"
+    seconds: float = 0.0
+    moment: str = ""
+    skipped: int = 0
+    delay: float = 0.0
+    is_outage: bool = False
+
+
+class Mix:
+    """The character of one storm, made of the `faults` that its cluster bears and its `jobs`; see `Storm.rage`."""
+
+    def __init__(self, random: Draws, faults: Sequence[str], jobs: Sequence[Job], pace: float) -> None:
+        self._pace = pace
+        main = random.shuffled([name for name in faults if name in _TAKE_AWAY] or faults)
+        self._main = main[: random.choice(1, 2, 2, 6)]
+        self._lesser = random.shuffled(faults)[: random.choice(1, 2, 4, None)]
+        self._lasting = [name for name in _LASTING if random.one_in(2 if name == "slow disk" else 6) and name in faults]
+        self._jobs = {job: random.choice(0, 1, 3, 3) for job in jobs}
+        if jobs and not random.one_in(8):
+            self._jobs[jobs[0]] = 3
+        self._work_in_ten = random.choice(4, 7, 10) if any(self._jobs.values()) else 0
+        self._lesser_in_ten, self._aimed_in_ten = random.choice(0, 3, 7), random.choice(0, 4, 8)
+        self._hurries = "hurry" in faults and random.one_in(2)
+        """Whether an early timer follows each fault. Then an election costs little idle time, and many fit into a run."""
+        self._outages = [name for name in _OUTAGES if name in faults]
+        self.steps = random.choice(6, 10, 16) * (2 if self._hurries else 1)
+        self._outage = random.below(self.steps) if random.one_in(8) else -1
+        self.first_gap = random.choice(0, 0.6, 0.6, 0.6)
+
+    def step(self, number: int, random: Draws) -> Iterator[Act]:
+        """The acts of a step."""
+        pace = self._pace / 4 if self._hurries else self._pace
+        for name in self._lasting if number == 0 else ():
+            yield Act(name, aim=random.choice("all", "all", "other", "two"), seconds=30 * self._pace)
+        yield self._work(random, gap=random.choice(0, random.seconds(0.0002, 0.03)))
+        if number == self._outage and self._outages:
+            aim, seconds = random.choice("all", "all", "others", "leader"), random.seconds(4, 60)
+            yield Act(random.choice(*self._outages), aim=aim, seconds=seconds, is_outage=True)
+            yield from (Act(job) for job in list(self._jobs)[:4])
+        elif self._main:
+            name = random.choice(*self._main)
+            aim = random.choice("other", "other", "others") if name == "hurry" else random.weighted(_MAIN_AIMS)
+            seconds = random.choice(*[random.seconds(0.4, 1.6)] * 3, random.seconds(0.001, 0.4)) * pace
+            yield Act(name, random.seconds(0.0002, 0.03), aim, seconds)
+            yield self._work(random, gap=random.seconds(0.0002, 0.03))
+            yield self._fault(random, pace) if random.below(10) < self._lesser_in_ten else Act(None)
+            yield self._aimed(self._fault(random, pace), random) if random.below(10) < self._aimed_in_ten else Act(None)
+            yield self._aimed(self._work(random), random, "turn" if random.one_in(2) else "")
+            yield Act("hurry" if self._hurries and not random.one_in(4) else None, aim="other")
+        yield Act(None, random.choice(*[random.seconds(0.3, 1.2)] * 2, random.seconds(0.005, 0.3)) * pace)
+
+    def _work(self, random: Draws, gap: float = 0.0) -> Act:
+        return Act(random.weighted(self._jobs) if random.below(10) < self._work_in_ten else None, gap)
+
+    def _fault(self, random: Draws, pace: float) -> Act:
+        seconds = random.choice(random.seconds(0.001, 0.3), random.seconds(0.3, 2)) * pace
+        return Act(random.choice(*self._lesser), aim=random.weighted(_AIMS), seconds=seconds)
+
+    def _aimed(self, act: Act, random: Draws, moment: str = "") -> Act:
+        if act.what is not None:
+            act.moment = moment or random.weighted(MOMENTS)
+            act.skipped = random.choice(0, 0, 1, 1, 2, random.below(12))
+            act.delay = random.choice(0, random.seconds(0.0001, 0.03))
+        return act
