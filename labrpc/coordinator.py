@@ -97,6 +97,10 @@ class Coordinator(EventLoop):
         self.streams = streams
         self.journal = Journal()
         self.network = network or Network(streams)
+        self.send = self.network.send
+        """Decides the fate of the message that the journal has just got. A test may put its own in between."""
+        self.is_fatal: Callable[[str, frames.Effect], bool] | None = None
+        """If a test sets it: whether a host crashes in place of an effect."""
         self.disturbance = disturbance or Disturbance(streams)
         self.warnings: list[str] = []
         self.breaches: list[Verdict] = []
@@ -399,6 +403,9 @@ class Coordinator(EventLoop):
             if not node.crash_after:
                 self._crash(node)
                 return
+        if self.is_fatal is not None and self.is_fatal(node.name, effect):
+            self._crash(node)
+            return
         self._perform[type(effect)](node, effect)  # type: ignore[operator]
 
     # -------------------------------------------------------------- RPC
@@ -414,7 +421,7 @@ class Coordinator(EventLoop):
         self.journal.append(
             Sent(self.clock.now, message, 0, node.name, node.incarnation, effect.target, effect.method, effect.payload)
         )
-        fate = self.network.send(node.name, effect.target, len(effect.payload))
+        fate = self.send(node.name, effect.target, len(effect.payload))
         rpc.link_number = fate.number
         if fate.reason:
             self._drop(rpc, message, fate.reason)
@@ -451,7 +458,7 @@ class Coordinator(EventLoop):
         self.journal.append(
             Sent(self.clock.now, message, rpc.message, node.name, node.incarnation, source, rpc.method, effect.payload)
         )
-        fate = self.network.send(node.name, source, len(effect.payload), is_reply=True)
+        fate = self.send(node.name, source, len(effect.payload), is_reply=True)
         if fate.reason:
             self._drop(rpc, message, fate.reason)
         for delay in fate.delays:

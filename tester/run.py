@@ -99,6 +99,8 @@ class Run:
         self.plan = plan or Plan(overrides or {})
         self.is_stormy = False
         """Whether its clusters are for storms. Then no verdict depends on which faults and commands there were."""
+        self.placements: list[tuple[str, int]] = []
+        """The decisions that would add one more fault to its small scenario; see `tester.storm.small_scenario`."""
         self.clusters: list[Cluster] = []
         self._ledgers: list[Ledger] = []
 
@@ -111,6 +113,7 @@ class Run:
         self.clusters.clear()
         self._ledgers.clear()
         self.is_stormy = False
+        self.placements = []
         self.plan = plan
         self.options = options or self.options
 

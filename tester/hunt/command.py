@@ -30,6 +30,7 @@ class Request(msgspec.Struct):
     seconds: float
     processes: int
     skips_unwritten: bool
+    most_faults: int | None
 
 
 def register(app: typer.Typer) -> None:
@@ -50,18 +51,27 @@ def hunt(
     seconds: Annotated[float, typer.Option(help="CPU seconds to search, in all processes together.")] = 60,
     seed: Annotated[str | None, typer.Option(help="The first seed.", show_default="a fresh one")] = None,
     processes: Annotated[int, typer.Option("-n", metavar="N", help="Search in N processes.")] = 1,
+    exhaustive: Annotated[
+        int | None,
+        typer.Option(
+            metavar="K", help="Try every placement of up to K faults in a small scenario.", show_default=False
+        ),
+    ] = None,
     shrink: Annotated[bool, typer.Option(help="Shrink the finding.")] = True,
     budget: Annotated[str, typer.Option(help="The most time or runs to spend on shrinking: 60s, 200runs.")] = "60s",
 ) -> None:
     """Search for a run that fails.
 
     Runs storms, and now and then the other tests, under ever new seeds. Shrinks
-    the first run that fails, and prints its report.
+    the first run that fails, and prints its report. If none fails, lists the
+    lines of your code that never ran.
 
     For example: tester hunt 2B 2C --seconds 120 -n 4
     """
     if not 0 < seconds < math.inf:
         raise UsageError(f"--seconds {seconds:g} is no time to search in; give a number above 0")
+    if exhaustive is not None and exhaustive < 0:
+        raise UsageError(f"--exhaustive {exhaustive} is not a number of faults; give 0 or more")
     if processes < 1:
         raise UsageError(f"-n {processes} is not a number of processes; give 1 or more")
     if processes > 1 and not hasattr(os, "fork"):
@@ -71,7 +81,7 @@ def hunt(
     use_nearest_course([Path()])
     tests = [test for name in where for test in _tests_named(name)] if where else _all_tests(options)
     console = Console()
-    request = Request(seconds, processes, skips_unwritten=not where)
+    request = Request(seconds, processes, skips_unwritten=not where, most_faults=exhaustive)
     arguments = [
         *dict.fromkeys(tests), f"--hunt={msgspec.json.encode(request).decode()}", "--shrink-budget", budget,
         "-p", "raftlab.plain_imports", "-p", "tester.plugin.hunt", "-p", "no:xdist", "-qq", "--no-header",

@@ -13,9 +13,10 @@ import warnings
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Protocol
 
+from labrpc.code.project import Project
 from labrpc.code_rules import IS_IMPLEMENTED
 from labrpc.errors import HarnessError
 from tester.attempts import interrupts
@@ -24,7 +25,7 @@ from tester.attempts.graded import graded_test, graded_tests
 from tester.hunt.seeds import Seeds
 from tester.hunt.trials import Outcome, Target, Trial
 from tester.parts import packages_of
-from tester.run import Options, Run
+from tester.run import Options
 
 __all__ = ["Hunt", "Make", "Strategy", "hunt_graded"]
 
@@ -62,6 +63,7 @@ class Hunt:
         finding: the first run that failed.
         unwritten: the parts that were left out.
         endless: the runs that were given up, with their CPU seconds. Their tests are left out.
+        branches: the code under test (None: the solution) -> its branches that have run.
     """
 
     targets: list[Target]
@@ -73,6 +75,7 @@ class Hunt:
     finding: tuple[Trial, Outcome] | None = None
     unwritten: list[str] = field(default_factory=list)
     endless: list[tuple[Trial, float]] = field(default_factory=list)
+    branches: dict[Project | None, set[int]] = field(default_factory=dict)
 
     def search(self, make: Make, *, processes: int = 1, on_run: Callable[[], object] = lambda: None) -> None:
         """Searches. With more than one process, `make` is called in forks of this one."""
@@ -110,6 +113,8 @@ class Hunt:
         target, verdict = trial.target, outcome.verdict
         self.cpu_s += cpu_s
         self.runs += not outcome.is_skipped
+        if outcome.branches:
+            self.branches.setdefault(outcome.project, set()).update(outcome.branches)
         if target not in self.targets or self.finding is not None:
             return
         if outcome.is_skipped:
@@ -182,7 +187,7 @@ def hunt_graded(
     ]
 
     def make(trial: Trial, limit_s: float) -> Outcome:
-        run = Run(trial.seed, options, plan=trial.plan)
+        run = trial.run(replace(options, covers=True))
         with attempt(graded_test(trial.target.name), run, during=interrupts.limits(cpu_s=limit_s)) as made:
             return Outcome(is_skipped=True) if made.skipped else Outcome.of(run, made.error)
 

@@ -3,11 +3,19 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import Any
 
+import pytest
+
+from labrpc.code.project import Project
 from labrpc.verdict import Verdict
-from tester.run import Plan, Run
+from tester.run import Options, Plan, Run, World
+from tester.storm.small_scenario import is_small
 
-__all__ = ["Outcome", "Target", "Trial"]
+__all__ = ["Key", "Outcome", "Target", "Trial"]
+
+Key = tuple[str, int]
+"""(stream, decision number)"""
 
 _EVENTS_OF_A_START = 100
 """To build a cluster takes about as long as so many events."""
@@ -34,6 +42,17 @@ class Trial:
     seed: int
     plan: Plan = field(default_factory=Plan)
 
+    def run(self, options: Options) -> Run:
+        """The run to give to the test."""
+        return _TrialRun(self.seed, options, plan=self.plan)
+
+
+class _TrialRun(Run):
+    def world(self, **options: Any) -> World:
+        if is_small(self) and not self.is_stormy:
+            pytest.skip("only a storm has a small scenario")
+        return super().world(**options)
+
 
 @dataclass(frozen=True)
 class Outcome:
@@ -43,16 +62,23 @@ class Outcome:
         verdict: why it failed; None if it passed.
         cost: its work in events. Unlike its time, that is the same whenever the run is repeated.
         is_skipped: whether the test does not run here.
+        project: the code under test, if it is no solution of the lab.
+        branches: those of that code that have run; see `labrpc.code.coverage`.
+        placements: see `Run.placements`.
     """
 
     verdict: Verdict | None = None
     cost: int = 0
     is_stormy: bool = False
     is_skipped: bool = False
+    project: Project | None = None
+    branches: frozenset[int] = frozenset()
+    placements: tuple[Key, ...] = ()
 
     @classmethod
     def of(cls, run: Run, error: BaseException | None) -> Outcome:
         """The outcome of `run`, which has ended with `error`."""
         verdict = None if error is None else Verdict.of(error)
         cost = _EVENTS_OF_A_START + sum(len(cluster.journal) for cluster in run.clusters)
-        return cls(verdict, cost, run.is_stormy)
+        branches = run.options.coverage().take() if run.options.covers and run.clusters else frozenset()
+        return cls(verdict, cost, run.is_stormy, False, run.options.project, branches, tuple(run.placements))

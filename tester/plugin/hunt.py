@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Generator
+from dataclasses import replace
 from typing import Any
 
 import msgspec
@@ -20,6 +21,8 @@ from rich.text import Text
 from labrpc.errors import UsageError
 from tester.attempts import interrupts
 from tester.hunt.command import Request
+from tester.hunt.never_ran import never_ran, tell_never_ran
+from tester.hunt.placements import Placements
 from tester.hunt.search import Hunt
 from tester.hunt.seeds import Seeds
 from tester.hunt.trials import Outcome, Target, Trial
@@ -66,23 +69,36 @@ class HuntUnderPytest:
         if not self._items:
             raise pytest.UsageError("none of these tests builds a cluster; name a part, or tests that do")
         targets, request, seed = list(self._items), self._request, self._config.stash[SETTINGS].seed
-        hunt = Hunt(list(targets), Seeds(targets, seed), request.seconds, request.skips_unwritten)
+        most = request.most_faults
+        strategy = Seeds(targets, seed) if most is None else Placements(targets, seed, most)
+        hunt = Hunt(list(targets), strategy, request.seconds, request.skips_unwritten)
         parts = sorted({each.part for each in targets} - {""})
-        of = f" of {_parts(parts)}" if parts else ""
-        _say(f"hunting in {_many(len(targets), 'test')}{of} for {request.seconds:g} CPU seconds, with --seed {seed}")
+        where = _parts(parts) if all(each.part for each in targets) else _many(len(targets), "test")
+        if len(targets) == 1:
+            where = self._name(targets[0])
+        what = "hunting" if most is None else f"placing up to {_many(most, 'fault')}"
+        _say(f"{what} in {where} for at most {request.seconds:g} CPU seconds, with --seed {seed}")
         try:
             self._search(hunt)
         except KeyboardInterrupt:
             pytest.exit(f"stopped after {_effort(hunt)}; nothing was found")
         self._tell_what_is_left_out(hunt)
+        if isinstance(strategy, Placements):
+            for target in hunt.targets:
+                if strategy.passed[target]:
+                    _say(f"{self._name(target)}: {strategy.tell(target)}")
         if hunt.finding is not None:
             self._report(hunt, hunt.finding[0])
             session.testsfailed = 1
         elif not hunt.targets:
-            raise pytest.UsageError("no test is left to hunt in")
+            remedy = "" if most is None else "; --exhaustive needs a test with a Storm"
+            raise pytest.UsageError(f"no test is left to hunt in{remedy}")
         else:
-            _say(f"nothing found in {_effort(hunt)}")
+            self._tell_that_nothing_is_found(hunt)
         return True
+
+    def _name(self, target: Target) -> str:
+        return PytestTest(self._items[target]).name
 
     # -------------------------------------------------------------- the search
 
@@ -94,6 +110,7 @@ class HuntUnderPytest:
 
             def show() -> None:
                 line = f"{_many(hunt.runs, 'run')}, {hunt.cpu_s:.0f} of {hunt.seconds:g} CPU seconds"
+                line += f", {sum(map(len, hunt.branches.values()))} branches"
                 if console.is_terminal:
                     live.update(Text(line), refresh=True)
                 elif pace.is_due():
@@ -112,8 +129,8 @@ class HuntUnderPytest:
         return self._outcome or Outcome(is_skipped=True)
 
     def _run(self, trial: Trial) -> list[pytest.TestReport]:
-        item = self._items[trial.target]
-        self._config.stash[MAKE_RUN] = lambda _, options, plan: Run(trial.seed, options, plan=trial.plan)
+        item, is_search = self._items[trial.target], self._limit_s is not None
+        self._config.stash[MAKE_RUN] = lambda _, options, plan: trial.run(replace(options, covers=is_search))
         properties = list(item.user_properties)
         try:
             with without_prompts(self._config):
@@ -150,6 +167,15 @@ class HuntUnderPytest:
             command = shlex.join(["pytest", *test.arguments(run, here, None), "--timeout", f"{max(1, cpu_s):.0f}"])
             _say(f"left out, since a run had not ended after {cpu_s:.0f} CPU seconds: {test.name}")
             _say(f"    to see what it does: {command}")
+
+    def _tell_that_nothing_is_found(self, hunt: Hunt) -> None:
+        _say(f"nothing found in {_effort(hunt)}")
+        if not isinstance(hunt.strategy, Placements):
+            _say("\n".join(tell_never_ran(never_ran(self._config.stash[SETTINGS].options, hunt.branches))))
+        elif hunt.strategy.is_finished:
+            _say(f"finished: every placement of up to {_many(hunt.strategy.most, 'fault')} has passed")
+        else:
+            _say("NOT finished: the budget has ended the search; give it more --seconds")
 
     def _report(self, hunt: Hunt, trial: Trial) -> None:
         test = PytestTest(self._items[trial.target])

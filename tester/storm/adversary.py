@@ -18,6 +18,7 @@ from tester.storm.draws import Draws
 from tester.storm.faults import FAULTS, Blow, Lasting
 from tester.storm.mix import ACTS, Act, Job, Mix
 from tester.storm.moments import Moment, Moments
+from tester.storm.small_scenario import SmallDraws, SmallScenario, is_small
 from tester.text import listed, span
 
 __all__ = ["CLIENTS_BEAR", "TURNS", "Storm"]
@@ -42,7 +43,9 @@ class Storm:
         if run.options.is_real:
             pytest.skip("a storm needs the virtual clock")
         run.is_stormy = True
-        self.random = Draws(Streams(run.seed).sub(f"storm-{len(run.clusters)}").stream("test"))
+        self._is_small = is_small(run)
+        draws = SmallDraws if self._is_small else Draws
+        self.random = draws(Streams(run.seed).sub(f"storm-{len(run.clusters)}").stream("test"))
         self._jobs: dict[tuple[Job, int], Task] = {}
         """(job, the place of an actor in its list) -> the task that it has done last."""
         self._is_over = False
@@ -81,7 +84,10 @@ class Storm:
             judge.begin_storm(self._streams.sub("storm").stream(f"probes {judge.group}"))
         cluster.coordinator.calls_wait_until_ns = 1 << 62
         cluster.events.are_certain = cluster.network.events.are_certain = True
-        self._take_steps(cluster, until)
+        if self._is_small:
+            self._jobs = SmallScenario(cluster, bears, pace).play(work, until)
+        else:
+            self._take_steps(cluster, until)
         while cluster.now < self._end and not until():
             cluster.sleep(min(1, self._end - cluster.now + 1e-6))
         self._is_over = True
