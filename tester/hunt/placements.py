@@ -15,7 +15,12 @@ from tester.hunt.trials import Key, Outcome, Target, Trial
 from tester.run import Plan
 from tester.storm.small_scenario import SMALL
 
-__all__ = ["Placements"]
+__all__ = ["Placements", "faults_of"]
+
+
+def faults_of(trial: Trial) -> int:
+    """How many faults `trial` places."""
+    return len(trial.plan.overrides.keys() - {SMALL})
 
 
 class Placements:
@@ -44,7 +49,7 @@ class Placements:
 
     def learn(self, trial: Trial, outcome: Outcome) -> None:
         """Takes note of a run that has passed."""
-        faults = len(trial.plan.overrides) - 1
+        faults = faults_of(trial)
         self.passed[trial.target][faults] += 1
         if faults < self.most and outcome.placements:
             if len(self._open) == faults + 1:

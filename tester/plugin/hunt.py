@@ -9,6 +9,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Generator
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -22,7 +23,7 @@ from labrpc.errors import UsageError
 from tester.attempts import interrupts
 from tester.hunt.command import Request
 from tester.hunt.never_ran import never_ran, tell_never_ran
-from tester.hunt.placements import Placements
+from tester.hunt.placements import Placements, faults_of
 from tester.hunt.search import Hunt
 from tester.hunt.seeds import Seeds
 from tester.hunt.trials import Outcome, Target, Trial
@@ -32,7 +33,9 @@ from tester.plugin.fixtures import MAKE_RUN, run_of
 from tester.plugin.options import SETTINGS
 from tester.plugin.prompt import without_prompts
 from tester.plugin.report import wants_colour
+from tester.plugin.running import shrunk_file
 from tester.run import Run
+from tester.shrink.shrunk_run_file import ShrunkRun
 from tester.text import listed
 from tester.waiting.line_pace import LinePace
 
@@ -178,8 +181,12 @@ class HuntUnderPytest:
             _say("NOT finished: the budget has ended the search; give it more --seconds")
 
     def _report(self, hunt: Hunt, trial: Trial) -> None:
-        test = PytestTest(self._items[trial.target])
-        _say(f"found after {_effort(hunt)}: {test.name} fails under seed {trial.seed}")
+        how = f"under seed {trial.seed}"
+        if isinstance(hunt.strategy, Placements):
+            how = f"with {_many(faults_of(trial), 'fault')}"
+        _say(f"found after {_effort(hunt)}: {self._name(trial.target)} fails {how}")
+        if trial.plan.overrides:  # the seed alone does not repeat it
+            self._config.option.shrunk = str(self._keep(trial))
         failed = [each for each in self._run(trial) if each.failed]
         if not failed:
             assert hunt.finding is not None
@@ -190,6 +197,13 @@ class HuntUnderPytest:
         _say(f"\n{failed[0].longrepr}".rstrip())
         if hunt.skips_unwritten and trial.target.part:
             _say(f"\nIf you have not begun part {trial.target.part}, name the parts to hunt in: tester hunt PART…")
+
+    def _keep(self, trial: Trial) -> Path:
+        """Writes a file for --shrunk that repeats `trial`, whose plan is calm. Shrinking replaces it."""
+        name = self._name(trial.target)
+        file = shrunk_file(self._config, name, trial.seed)
+        ShrunkRun(name, trial.seed, dict(trial.plan.overrides)).save(file)
+        return file
 
 
 def _say(text: str) -> None:

@@ -31,7 +31,7 @@ from tester.shrink.run import CannotShrink, shrink_run
 from tester.shrink.shrunk_run_file import ShrunkRun
 from tester.timeline.decisions_in_words import tell_how_many
 
-__all__ = ["LabWarning"]
+__all__ = ["LabWarning", "shrunk_file"]
 
 _lift_key = pytest.StashKey[Any]()
 
@@ -123,10 +123,14 @@ def _shrink(item: pytest.Item, attempt: Attempt, known: Explained) -> None:
     facts = {"of": counts, "before": len(shrunk.before), "after": len(shrunk.after), "runs": shrunk.runs}
     for name, value in {**facts, "seconds": f"{shrunk.seconds:.1f}"}.items():
         item.user_properties.append((f"shrunk_{name}", str(value)))
-    folder = config.invocation_params.dir / ".raftlab" / "shrunk"
-    known.shrunk_file = folder / f"{attempt.test.name}-{run.seed}.json"
+    known.shrunk_file = shrunk_file(config, attempt.test.name, run.seed)
     kept = ShrunkRun(attempt.test.name, run.seed, shrunk.decisions, len(shrunk.before), run.options.schedule)
     kept.save(known.shrunk_file)
+
+
+def shrunk_file(config: pytest.Config, test: str, seed: int) -> Path:
+    """Where the shrunk run of a test is kept."""
+    return config.invocation_params.dir / ".raftlab" / "shrunk" / f"{test}-{seed}.json"
 
 
 def _uncaptured(config: pytest.Config) -> contextlib.AbstractContextManager[None]:

@@ -56,6 +56,7 @@ def run_tester(*arguments: str, typed: str = "") -> tuple[int, str]:
     with (
         _as_in_a_new_process(),
         mock.patch.multiple(sys, argv=["tester", *arguments], stdin=io.StringIO(typed), stdout=printed, stderr=printed),
+        mock.patch("tester.hunt.command.run_pytest", run_pytest),
         mock.patch("tester.replay.command.run_pytest", run_pytest),
         mock.patch("tester.shrink.command.run_pytest", run_pytest),
         pytest.raises(SystemExit) as ended,
