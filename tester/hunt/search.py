@@ -187,7 +187,7 @@ def hunt_graded(
     ]
 
     def make(trial: Trial, limit_s: float) -> Outcome:
-        run = trial.run(replace(options, covers=True))
+        run = trial.run(replace(options, covers=True, breaches_fail=True))
         with attempt(graded_test(trial.target.name), run, during=interrupts.limits(cpu_s=limit_s)) as made:
             return Outcome(is_skipped=True) if made.skipped else Outcome.of(run, made.error)
 

@@ -65,6 +65,7 @@ class Outcome:
         project: the code under test, if it is no solution of the lab.
         branches: those of that code that have run; see `labrpc.code.coverage`.
         placements: see `Run.placements`.
+        decisions: all that disturbed it, if its plan is recorded.
     """
 
     verdict: Verdict | None = None
@@ -74,6 +75,7 @@ class Outcome:
     project: Project | None = None
     branches: frozenset[int] = frozenset()
     placements: tuple[Key, ...] = ()
+    decisions: dict[Key, int] = field(default_factory=dict)
 
     @classmethod
     def of(cls, run: Run, error: BaseException | None) -> Outcome:
@@ -81,4 +83,12 @@ class Outcome:
         verdict = None if error is None else Verdict.of(error)
         cost = _EVENTS_OF_A_START + sum(len(cluster.journal) for cluster in run.clusters)
         branches = run.options.coverage().take() if run.options.covers and run.clusters else frozenset()
-        return cls(verdict, cost, run.is_stormy, False, run.options.project, branches, tuple(run.placements))
+        return cls(
+            verdict,
+            cost,
+            run.is_stormy,
+            project=run.options.project,
+            branches=branches,
+            placements=tuple(run.placements),
+            decisions={(each.stream, each.number): each.value for each in run.decisions},
+        )

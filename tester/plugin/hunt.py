@@ -19,12 +19,15 @@ from rich.console import Console
 from rich.live import Live
 from rich.text import Text
 
+from labrpc.code_rules import FIGURE_2
 from labrpc.errors import UsageError
+from labrpc.random_streams import Overrides
+from labrpc.verdict import Verdict
 from tester.attempts import interrupts
 from tester.hunt.command import Request
 from tester.hunt.never_ran import never_ran, tell_never_ran
 from tester.hunt.placements import Placements, faults_of
-from tester.hunt.search import Hunt
+from tester.hunt.search import LONG_S, Hunt
 from tester.hunt.seeds import Seeds
 from tester.hunt.trials import Outcome, Target, Trial
 from tester.parts import PARTS
@@ -34,7 +37,7 @@ from tester.plugin.options import SETTINGS
 from tester.plugin.prompt import without_prompts
 from tester.plugin.report import wants_colour
 from tester.plugin.running import shrunk_file
-from tester.run import Run
+from tester.run import Options, Run
 from tester.shrink.shrunk_run_file import ShrunkRun
 from tester.text import listed
 from tester.waiting.line_pace import LinePace
@@ -91,7 +94,9 @@ class HuntUnderPytest:
                 if strategy.passed[target]:
                     _say(f"{self._name(target)}: {strategy.tell(target)}")
         if hunt.finding is not None:
-            self._report(hunt, hunt.finding[0])
+            trial, outcome = hunt.finding
+            assert outcome.verdict is not None
+            self._report(hunt, trial, outcome.verdict)
             session.testsfailed = 1
         elif not hunt.targets:
             remedy = "" if most is None else "; --exhaustive needs a test with a Storm"
@@ -99,6 +104,10 @@ class HuntUnderPytest:
         else:
             self._tell_that_nothing_is_found(hunt)
         return True
+
+    @property
+    def _options(self) -> Options:
+        return self._config.stash[SETTINGS].options
 
     def _name(self, target: Target) -> str:
         return PytestTest(self._items[target]).name
@@ -124,16 +133,16 @@ class HuntUnderPytest:
     def _make(self, trial: Trial, limit_s: float) -> Outcome:
         self._limit_s, self._outcome = limit_s, None
         try:
-            reports = self._run(trial)
+            reports = self._run(trial, replace(self._options, covers=True, breaches_fail=self._request.breaches_fail))
         finally:
             self._limit_s = None
         if broken := [each for each in reports if each.failed]:
             raise pytest.UsageError(f"{trial.target.name} cannot be run:\n{broken[0].longreprtext}")
         return self._outcome or Outcome(is_skipped=True)
 
-    def _run(self, trial: Trial) -> list[pytest.TestReport]:
-        item, is_search = self._items[trial.target], self._limit_s is not None
-        self._config.stash[MAKE_RUN] = lambda _, options, plan: trial.run(replace(options, covers=is_search))
+    def _run(self, trial: Trial, options: Options) -> list[pytest.TestReport]:
+        item = self._items[trial.target]
+        self._config.stash[MAKE_RUN] = lambda *_, **__: trial.run(options)
         properties = list(item.user_properties)
         try:
             with without_prompts(self._config):
@@ -166,43 +175,46 @@ class HuntUnderPytest:
             _say(f"left out, since not implemented yet: {_parts(hunt.unwritten)}")
         for trial, cpu_s in hunt.endless:
             test, here = PytestTest(self._items[trial.target]), self._config.invocation_params.dir
-            run = Run(trial.seed, self._config.stash[SETTINGS].options)
-            command = shlex.join(["pytest", *test.arguments(run, here, None), "--timeout", f"{max(1, cpu_s):.0f}"])
+            file = self._save(trial, trial.plan.overrides) if trial.plan.calm else None
+            arguments = test.arguments(Run(trial.seed, self._options), here, file)
+            command = shlex.join(["pytest", *arguments, "--timeout", f"{max(1, cpu_s):.0f}"])
             _say(f"left out, since a run had not ended after {cpu_s:.0f} CPU seconds: {test.name}")
             _say(f"    to see what it does: {command}")
 
     def _tell_that_nothing_is_found(self, hunt: Hunt) -> None:
         _say(f"nothing found in {_effort(hunt)}")
         if not isinstance(hunt.strategy, Placements):
-            _say("\n".join(tell_never_ran(never_ran(self._config.stash[SETTINGS].options, hunt.branches))))
+            _say("\n".join(tell_never_ran(never_ran(self._options, hunt.branches))))
         elif hunt.strategy.is_finished:
             _say(f"finished: every placement of up to {_many(hunt.strategy.most, 'fault')} has passed")
         else:
             _say("NOT finished: the budget has ended the search; give it more --seconds")
 
-    def _report(self, hunt: Hunt, trial: Trial) -> None:
+    def _report(self, hunt: Hunt, trial: Trial, verdict: Verdict) -> None:
         how = f"under seed {trial.seed}"
         if isinstance(hunt.strategy, Placements):
             how = f"with {_many(faults_of(trial), 'fault')}"
         _say(f"found after {_effort(hunt)}: {self._name(trial.target)} fails {how}")
-        if trial.plan.overrides:  # the seed alone does not repeat it
-            self._config.option.shrunk = str(self._keep(trial))
-        failed = [each for each in self._run(trial) if each.failed]
+        is_breach = verdict.breaks(FIGURE_2)
+        options = replace(self._options, breaches_fail=is_breach)
+        if trial.plan.overrides or is_breach:
+            recorded = self._make(replace(trial, plan=replace(trial.plan, recorded=True)), hunt.seconds + LONG_S)
+            self._config.option.shrunk = self._save(trial, recorded.decisions, breaches_fail=is_breach)
+        failed = [each for each in self._run(trial, options) if each.failed]
         if not failed:
-            assert hunt.finding is not None
-            _say(
-                f"{hunt.finding[1].verdict}\nit passed when it was repeated: the test or the code is not deterministic"
-            )
+            _say(f"{verdict}\nit passed when it was repeated: the test or the code is not deterministic")
             return
         _say(f"\n{failed[0].longrepr}".rstrip())
-        if hunt.skips_unwritten and trial.target.part:
+        if is_breach:
+            _say("\nThis breach costs no points, but it is most likely a mistake. To hunt past it, add --no-watch.")
+        elif hunt.skips_unwritten and trial.target.part:
             _say(f"\nIf you have not begun part {trial.target.part}, name the parts to hunt in: tester hunt PART…")
 
-    def _keep(self, trial: Trial) -> Path:
-        """Writes a file for --shrunk that repeats `trial`, whose plan is calm. Shrinking replaces it."""
+    def _save(self, trial: Trial, decisions: Overrides, *, breaches_fail: bool = False) -> Path:
+        """Writes the file for --shrunk of a run that its seed alone does not repeat. Shrinking replaces it."""
         name = self._name(trial.target)
         file = shrunk_file(self._config, name, trial.seed)
-        ShrunkRun(name, trial.seed, dict(trial.plan.overrides)).save(file)
+        ShrunkRun(name, trial.seed, dict(decisions), breaches_fail=breaches_fail).save(file)
         return file
 
 

@@ -127,6 +127,7 @@ def settings_of(config: pytest.Config) -> Settings:
         solution=_code_under_test(config),
         schedule=option.schedule or (Options.schedule if replayed is None else replayed.schedule),
         switch_interval=_seconds("--gil-switch-interval", option.gil_switch_interval),
+        breaches_fail=replayed is not None and replayed.breaches_fail,
     )
     if options.is_real:
         _check_real(option)

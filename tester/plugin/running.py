@@ -34,6 +34,7 @@ from tester.timeline.decisions_in_words import tell_how_many
 __all__ = ["LabWarning", "shrunk_file"]
 
 _lift_key = pytest.StashKey[Any]()
+_breached_key = pytest.StashKey[set[str]]()
 
 
 class LabWarning(UserWarning):
@@ -76,14 +77,23 @@ def _look_at(item: pytest.Item, attempt: Attempt) -> None:
     if option.check_determinism:
         _check_determinism(item, run)
     if attempt.error is None:
-        for text in run.warnings:
-            item.warn(LabWarning(text))
+        _warn(item, run)
         return
     item.stash[EXPLAINED] = known = nothing_known(item)
     if option.shrink:
         _shrink(item, attempt, known)
     if not run.options.is_real:
         known.symptoms = later_symptoms(attempt)
+
+
+def _warn(item: pytest.Item, run: Run) -> None:
+    """A breach's text has its host and time, so pytest cannot group them. Each line of code warns once a session."""
+    warned = item.config.stash.setdefault(_breached_key, set())
+    known = {each.text for cluster in run.clusters for each in cluster.coordinator.breaches if each.place in warned}
+    warned.update(each.place for each in run.breaches)
+    for text in run.warnings:
+        if text not in known:
+            item.warn(LabWarning(text))
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -124,7 +134,14 @@ def _shrink(item: pytest.Item, attempt: Attempt, known: Explained) -> None:
     for name, value in {**facts, "seconds": f"{shrunk.seconds:.1f}"}.items():
         item.user_properties.append((f"shrunk_{name}", str(value)))
     known.shrunk_file = shrunk_file(config, attempt.test.name, run.seed)
-    kept = ShrunkRun(attempt.test.name, run.seed, shrunk.decisions, len(shrunk.before), run.options.schedule)
+    kept = ShrunkRun(
+        attempt.test.name,
+        run.seed,
+        shrunk.decisions,
+        len(shrunk.before),
+        run.options.schedule,
+        run.options.breaches_fail,
+    )
     kept.save(known.shrunk_file)
 
 

@@ -7,7 +7,7 @@
 Each decision is a stream, a number in it, and a value, as in `labrpc.random_streams`. All other decisions are
 fault-free: they disturb nothing. For an event such as a crash, the value 1 means that it happens. `of` is the number of
 decisions that the run had before it was shrunk, and may be missing. "schedule" may be missing if the run has the usual
-one.
+one. `"breaches_fail": true` says that a breach of a watched variable ends the run, as it does in `tester hunt`.
 
 `pytest TEST --shrunk FILE` repeats the run.
 """
@@ -54,6 +54,7 @@ class _File(_Head, forbid_unknown_fields=True):
     decisions: list[tuple[str, _Count, int]]
     of: _Count | None = None
     schedule: str = Options.schedule
+    breaches_fail: bool = False
 
 
 @dataclass(frozen=True)
@@ -66,6 +67,7 @@ class ShrunkRun:
     of: int | None = None
     """How many decisions the run had before it was shrunk, if that is known."""
     schedule: str = Options.schedule
+    breaches_fail: bool = False
 
     def plan(self, *, recorded: bool = False, longest_s: float = math.inf) -> Plan:
         """The plan that repeats this run."""
@@ -78,6 +80,8 @@ class ShrunkRun:
             head["of"] = self.of
         if self.schedule != Options.schedule:
             head["schedule"] = self.schedule
+        if self.breaches_fail:
+            head["breaches_fail"] = True
         fields = ",\n ".join(f"{json.dumps(key)}: {json.dumps(value)}" for key, value in head.items())
         rows = ",\n  ".join(json.dumps([stream, number, value]) for (stream, number), value in self.decisions.items())
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -99,4 +103,4 @@ class ShrunkRun:
         if file.schedule not in SCHEDULES:
             raise UsageError(f"--shrunk {path}: schedule is {file.schedule!r}, not one of {', '.join(SCHEDULES)}")
         decisions = {(stream, number): value for stream, number, value in file.decisions}
-        return cls(file.test, file.seed, decisions, file.of, file.schedule)
+        return cls(file.test, file.seed, decisions, file.of, file.schedule, file.breaches_fail)

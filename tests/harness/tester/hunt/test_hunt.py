@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.code_rules import IS_IMPLEMENTED
+from labrpc.code_rules import FIGURE_2, IS_IMPLEMENTED
 from tester.attempts.interrupts import TIME_LIMIT
 from tester.hunt.placements import Placements, faults_of
 from tester.hunt.search import LONG_S, Hunt, hunt_graded
@@ -268,3 +268,37 @@ def test_a_search_that_the_budget_ends_says_so(project):
     code, printed = run_tester("hunt", "--seed", "1", "--exhaustive", "30", "--seconds", "0.3")
     assert code == 0, printed
     assert "NOT finished" in printed
+
+
+# ------------------------------------------------------------------ watched variables
+
+
+@pytest.fixture
+def falling_term(pytester):
+    """A solution whose term falls and rises again within a step, which no other server can see."""
+    before = "    def get_state(self)"
+    source = (ROOT / "raft" / "raft.py").read_text()
+    head = source[source.index(before) :].partition("        with self.mu:\n")
+    head = head[0] + head[1]
+    fall = "            self.current_term -= 1\n            self.current_term += 1\n"
+    return str(changed_reference(pytester.path / "solution", head, head + fall))
+
+
+@pytest.mark.parametrize("more", [["--budget", "5runs"], ["--no-shrink"]], ids=["shrunk", "whole"])
+def test_a_breach_is_a_finding_that_replays(falling_term, pytester, more):
+    code, printed = run_tester("hunt", "test_initial_election", "--solution", falling_term, "--seed", "1", *more)
+    assert code == 1, printed
+    assert "costs no points" in printed
+    again = replayed(pytester, printed)
+    assert f"rule  {FIGURE_2.name}" in again
+    assert journal_hash(again) == journal_hash(printed)
+
+
+def test_a_hunt_can_go_past_a_breach(falling_term):
+    arguments = "--solution", falling_term, "--seed", "1", "--seconds", "0.3", "--no-watch"
+    assert run_tester("hunt", "test_initial_election", *arguments)[0] == 0
+
+
+def test_pytest_warns_once_of_a_line_that_breaches_in_many_runs(falling_term, run_pytest):
+    result = run_pytest("-k", "test_initial_election", "--runs", "3", "--solution", falling_term)
+    result.assert_outcomes(passed=3, warnings=1)
