@@ -35,9 +35,6 @@ Make = Callable[[Trial, float], Outcome]
 LONG_S = 15.0
 """CPU seconds after which a run is given up, unless that is less than a quarter of the budget."""
 
-_GRACE_S = 1.0
-"""By so much the last run may exceed the budget."""
-
 
 class Strategy(Protocol):
     """Chooses runs."""
@@ -62,7 +59,7 @@ class Hunt:
         skips_unwritten: whether a part that is not implemented is left out. Otherwise that is a finding.
         finding: the first run that failed.
         unwritten: the parts that were left out.
-        endless: the runs that were given up, with their CPU seconds. Their tests are left out.
+        endless: the runs that were given up. Their tests are left out.
         branches: the code under test (None: the solution) -> its branches that have run.
     """
 
@@ -74,7 +71,7 @@ class Hunt:
     cpu_s: float = 0.0
     finding: tuple[Trial, Outcome] | None = None
     unwritten: list[str] = field(default_factory=list)
-    endless: list[tuple[Trial, float]] = field(default_factory=list)
+    endless: list[Trial] = field(default_factory=list)
     branches: dict[Project | None, set[int]] = field(default_factory=dict)
 
     def search(self, make: Make, *, processes: int = 1, on_run: Callable[[], object] = lambda: None) -> None:
@@ -82,7 +79,7 @@ class Hunt:
         if processes > 1:
             return self._search_in_forks(make, processes, on_run)
         while trial := self._next():
-            self._learn(trial, *_timed(make, trial, self._limit()))
+            self._learn(trial, *_timed(make, trial, self.limit_s))
             on_run()
         return None
 
@@ -92,7 +89,7 @@ class Hunt:
         with ProcessPoolExecutor(processes, context, initializer=_begin_fork, initargs=(make,)) as pool:
             while self.finding is None:
                 while len(under_way) < processes and (trial := self._next()):
-                    under_way[pool.submit(_in_fork, trial, self._limit())] = trial
+                    under_way[pool.submit(_in_fork, trial, self.limit_s)] = trial
                 if not under_way:
                     return
                 for future in wait(under_way, return_when=FIRST_COMPLETED).done:
@@ -106,8 +103,10 @@ class Hunt:
     def _next(self) -> Trial | None:
         return self.strategy.next() if self.finding is None and self.cpu_s < self.seconds else None
 
-    def _limit(self) -> float:
-        return min(max(LONG_S, self.seconds / 4), self.seconds - self.cpu_s + _GRACE_S)
+    @property
+    def limit_s(self) -> float:
+        """The CPU time that one run may take, also the last one."""
+        return max(LONG_S, self.seconds / 4)
 
     def _learn(self, trial: Trial, outcome: Outcome, cpu_s: float) -> None:
         target, verdict = trial.target, outcome.verdict
@@ -122,9 +121,8 @@ class Hunt:
         elif verdict is None:
             self.strategy.learn(trial, outcome)
         elif verdict.breaks(interrupts.TIME_LIMIT):
-            if cpu_s >= min(LONG_S, self.seconds / 2):  # else the budget has ended an ordinary run
-                self.endless.append((trial, cpu_s))
-                self._leave_out([target])
+            self.endless.append(trial)
+            self._leave_out([target])
         elif verdict.breaks(IS_IMPLEMENTED) and self.skips_unwritten and target.part:
             # Later parts of the same packages build on it, and may fail before they come to what is missing.
             packages = packages_of(target.part)

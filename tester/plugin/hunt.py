@@ -27,7 +27,7 @@ from tester.attempts import interrupts
 from tester.hunt.command import Request
 from tester.hunt.never_ran import never_ran, tell_never_ran
 from tester.hunt.placements import Placements, faults_of
-from tester.hunt.search import LONG_S, Hunt
+from tester.hunt.search import Hunt
 from tester.hunt.seeds import Seeds
 from tester.hunt.trials import Outcome, Target, Trial
 from tester.parts import PARTS
@@ -83,7 +83,7 @@ class HuntUnderPytest:
         if len(targets) == 1:
             where = self._name(targets[0])
         what = "hunting" if most is None else f"placing up to {_many(most, 'fault')}"
-        _say(f"{what} in {where} for at most {request.seconds:g} CPU seconds, with --seed {seed}")
+        _say(f"{what} in {where} for {request.seconds:g} CPU seconds, with --seed {seed}")
         try:
             self._search(hunt)
         except KeyboardInterrupt:
@@ -173,12 +173,12 @@ class HuntUnderPytest:
     def _tell_what_is_left_out(self, hunt: Hunt) -> None:
         if hunt.unwritten:
             _say(f"left out, since not implemented yet: {_parts(hunt.unwritten)}")
-        for trial, cpu_s in hunt.endless:
+        for trial in hunt.endless:
             test, here = PytestTest(self._items[trial.target]), self._config.invocation_params.dir
             file = self._save(trial, trial.plan.overrides) if trial.plan.calm else None
             arguments = test.arguments(Run(trial.seed, self._options), here, file)
-            command = shlex.join(["pytest", *arguments, "--timeout", f"{max(1, cpu_s):.0f}"])
-            _say(f"left out, since a run had not ended after {cpu_s:.0f} CPU seconds: {test.name}")
+            command = shlex.join(["pytest", *arguments, "--timeout", f"{hunt.limit_s:.0f}"])
+            _say(f"left out, since a run had not ended after {hunt.limit_s:.0f} CPU seconds: {test.name}")
             _say(f"    to see what it does: {command}")
 
     def _tell_that_nothing_is_found(self, hunt: Hunt) -> None:
@@ -198,7 +198,7 @@ class HuntUnderPytest:
         is_breach = verdict.breaks(FIGURE_2)
         options = replace(self._options, breaches_fail=is_breach)
         if trial.plan.overrides or is_breach:
-            recorded = self._make(replace(trial, plan=replace(trial.plan, recorded=True)), hunt.seconds + LONG_S)
+            recorded = self._make(replace(trial, plan=replace(trial.plan, recorded=True)), 2 * hunt.limit_s)
             self._config.option.shrunk = self._save(trial, recorded.decisions, breaches_fail=is_breach)
         failed = [each for each in self._run(trial, options) if each.failed]
         if not failed:

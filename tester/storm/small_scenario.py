@@ -51,7 +51,10 @@ def is_small(run: Run) -> bool:
 
 
 class SmallDraws(Draws):
-    """The first option, the least amount, and never the rare case. Only `below` and `shuffled` are still random."""
+    """The first option, the second least amount (two commands, not one), and never the rare case.
+
+    Only `below` and `shuffled` are still random.
+    """
 
     def one_in(self, cases: int) -> bool:
         return cases == 1
@@ -60,7 +63,7 @@ class SmallDraws(Draws):
         return options[0]
 
     def spread(self, low: int, high: int) -> int:
-        return low
+        return min(low + 1, high)
 
 
 class SmallScenario:

@@ -57,8 +57,8 @@ def hunted(targets, outcome_of, **options):
 def test_an_endless_run_is_given_up_and_the_hunt_goes_on_without_its_test():
     endless = Outcome(TIME_LIMIT.broken("too long"))
     hunt = hunted([STORM, CHEAP], lambda trial: endless if trial.target == STORM else Outcome(cost=1))
-    assert (hunt.finding, hunt.endless, hunt.targets) == (None, [(Trial(STORM, 1), LONG_S)], [CHEAP])
-    assert (hunt.cpu_s, hunt.runs) == (60, 46)
+    assert (hunt.finding, hunt.endless, hunt.targets) == (None, [Trial(STORM, 1)], [CHEAP])
+    assert (hunt.cpu_s, hunt.runs) == (60, 1 + 60 - LONG_S)
 
 
 @pytest.mark.parametrize("is_named", [False, True], ids=["all-parts", "named"])
