@@ -25,7 +25,8 @@ def never_ran(options: Options, branches: Mapping[Project | None, Collection[int
     """File -> line -> its function."""
     for project, hit in branches.items():
         coverage = replace(options, project=project, covers=True).coverage()
-        unreached = coverage.never_ran(hit)
+        # A server's class may stand in the file of its tests, which never run on a host.
+        unreached = [each for each in coverage.never_ran(hit) if not each.function.startswith("test_")]
         for file in coverage.files:
             if any(probe in hit for probe in coverage.probes_in(file)):
                 own = (each for each in unreached if each.file == file)

@@ -62,6 +62,7 @@ class HuntUnderPytest:
         self._limit_s: float | None = None
         """The CPU time that the current run of the search may take; None outside of such a run."""
         self._outcome: Outcome | None = None
+        self._was_stopped = False
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool | None:
@@ -87,7 +88,9 @@ class HuntUnderPytest:
         try:
             self._search(hunt)
         except KeyboardInterrupt:
-            pytest.exit(f"stopped after {_effort(hunt)}; nothing was found")
+            _say(f"stopped after {_effort(hunt)}")
+            self._was_stopped = True
+            return True
         self._tell_what_is_left_out(hunt)
         if isinstance(strategy, Placements):
             for target in hunt.targets:
@@ -104,6 +107,10 @@ class HuntUnderPytest:
         else:
             self._tell_that_nothing_is_found(hunt)
         return True
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        if self._was_stopped:
+            session.exitstatus = pytest.ExitCode.INTERRUPTED
 
     @property
     def _options(self) -> Options:
@@ -122,7 +129,7 @@ class HuntUnderPytest:
 
             def show() -> None:
                 line = f"{_many(hunt.runs, 'run')}, {hunt.cpu_s:.0f} of {hunt.seconds:g} CPU seconds"
-                line += f", {sum(map(len, hunt.branches.values()))} branches"
+                line += f", branches reached: {sum(map(len, hunt.branches.values()))}"
                 if console.is_terminal:
                     live.update(Text(line), refresh=True)
                 elif pace.is_due():
