@@ -2,7 +2,7 @@
 
 Each mutant is hunted in the storm of its part, several times, from seeds that lie far apart. A hunt that finds nothing
 still counts with its CPU time.
-To compare a new strategy with plain seeds, add it to `STRATEGIES`. A folder of a solution is named as `2B=DIR`.
+Each of `STRATEGIES` is compared with plain seeds; add a new one there. A folder of a solution is named as `2B=DIR`.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from typing import NamedTuple
 import typer
 
 from tester.attempts.graded import graded_tests
+from tester.hunt.placements import Placements
 from tester.hunt.search import Strategy, hunt_graded
 from tester.hunt.seeds import Seeds
 from tester.hunt.trials import Target
@@ -24,7 +25,10 @@ from tester.run import Options
 
 ROOT = Path(__file__).parent.parent
 
-STRATEGIES: dict[str, Callable[[Sequence[Target], int], Strategy]] = {"seeds": Seeds}
+STRATEGIES: dict[str, Callable[[Sequence[Target], int], Strategy]] = {
+    "seeds": Seeds,
+    "exhaustive": lambda targets, seed: Placements(targets, seed, 2),
+}
 """The first is the one that the others are compared with."""
 
 
