@@ -119,7 +119,7 @@ class Coordinator(EventLoop):
             streams.ledger.clock = lambda: self.clock.now
         self.calls_wait_until_ns = 0
         """The limit of a call from the test counts from this time on, if the call is older."""
-        self._slow_disks: dict[str, int] = {}
+        self._disturbed: dict[str, dict[str, frames.Disturb]] = {}
         self.messages = 0
         """How many messages have been sent."""
         self._delivery_count = 0
@@ -167,8 +167,8 @@ class Coordinator(EventLoop):
             self.clock.at(self.clock.now, self.clock.deliver, node, frames.SetClock(*self._clocks[name]))
         boot = frames.Boot(program, ends, encode(config), contents.raft_state, contents.snapshot)
         self.clock.at(self.clock.now, self.clock.deliver, node, boot)
-        if self._slow_disks.get(name):
-            self.clock.at(self.clock.now, self.clock.deliver, node, frames.Disturb("slow disk", self._slow_disks[name]))
+        for item in self._disturbed.get(name, {}).values():
+            self.clock.at(self.clock.now, self.clock.deliver, node, item)
 
     def settings(self, name: str, incarnation: int) -> frames.HostSettings:
         """Everything that makes one incarnation. Its random key does not reveal that of another."""
@@ -228,21 +228,22 @@ class Coordinator(EventLoop):
         else:
             self._crash(node)
 
-    def disturb(self, name: str, kind: str, seconds: float, count: int = 0) -> None:
+    def disturb(self, name: str, kind: str, seconds: float, choice: int = 0) -> None:
         """Causes a fault within host `name` of a storm, on the virtual clock.
 
         Args:
-            kind: "slow disk": from now on each save takes `seconds` longer, also after a restart; "stall": the thread
-                that comes to the `count`-th lock from now stalls before it; "hurry": its time jumps ahead, as after a
-                pause that nobody else notices.
+            kind: "slow disk": each save takes `seconds` longer; "stall": threads stall so long before each lock in some
+                functions, which `choice` selects. Both outlast a restart, and 0 seconds end them. "hurry": the host's
+                time jumps ahead, as after a pause that nobody else notices.
         """
         ns, node = round(seconds * 1e9), self._nodes[name]
         self.journal.append(Faulted(self.clock.now, kind if ns else f"end of {kind}", f"{name} {seconds:g} s"))
-        if kind == "slow disk":
-            self._slow_disks[name] = ns
-        elif kind == "hurry":
+        item = frames.Disturb(kind, ns, choice)
+        if kind == "hurry":
             node.ahead_ns += ns
-        self.clock.at(self.clock.now, self.clock.deliver, node, frames.Disturb(kind, ns, count))
+        else:
+            self._disturbed.setdefault(name, {})[kind] = item
+        self.clock.at(self.clock.now, self.clock.deliver, node, item)
 
     def shutdown(self, name: str) -> Shutdown:
         """Cuts host `name` off, detaches its disk and calls its program's `kill`. It runs on for `SHUTDOWN_NS`."""

@@ -114,7 +114,7 @@ class Disturb(_Frame):
 
     kind: str
     ns: int
-    count: int = 0
+    choice: int = 0
 
 
 class Dump(_Frame, omit_defaults=True):

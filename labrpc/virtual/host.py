@@ -14,6 +14,8 @@ time.
 
 from __future__ import annotations
 
+import functools
+import hashlib
 import sys
 from collections.abc import Callable
 from types import FrameType
@@ -77,6 +79,9 @@ class Host(HostBase, Scheduler):
         self._definitions: Definitions | None = None
         """What the modules under test held before anything ran, on a host that was booted again."""
         self._warned: set[str] = set()
+        self._stall = frames.Disturb("stall", 0)
+        self._stalled: set[str] = set()
+        """The functions that `_stall` has struck so far."""
         self._hurried_ns = 0
         """How far its virtual time is ahead of the run's."""
         self._offset_ns = 0
@@ -213,7 +218,7 @@ class Host(HostBase, Scheduler):
         if item.kind == "slow disk":
             self.persister.extra_ns = item.ns
         elif item.kind == "stall":
-            self.order_stall(item.count, item.ns)
+            self._stall, self._stalled = item, set()
         else:
             self._hurried_ns += item.ns
 
@@ -318,6 +323,16 @@ class Host(HostBase, Scheduler):
     def on_death(self, thread: GreenThread | None, error: BaseException) -> None:
         self.report_death("" if thread is None else diagnosis.thread_name(thread), error)
 
+    def ordered_stall(self, thread: GreenThread) -> int:
+        """Functions are chosen by their names, so that a line that is added to look at a run does not change it."""
+        name = "".join(diagnosis.functions(self, thread)[-1:]) if self._stall.ns else ""
+        if not name or _is_spared(name, self._stall.choice):
+            return 0
+        if name not in self._stalled:
+            self._stalled.add(name)
+            self.annotate("stall", f"threads stall at {self.running_site()}, in {name}")
+        return self._stall.ns
+
     def on_stall(self, thread: GreenThread, length: int, *, at_lock: bool = False) -> None:
         ledger = self.streams.ledger
         if ledger is not None:
@@ -339,6 +354,12 @@ class Host(HostBase, Scheduler):
         text = f"thread {name} used {seconds:.1f} s of CPU without blocking once; wait or sleep in the loop"
         site, detail = diagnosis.where(self, thread), diagnosis.describe_threads(self)
         self.report("spin", text, site, detail, thread=name, in_constructor=self._starting and thread.name == "main")
+
+
+@functools.lru_cache(maxsize=1024)
+def _is_spared(function: str, choice: int) -> bool:
+    """True of three functions in four."""
+    return hashlib.blake2b(f"{choice} {function}".encode(), digest_size=1).digest()[0] >= 64
 
 
 class _PendingCall:

@@ -142,8 +142,6 @@ class Scheduler:
         self.stalls_at_locks = bool(stalls.locks_between_stalls)
         """Whether `may_stall` is to be called where threads meet."""
         self._gap_locks = 0
-        self._ordered_stall = 0, 0
-        """(calls of `may_stall` until a stall that the test has ordered, its length in ns)."""
         self._stall_credit = STALL_CREDIT_NS
         self._credited_at = 0
 
@@ -235,12 +233,9 @@ class Scheduler:
         if thread is None or thread.atomic or self.ended or getcurrent() is not thread.greenlet:
             return
         thread.meetings += 1
-        if self._ordered_stall[0]:
-            left, length = self._ordered_stall
-            self._ordered_stall = left - 1, length
-            if left == 1:
-                self._settle()
-                self._pause(thread, self.now + length, "is stalled by the scheduler")
+        if length := self.ordered_stall(thread):
+            self._settle()
+            self._pause(thread, self.now + length, "is stalled by the scheduler")
         if not self._stalls.locks_between_stalls:
             return
         length = self._draw_stall_at_lock(thread) if self._pins is None else self._pins.take_at_lock(thread)
@@ -248,10 +243,6 @@ class Scheduler:
             self._settle()
             self.on_stall(thread, length, at_lock=True)
             self._pause(thread, self.now + length, "is stalled by the scheduler")
-
-    def order_stall(self, meetings: int, length: int) -> None:
-        """Has the thread that makes the `meetings`-th next call of `may_stall` stall there for `length` ns."""
-        self._ordered_stall = meetings, length
 
     def _draw_stall_at_lock(self, thread: GreenThread) -> int:
         """Draws how long `thread` stalls where it is about to take a lock, in ns; 0: not at all."""
@@ -491,6 +482,10 @@ class Scheduler:
     def on_death(self, thread: GreenThread, error: BaseException) -> None:
         """Called when a thread died of an exception."""
         raise NotImplementedError
+
+    def ordered_stall(self, thread: GreenThread) -> int:
+        """For how many ns the test wants `thread` to stall where it is about to take a lock."""
+        return 0
 
     def on_stall(self, thread: GreenThread, length: int, *, at_lock: bool = False) -> None:
         """Called when the running thread is about to stall for `length` ns. With `at_lock`, `may_stall` stalls it."""

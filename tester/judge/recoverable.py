@@ -8,6 +8,8 @@ acknowledged. Other entries may rightly be replaced.
 
 from __future__ import annotations
 
+from collections import Counter
+
 from labrpc.codec import Record, encode
 from labrpc.journal import Booted, Saved, Saving, Stopped
 from labrpc.random_streams import Stream
@@ -38,8 +40,10 @@ class Recoverable(Check):
         self._applied, self._draws = applied, draws
         self._terms: dict[str, int] = {}
         self._votes: dict[str, Vote] = {}
-        self._entries: dict[str, tuple[int, int]] = {}
-        """server -> (index, term) of the last committed entry that it has acknowledged."""
+        self._due: Counter[str] = Counter()
+        """server -> how many of its next saves are surely probed: a leader's snapshot has just replaced its state."""
+        self._entries: dict[str, tuple[int, int, bool]] = {}
+        """server -> (index, term, whether it surely has it) of the last committed entry that it has answered for."""
         self._commits: dict[int, int] = {}
         """term -> the highest index that its leader has called committed."""
         self._with_entries: Append | None = None
@@ -63,8 +67,11 @@ class Recoverable(Check):
         self._promises(reply.source, append.term)
         index = min(append.last, self._commits.get(append.term, 0))
         term = append.last_term if index == append.last else self.logs.term_at(append.term, index)
-        if term and not append.is_snapshot:  # the reply to a snapshot does not say whether the server has taken it
-            self._entries[reply.source] = max((index, term), self._entries.get(reply.source, (0, 0)))
+        if term and index > self._entries.get(reply.source, (0, 0, False))[0]:
+            # The reply to a snapshot does not say whether the server has taken it.
+            self._entries[reply.source] = index, term, not append.is_snapshot
+        if append.is_snapshot:
+            self._due[reply.source] = 2
 
     def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
         if type(event) is Saving and event.snapshot_size >= 0:
@@ -72,11 +79,9 @@ class Recoverable(Check):
         elif type(event) is Saved and server in self._terms:
             one_in = _SNAPSHOTS_ONE_IN if (server, event.number) in self._snapshots else _ONE_IN
             self._snapshots.discard((server, event.number))
-            if (
-                not self._draws.draw(one_in)
-                and self._loss(server, anew=False)
-                and (loss := self._loss(server, anew=True))
-            ):
+            self._due[server] -= 1
+            is_drawn = not self._draws.draw(one_in) or self._due[server] >= 0
+            if is_drawn and self._loss(server, anew=False) and (loss := self._loss(server, anew=True)):
                 lost, how, index = loss
                 text = (
                     f"if server {server} crashed right after its save number {event.number}, it would {how} (Fig. 2: "
@@ -113,7 +118,7 @@ class Recoverable(Check):
         append = self._with_entries or self.logs.latest
         if append is None:
             return None
-        index, term = self._entries.get(server, (0, 0)) if append.entries else (0, 0)
+        index, term, is_sure = self._entries.get(server, (0, 0, False)) if append.entries else (0, 0, False)
         newest = max(each.heard for each in self.servers.values())
         found = self.probe.recover(int(server), append.message.body, index, term, newest, self._applied.is_opaque, anew)
         if found.term is not None and found.term < self._terms[server]:
@@ -123,7 +128,11 @@ class Recoverable(Check):
             rival = self.probe.rival_that_wins(int(server), vote.candidate, vote.message.body)
             if rival is not None:
                 return "vote", f"vote for {rival} in term {vote.term}, in which it has voted for {vote.candidate}", None
-        return self._lost_entries(server, found, index) if index else None
+        return (
+            self._lost_entries(server, found._replace(is_refused=found.is_refused and is_sure), index)
+            if index
+            else None
+        )
 
     def _lost_entries(self, server: str, found: Recovery, promised: int) -> tuple[str, str, int] | None:
         last = 0

@@ -175,13 +175,11 @@ def _slow_disk(blow: Blow) -> Fault:
 
 
 def _stall(blow: Blow) -> Fault:
-    """The thread that comes to the n-th lock from now stops before it, while the host's other threads go on."""
-    locks, seconds = blow.random.spread(1, 12), min(blow.seconds, 2)
-    names = listed(map(host_title, blow.hosts))
-    sentence = f"on {names}, the thread that comes to lock number {locks} from now stalls for {span(seconds)}"
-    return sentence, blow.for_each(
-        partial(blow.cluster.coordinator.disturb, kind="stall", seconds=seconds, count=locks)
-    )
+    """What a thread has seen under a lock is old when it takes the next one. The timeline says where threads stall."""
+    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.004, 0.12 if blow.is_long else 1)
+    begin = partial(disturb, kind="stall", seconds=each, choice=blow.random.below(1000))
+    action = blow.on_each("stall", begin, partial(disturb, kind="stall", seconds=0))
+    return blow.told(f"in some functions, threads of {{}} stall {span(each)} before each lock"), action
 
 
 def _hurry(blow: Blow) -> Fault:

@@ -108,7 +108,8 @@ class KeyWork:
         self.work: dict[Job, Sequence[Any]] = {self.get_and_put: busy, self.ask_in_vain: [cluster.clerk()]}
 
     def get_and_put(self, random: Draws, clerk: Clerk) -> None:
-        for _ in range(random.spread(1, 4)):
+        pause = random.choice(0, 0, random.seconds(0.001, 0.1))
+        for _ in range(random.spread(1, 6)):
             key = random.choice(*self._keys)
             if random.one_in(3) or (clerk.name, key) not in self._versions:
                 self._versions[clerk.name, key] = clerk.get(key)[1]
@@ -117,7 +118,7 @@ class KeyWork:
                 version = self._versions.pop((clerk.name, key))
                 if clerk.put(key, "" if random.one_in(8) else f"{clerk.name}-{self._puts}", version) == "OK":
                     self._versions[clerk.name, key] = version + 1
-            self._cluster.sleep(random.choice(0, random.seconds(0.0001, 0.1)))
+            self._cluster.sleep(pause)
 
     def ask_in_vain(self, random: Draws, clerk: Clerk) -> None:
         """Requests that change nothing: gets of a missing key, and puts at a version that no key reaches."""
@@ -166,7 +167,7 @@ def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapsh
     storm = Storm(run)
     limit = storm.random.choice(300, 1000) if snapshots else -1
     cluster = build(servers=storm.random.choice(*_SIZES), max_raft_state=limit, time_limit=TIME_LIMIT)
-    keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(1, 2, 3, 5))
+    keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(2, 2, 3, 4))
     storm.rage(cluster, keys.work, faults=WITH_TRUE_CLOCKS)
     storm.settle(lambda: cluster.clerk().get("a"))
     keys.check()

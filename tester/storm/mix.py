@@ -25,7 +25,8 @@ ACTS = 16
 """No step has more acts."""
 
 _TAKE_AWAY = ("disconnect", "partition", "pause", "crash", "hurry", "cut")
-_LASTING = ("slow disk", "lag", "echo", "lose")
+_LASTING = {"slow disk": 2, "stall": 3, "lag": 4, "echo": 6, "lose": 6}
+"""A fault that may last for the whole storm -> in one of how many storms it does."""
 _OUTAGES = ("disconnect", "crash", "pause")
 _AIMS = {"leader": 3, "other": 3, "two": 1, "others": 1, "all": 1, "client": 2}
 _MAIN_AIMS = {"leader": 9, "other": 4, "two": 2, "others": 1, "all": 1}
@@ -60,14 +61,15 @@ class Mix:
         main = random.shuffled([name for name in faults if name in _TAKE_AWAY] or faults)
         self._main = main[: random.choice(1, 2, 2, 6)]
         self._lesser = random.shuffled(faults)[: random.choice(1, 2, 4, None)]
-        self._lasting = [name for name in _LASTING if random.one_in(2 if name == "slow disk" else 6) and name in faults]
-        self._jobs = {job: random.choice(0, 1, 3, 3) for job in jobs}
+        self._lasting = [name for name, one_in in _LASTING.items() if random.one_in(one_in) and name in faults]
+        self._jobs = {job: random.choice(0, 0, 1, 3) for job in jobs}
         if jobs and not random.one_in(8):
             self._jobs[jobs[0]] = 3
         self._work_in_ten = random.choice(4, 7, 10) if any(self._jobs.values()) else 0
         self._lesser_in_ten, self._aimed_in_ten = random.choice(0, 3, 7), random.choice(0, 4, 8)
         self._hurries = "hurry" in faults and random.one_in(2)
-        """Whether an early timer follows each fault. Then an election costs little idle time, and many fit into a run."""
+        """Whether an early timer follows each fault. Then elections cost little idle time."""
+        self._holds_up_clients = random.one_in(2) and "pause" in faults
         self._outages = [name for name in _OUTAGES if name in faults]
         self.steps = random.choice(6, 10, 16) * (2 if self._hurries else 1)
         self._outage = random.below(self.steps) if random.one_in(8) else -1
@@ -92,6 +94,8 @@ class Mix:
             yield self._fault(random, pace) if random.below(10) < self._lesser_in_ten else Act(None)
             yield self._aimed(self._fault(random, pace), random) if random.below(10) < self._aimed_in_ten else Act(None)
             yield self._aimed(self._work(random), random, "turn" if random.one_in(2) else "")
+            if self._holds_up_clients:
+                yield self._aimed(Act("pause", aim="client", seconds=random.seconds(0.1, 1) * pace), random, "client")
             yield Act("hurry" if self._hurries and not random.one_in(4) else None, aim="other")
         yield Act(None, random.choice(*[random.seconds(0.3, 1.2)] * 2, random.seconds(0.005, 0.3)) * pace)
 

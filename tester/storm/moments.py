@@ -13,7 +13,7 @@ from collections.abc import Callable, Hashable
 from typing import NamedTuple
 
 from labrpc.host_names import group_of, host_title, is_clerk
-from labrpc.journal import Applied, Booted, Journal, Saving, Sent
+from labrpc.journal import Applied, Booted, Faulted, Journal, Saving, Sent
 from tester.trace.payload_decoding import err_of, message_body
 
 __all__ = ["MOMENTS", "Moment", "Moments"]
@@ -27,9 +27,9 @@ MOMENTS = {
     "save": 2,
     "snapshot": 2,
     "apply": 1,
-    "start": 1,
+    "start": 2,
 }
-"""The kinds of moments, with their weights. `client` is a message from or to a client."""
+"""The kinds of moments, with their weights. `client` is a new answer to a client; `start` also a return."""
 
 _LATEST = 6
 """Of so many latest requests within a group, the server that leads has sent most."""
@@ -56,6 +56,7 @@ class Moments:
         self._callers: dict[str, deque[str]] = defaultdict(lambda: deque(maxlen=_LATEST))
         journal.subscribe(self._sent, [Sent])
         journal.subscribe(self._of_host, [Saving, Applied, Booted])
+        journal.subscribe(self._faulted, [Faulted])
 
     def wait(self, kind: str, skipped: int, then: Callable[[Moment], None]) -> None:
         """Lets `skipped` moments of this kind pass, and calls `then` at the next. It must not touch the cluster."""
@@ -79,10 +80,17 @@ class Moments:
             self._callers[group_of(event.source)].append(event.source)
         is_new = self._last.get((event.source, is_reply)) != like
         self._last[event.source, is_reply] = like
+        if (
+            is_reply
+            and is_clerk(event.target)
+            and self._last.get((event.target, True)) != (outcome := like.partition(" ")[2])
+        ):
+            self._last[event.target, True] = outcome
+            self._tell("client", Moment(event.target, "been sent a new kind of answer", event.source))
         if self._waiting:
             deed = f"{'answered' if is_reply else 'sent'} {event.method.rpartition('.')[2]}"
             moment = Moment(event.source, deed, event.target)
-            self._tell("client" if is_of_a_client else "answer" if is_reply else "request", moment)
+            self._tell("answer" if is_reply else "request", moment)
             if is_new:
                 self._tell("new answer" if is_reply else "turn", moment)
 
@@ -95,6 +103,10 @@ class Moments:
             self._tell("apply", Moment(event.host, "applied an entry"))
         else:
             self._tell("start", Moment(event.host, "started"))
+
+    def _faulted(self, event: Faulted) -> None:
+        if event.kind in ("connect", "resume"):
+            self._tell("start", Moment(event.detail, "come back"))
 
     def _tell(self, kind: str, moment: Moment) -> None:
         for skipped, then in self._waiting.pop(kind, ()):

@@ -80,7 +80,7 @@ FAULTS = (
     Fault("lag", "messages of {0} begin to be {rest} late", has_hosts=True, ended_by=("end of lag",)),
     Fault("echo", "requests of {0} begin to arrive again after {rest}", has_hosts=True, ended_by=("end of echo",)),
     Fault("slow disk", "each save of {0} begins to take {rest}", has_hosts=True, ended_by=("end of slow disk",)),
-    Fault("stall", "a thread of {0} stalls for {rest}", has_hosts=True),
+    Fault("stall", "threads of {0} begin to stall for {rest} at locks", has_hosts=True, ended_by=("end of stall",)),
     Fault("hurry", "time jumps {rest} ahead on {0}", has_hosts=True),
     Fault("clock", "the test sets the clock of {detail}", has_hosts=True),
 )
