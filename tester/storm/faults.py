@@ -176,7 +176,7 @@ def _slow_disk(blow: Blow) -> Fault:
 
 def _stall(blow: Blow) -> Fault:
     """What a thread has seen under a lock is old when it takes the next one. The timeline says where threads stall."""
-    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.004, 0.12 if blow.is_long else 1)
+    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.01, 1)
     begin = partial(disturb, kind="stall", seconds=each, choice=blow.random.below(1000))
     action = blow.on_each("stall", begin, partial(disturb, kind="stall", seconds=0))
     return blow.told(f"in some functions, threads of {{}} stall {span(each)} before each lock"), action

@@ -19,14 +19,11 @@ from tester.storm.draws import Draws
 from tester.storm.faults import FAULTS
 from tester.storm.mix import Job
 
-__all__ = ["WITH_TRUE_CLOCKS", "KeyWork", "job_storm", "kv_storm", "raft_storm", "rsm_storm", "service_storm"]
+__all__ = ["KeyWork", "job_storm", "kv_storm", "raft_storm", "rsm_storm", "service_storm"]
 
 __tracebackhide__ = True
 
 TIME_LIMIT = 400.0
-
-WITH_TRUE_CLOCKS = FAULTS.keys() - {"hurry"}
-"""A store may answer gets by a lease, which holds only as long as no clock jumps."""
 
 _SIZES = (3, 3, 3, 3, 3, 5, 5, 4)
 
@@ -128,6 +125,14 @@ class KeyWork:
             else:
                 clerk.put(random.choice(*self._keys), "refused", 1_000_000)
 
+    def faults_of_servers(self) -> Collection[str]:
+        """All faults, unless the store answers gets without its log: it may hold a lease, which needs true clocks."""
+        clerk, entries = self.work[self.ask_in_vain][0], []
+        for _ in range(3):
+            clerk.get(self._keys[0])
+            entries.append(sum(len(judge.applied.moments) for judge in self._cluster.rafts))
+        return FAULTS.keys() - (() if entries[0] < entries[1] < entries[2] else {"hurry"})
+
     def check(self) -> None:
         """Has a new clerk read all keys, and checks the whole history."""
         cluster: WithClerks = self._cluster
@@ -168,7 +173,7 @@ def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapsh
     limit = storm.random.choice(300, 1000) if snapshots else -1
     cluster = build(servers=storm.random.choice(*_SIZES), max_raft_state=limit, time_limit=TIME_LIMIT)
     keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(2, 2, 3, 4))
-    storm.rage(cluster, keys.work, faults=WITH_TRUE_CLOCKS)
+    storm.rage(cluster, keys.work, faults=keys.faults_of_servers())
     storm.settle(lambda: cluster.clerk().get("a"))
     keys.check()
     demand_rest(cluster)

@@ -25,7 +25,7 @@ ACTS = 16
 """No step has more acts."""
 
 _TAKE_AWAY = ("disconnect", "partition", "pause", "crash", "hurry", "cut")
-_LASTING = {"slow disk": 2, "stall": 3, "lag": 4, "echo": 6, "lose": 6}
+_LASTING = {"slow disk": 2, "lag": 4, "echo": 6, "lose": 6}
 """A fault that may last for the whole storm -> in one of how many storms it does."""
 _OUTAGES = ("disconnect", "crash", "pause")
 _AIMS = {"leader": 3, "other": 3, "two": 1, "others": 1, "all": 1, "client": 2}
@@ -70,6 +70,7 @@ class Mix:
         self._hurries = "hurry" in faults and random.one_in(2)
         """Whether an early timer follows each fault. Then elections cost little idle time."""
         self._holds_up_clients = random.one_in(2) and "pause" in faults
+        self._stalls = random.one_in(3) and "stall" in faults
         self._outages = [name for name in _OUTAGES if name in faults]
         self.steps = random.choice(6, 10, 16) * (2 if self._hurries else 1)
         self._outage = random.below(self.steps) if random.one_in(8) else -1
@@ -80,6 +81,8 @@ class Mix:
         pace = self._pace / 4 if self._hurries else self._pace
         for name in self._lasting if number == 0 else ():
             yield Act(name, aim=random.choice("all", "all", "other", "two"), seconds=30 * self._pace)
+        if self._stalls:  # each time in other functions
+            yield Act("stall", aim=random.choice("all", "others", "leader"), seconds=random.seconds(0.8, 3) * pace)
         yield self._work(random, gap=random.choice(0, random.seconds(0.0002, 0.03)))
         if number == self._outage and self._outages:
             aim, seconds = random.choice("all", "all", "others", "leader"), random.seconds(4, 60)

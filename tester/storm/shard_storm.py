@@ -12,7 +12,7 @@ from tester.shard_cluster import STORE, Controller, ShardCluster, described
 from tester.shard_traffic import key_in
 from tester.storm.adversary import CLIENTS_BEAR, Storm
 from tester.storm.draws import Draws
-from tester.storm.lab_storms import WITH_TRUE_CLOCKS, KeyWork
+from tester.storm.lab_storms import KeyWork
 
 __all__ = ["shard_storm"]
 
@@ -85,11 +85,12 @@ def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: in
     shards = storm.random.shuffled(range(SHARDS))[: storm.random.choice(1, 2, 3)]
     keys = KeyWork(cluster, [key_in(shard) for shard in shards], storm.random.choice(1, 2, 3))
     changes = _Changes(cluster, groups, shards, is_alone=not they_fail)
+    of_servers = keys.faults_of_servers()
 
     def bears(host: str) -> Collection[str]:
         if host.startswith("k") and they_fail:
             return {*CLIENTS_BEAR, "crash"}
-        return CLIENTS_BEAR if is_clerk(host) or host == STORE else WITH_TRUE_CLOCKS
+        return CLIENTS_BEAR if is_clerk(host) or host == STORE else of_servers
 
     def finish_changes() -> None:
         if controllers == 1:
