@@ -70,12 +70,16 @@ class Storm:
             until: whether the storm may end early.
 
         Raises:
-            UsageError: there is no such fault, or the cluster is older than the storm.
+            UsageError: there is no such fault or pace, the cluster is older than the storm, or the storm is over.
         """
         if not cluster.coordinator.disturbance.is_stormy:
             raise UsageError("make the Storm before its cluster")
+        if self._is_over:
+            raise UsageError("this storm is over; make a new Storm, and then a new cluster")
+        if not pace > 0:
+            raise UsageError(f"pace {pace} must be more than 0; 1 fits Raft's timeouts")
         bears = faults if callable(faults) else lambda host: CLIENTS_BEAR & {*faults} if is_clerk(host) else faults
-        if unknown := {*(() if callable(faults) else faults)} - FAULTS.keys():
+        if unknown := {name for host in cluster.coordinator.hosts for name in bears(host)} - FAULTS.keys():
             raise UsageError(f"there is no fault {listed(sorted(unknown))}; there are {listed(FAULTS)}")
         self._cluster, self._work, self._bears, self._pace = cluster, work, bears, pace
         self._streams = cluster.coordinator.streams
