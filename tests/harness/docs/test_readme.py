@@ -47,7 +47,8 @@ def test_every_option_that_a_page_names_exists(page, pytestconfig):
     for group in pytestconfig._parser._groups:
         known |= {name for option in group.options for name in option.names()}
     commands: Any = typer.main.get_command(app)
-    known |= {name for command in commands.commands.values() for each in command.params for name in each.opts}
+    parameters = [each for command in commands.commands.values() for each in command.params]
+    known |= {name for each in parameters for name in (*each.opts, *each.secondary_opts)}
     assert options - known - {"--help"} == set()
 
 
