@@ -145,13 +145,6 @@ class Streams:
             self.ledger.record(full, number, 1, detail=detail)
         return True
 
-    def forced(self, name: str, number: int) -> int:
-        """The override of decision `number` of stream `name`, which is recorded; 0 without one."""
-        value = self._forced.get(self._full(name), {}).get(number, 0)
-        if value and self.ledger is not None:
-            self.ledger.record(self._full(name), number, value)
-        return value
-
     def _stream_key(self, name: str) -> int:
         digest = hashlib.blake2b(name.encode(), key=self.key, digest_size=8, person=b"raftlab-stream").digest()
         return int.from_bytes(digest, "big")

@@ -21,16 +21,13 @@ from tester.storm.moments import Moment, Moments
 from tester.storm.small_scenario import SmallDraws, SmallScenario, is_small
 from tester.text import listed, span
 
-__all__ = ["CLIENTS_BEAR", "TURNS", "Storm"]
+__all__ = ["CLIENTS_BEAR", "Storm"]
 
 __tracebackhide__ = True
 
 
 CLIENTS_BEAR = frozenset({"disconnect", "cut", "lag", "lose", "pause", "stall"})
 """The faults of clients, unless a test says otherwise. A request that arrives twice would be done twice."""
-
-TURNS = "event/storm/turn"
-"""If a plan overrides decision n of this stream, its value draws the steps from n on anew."""
 
 
 class Storm:
@@ -129,9 +126,6 @@ class Storm:
         mix = self._draw_mix(course)
         cluster.sleep(mix.first_gap)
         for step in range(mix.steps):
-            if turn := self._streams.forced(TURNS, step):
-                course = course.sub(f"{step} {turn}")
-                mix = self._draw_mix(course) if turn % 2 else mix
             for number, act in enumerate(mix.step(step, Draws(course.stream(f"step {step}"))), step * ACTS):
                 self._arm(act, number, course.sub(f"act {number}"))
                 cluster.sleep(act.gap)

@@ -127,7 +127,7 @@ def _about_message(kind: str, value: int, name: str, message: Sent) -> str:
 
 def _about_run(origin: Origin, decision: Decision) -> str:
     if (origin.family, origin.place) == ("event", "storm"):
-        return decision.detail or "from here on the storm takes another course"
+        return decision.detail
     host, detail, value = host_title(origin.place), decision.detail, decision.value
     match origin.kind:
         case "stall":
