@@ -324,8 +324,13 @@ class Host(HostBase, Scheduler):
         self.report_death("" if thread is None else diagnosis.thread_name(thread), error)
 
     def ordered_stall(self, thread: GreenThread) -> int:
-        """Functions are chosen by their names, so that a line that is added to look at a run does not change it."""
-        name = "".join(diagnosis.functions(self, thread)[-1:]) if self._stall.ns else ""
+        """Under an odd choice only a thread's second lock since its last wait counts: what it saw may be old by then.
+
+        Functions are chosen by their names, so that a line that is added to look at a run does not change it.
+        """
+        if not self._stall.ns or (self._stall.choice % 2 and thread.meetings < 2):
+            return 0
+        name = "".join(diagnosis.functions(self, thread)[-1:])
         if not name or _is_spared(name, self._stall.choice):
             return 0
         if name not in self._stalled:
@@ -358,8 +363,8 @@ class Host(HostBase, Scheduler):
 
 @functools.lru_cache(maxsize=1024)
 def _is_spared(function: str, choice: int) -> bool:
-    """True of three functions in four."""
-    return hashlib.blake2b(f"{choice} {function}".encode(), digest_size=1).digest()[0] >= 64
+    """True of three functions in four; under an odd choice, of every second."""
+    return hashlib.blake2b(f"{choice} {function}".encode(), digest_size=1).digest()[0] >= 64 << choice % 2
 
 
 class _PendingCall:

@@ -47,6 +47,7 @@ class Storm:
         """(job, the place of an actor in its list) -> the task that it has done last."""
         self._is_over = False
         self._end = 0.0
+        self._stalled: list[str] = []
 
     def rage(
         self,
@@ -169,6 +170,8 @@ class Storm:
     def _fault(self, act: Act, number: int, streams: Streams, moment: Moment | None, when: str) -> None:
         name, random = str(act.what), Draws(streams.stream("fault"))
         hosts, others = self._victims(act, random, moment)
+        if name == "stall":
+            self._stalled = hosts
         sentence, begin = FAULTS[name](Blow(self._cluster, self._lasting, random, hosts, others, act.seconds))
         if hosts and self._happens(name, number, when + sentence):
             begin()
@@ -197,6 +200,7 @@ class Storm:
             "others": rest,
             "all": servers,
             "client": client or rest[:1],
+            "same": self._stalled,
         }[act.aim if servers else "client"]
         if moment is not None and (whom := random.below(6)):
             hosts = [moment.peer if whom == 1 and moment.peer else moment.host]

@@ -176,10 +176,12 @@ def _slow_disk(blow: Blow) -> Fault:
 
 def _stall(blow: Blow) -> Fault:
     """What a thread has seen under a lock is old when it takes the next one. The timeline says where threads stall."""
-    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.01, 1)
-    begin = partial(disturb, kind="stall", seconds=each, choice=blow.random.below(1000))
+    disturb, is_between = blow.cluster.coordinator.disturb, not blow.random.one_in(3)
+    each = blow.random.seconds(0.3, 2.4) if is_between else blow.random.seconds(0.01, 1)
+    begin = partial(disturb, kind="stall", seconds=each, choice=2 * blow.random.below(1000) + is_between)
     action = blow.on_each("stall", begin, partial(disturb, kind="stall", seconds=0))
-    return blow.told(f"in some functions, threads of {{}} stall {span(each)} before each lock"), action
+    where = "between two locks" if is_between else "before each lock"
+    return blow.told(f"in some functions, threads of {{}} stall {span(each)} {where}"), action
 
 
 def _hurry(blow: Blow) -> Fault:

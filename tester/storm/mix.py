@@ -82,8 +82,9 @@ class Mix:
         for name in self._lasting if number == 0 else ():
             yield Act(name, aim=random.choice("all", "all", "other", "two"), seconds=30 * self._pace)
         if self._stalls:  # each time in other functions
-            yield Act("stall", aim=random.choice("all", "others", "leader"), seconds=random.seconds(0.8, 3) * pace)
-        yield self._work(random, gap=random.choice(0, random.seconds(0.0002, 0.03)))
+            aim = random.choice("other", "other", "other", "leader", "all")
+            yield Act("stall", aim=aim, seconds=random.seconds(0.4, 1.6) * pace)
+        yield self._work(random, gap=random.choice(0, random.seconds(0.0002, 0.03)) + 0.15 * self._stalls)
         if number == self._outage and self._outages:
             aim, seconds = random.choice("all", "all", "others", "leader"), random.seconds(4, 60)
             yield Act(random.choice(*self._outages), aim=aim, seconds=seconds, is_outage=True)
@@ -92,6 +93,8 @@ class Mix:
             name = random.choice(*self._main)
             aim = random.choice("other", "other", "others") if name == "hurry" else random.weighted(_MAIN_AIMS)
             seconds = random.choice(*[random.seconds(0.4, 1.6)] * 3, random.seconds(0.001, 0.4)) * pace
+            if self._stalls and not random.one_in(3):  # the world changes while a thread is halfway through something
+                name, aim, seconds = random.choice(name, *self._outages[:1]), "same", random.seconds(0.05, 0.4) * pace
             yield Act(name, random.seconds(0.0002, 0.03), aim, seconds)
             yield self._work(random, gap=random.seconds(0.0002, 0.03))
             yield self._fault(random, pace) if random.below(10) < self._lesser_in_ten else Act(None)
