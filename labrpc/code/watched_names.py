@@ -1,6 +1,6 @@
 """The names of Figure 2's variables, and the AST pass that shows assignments to them to `labrpc.virtual.watch`.
 
-    self.commit_index = index   -->   __assigning__(self, "commit_index", 88).commit_index = index; __assigned__(88)
+    self.commit_index = newest   -->   __assigning__(self, "commit_index", 88).commit_index = newest; __assigned__(88)
 
 88 is the line. `__assigning__` returns its first argument, so everything is evaluated once and in Python's order.
 An augmented assignment may be preempted between its load and its store, so its right side becomes

@@ -76,6 +76,8 @@ def attempt(
                     run.close()
             except pytest.skip.Exception:
                 made.skipped = True
+            except interrupts.TookTooLong as error:  # while the servers were ended
+                made.error = made.error or error
             made.cpu_s = time.process_time() - began
             yield made
         finally:

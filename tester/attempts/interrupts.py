@@ -58,7 +58,7 @@ def deferred(run: Run) -> Iterator[None]:
         nonlocal pressed
         error = KeyboardInterrupt()
         is_in_server = context.here() is not None  # also while the run is closed, which ends its threads
-        if pressed is not None or not (interrupt(error) or is_in_server):
+        if pressed is not None or not (interrupt(error) or is_in_server) or _is_checking(frame):
             raise error
         pressed = error
 
@@ -121,7 +121,7 @@ def _limit(seconds: float, kind: str, timer: int, alarm: signal.Signals) -> Call
         )
         if any(run.options.is_real for run in _active):
             _print_threads()
-        if not interrupt(error):
+        if not interrupt(error) or _is_checking(frame):
             raise error
 
     before = signal.signal(alarm, on_alarm)
@@ -132,6 +132,12 @@ def _limit(seconds: float, kind: str, timer: int, alarm: signal.Signals) -> Call
         signal.signal(alarm, before)
 
     return lift
+
+
+def _is_checking(frame: FrameType | None) -> bool:
+    """Whether this thread is in the linearizability checker, which polls no flag and may search for hours."""
+    callers = traceback.walk_stack(frame) if frame else ()
+    return any(each.f_globals.get("__name__", "").startswith("tester.porcupine.") for each, _ in callers)
 
 
 def _site(frame: FrameType | None) -> str:

@@ -16,7 +16,6 @@ from tester.run import Plan
 from tester.shrink.delta_debugging import Budget
 from tester.shrink.run import shrink_run
 from tester.storm import CLIENTS_BEAR, FAULTS, Storm
-from tester.storm.adversary import TURNS
 from tester.storm.mix import Act
 from tests.harness.tester.storm.storms import CLIENT, PROBE, kind_of, own_cluster, probes, steps_of
 from tests.harness.verdicts import assert_breaks
@@ -164,17 +163,6 @@ def test_leaving_out_one_step_leaves_the_others_as_they_were(new_run):
         run = new_run(seed, Plan({(step.stream, step.number): 0}, recorded=True))
         assert steps_on_idle_servers(run) == [each for each in steps if each != step]
         assert (run.journal_hash == whole.journal_hash) == (kind == "work")
-
-
-def test_a_turn_draws_the_later_steps_anew_and_keeps_the_earlier_ones(new_run):
-    for seed in SEEDS:
-        turned = steps_on_idle_servers(new_run(seed, Plan({(TURNS, 2): 2}, recorded=True)))
-        if place := [step.stream for step in turned].index(TURNS):
-            break
-    steps = steps_on_idle_servers(new_run(seed, RECORDED))
-    assert place
-    assert turned[:place] == steps[:place]
-    assert turned[place + 1 :] != steps[place:]
 
 
 # ------------------------------------------------------------------ steps

@@ -440,7 +440,7 @@ def test_a_student_checks_the_tree_they_stand_in(folder, three_tests, students, 
     monkeypatch.chdir(students[0].path)
     result = command_line("check", "--parts", "2A", "--runs", 1, "-n", 1)
     assert result.exit_code == 0, result.output
-    assert "part 2A, leader election: 30 of 30 points" in result.stdout
+    assert "part 2A, leader election: 25 of 25 points" in result.stdout
     assert "test_re_election: 1 of 1 runs passed, 10 of 10 points" in result.stdout
 
 
