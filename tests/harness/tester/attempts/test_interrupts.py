@@ -1,0 +1,39 @@
+"""Time limits reach what polls no flag."""
+
+from __future__ import annotations
+
+import signal
+from types import SimpleNamespace
+
+import pytest
+
+from labrpc.verdict import Verdict
+from tester.attempts import interrupts
+from tester.attempts.attempt import attempt
+from tester.porcupine import Model, Operation, check_operations
+from tester.raft_cluster import RaftCluster
+from tester.run import Options, Run
+from tests.harness.verdicts import assert_breaks
+
+
+def test_a_time_limit_stops_the_checker_while_a_cluster_is_alive():
+    def step(state, *_):
+        signal.raise_signal(signal.SIGPROF)
+        return True, state
+
+    run = Run(1, Options())
+    try:
+        with interrupts.deferred(run), interrupts.limits(cpu_s=600):
+            RaftCluster(run, servers=1)
+            with pytest.raises(interrupts.TookTooLong):
+                check_operations(Model(init=lambda: 0, step=step), [Operation(0, "write", 1, "OK", 2)])
+    finally:
+        run.discard()
+
+
+def test_a_time_limit_that_falls_due_while_the_servers_are_ended_fails_the_attempt(monkeypatch):
+    run = Run(1, Options())
+    monkeypatch.setattr(run, "close", lambda: signal.raise_signal(signal.SIGPROF))
+    with attempt(SimpleNamespace(attempt=lambda _: None), run, during=interrupts.limits(cpu_s=600)) as made:
+        monkeypatch.undo()
+        assert_breaks(Verdict.of(made.error), interrupts.TIME_LIMIT)
