@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from labrpc.verdict import Rule, Verdict
 from tester.porcupine import CheckResult, Model, Operation, check_operations, check_operations_verbose
+from tester.porcupine.errors import ModelError
 from tester.porcupine.explain import named_in
 from tester.trace.run_elements import Reading
 
@@ -49,10 +50,15 @@ class Refutation(NamedTuple):
 
 def refutation_of(model: Model, history: Sequence[Operation]) -> Refutation | None:
     """None if `history`, whose times are in ns, is linearizable."""
-    if check_operations(model, history) is CheckResult.OK:
-        return None
-    shown = [_in_seconds(operation) for operation in history]
-    why = check_operations_verbose(model, shown)[1].explanation or ""
+    try:
+        if check_operations(model, history) is CheckResult.OK:
+            return None
+        shown = [_in_seconds(operation) for operation in history]
+        why = check_operations_verbose(model, shown)[1].explanation or ""
+    except ModelError as error:
+        if error.__cause__ is not None and hasattr(error.__cause__, "verdict"):  # a time limit, within the model's step
+            raise error.__cause__ from None
+        raise
     originals = dict(zip(map(id, shown), history, strict=True))
     named = [originals[each] for each in dict.fromkeys(map(id, named_in(why)))]
     in_order = [each for each in history if any(each is other for other in named)]

@@ -10,7 +10,8 @@ import pytest
 from labrpc.verdict import Verdict
 from tester.attempts import interrupts
 from tester.attempts.attempt import attempt
-from tester.porcupine import Model, Operation, check_operations
+from tester.judge.linearizability import refutation_of
+from tester.porcupine import Model, Operation
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
 from tests.harness.verdicts import assert_breaks
@@ -26,7 +27,7 @@ def test_a_time_limit_stops_the_checker_while_a_cluster_is_alive():
         with interrupts.deferred(run), interrupts.limits(cpu_s=600):
             RaftCluster(run, servers=1)
             with pytest.raises(interrupts.TookTooLong):
-                check_operations(Model(init=lambda: 0, step=step), [Operation(0, "write", 1, "OK", 2)])
+                refutation_of(Model(init=lambda: 0, step=step), [Operation(0, "write", 1, "OK", 2)])
     finally:
         run.discard()
 
