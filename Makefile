@@ -17,11 +17,12 @@ WORKERS = $(shell $(PYTHON) -c 'import os; print(os.cpu_count() * 3 // 2)')
 # The tests start hundreds of Pythons: what one has compiled, the others take.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help setup demo demo-cluster test compile-tests test-slow test-all lint labs rounds bench gallery stories mutants false-alarms release-check dashboards proto pythons constraints clean
+.PHONY: help setup demo demo-cluster test compile-tests test-slow test-all test-windows lint labs rounds bench gallery stories mutants false-alarms release-check dashboards proto pythons constraints clean
 
 help:
 	@grep -E '^# make' Makefile | sed 's/^# //'
 	@echo 'make setup   only what the others need, in .venv'
+	@echo 'make test-windows  what students do, on Windows Python under Wine'
 	@echo 'make lint    format, style, types and import contracts'
 	@echo 'make demo-cluster  the store as a service: five processes whose leader is killed again and again, and the verdict'
 	@echo 'make labs    the graded tests on the reference, 20 seeds of each'
@@ -67,6 +68,10 @@ test-slow: $(READY)
 
 test-all: test
 	$(MAKE) test-slow
+
+test-windows: $(READY)
+	tests/windows/install.sh .venv-windows
+	$(BIN)/pytest tests/windows/check_windows.py --timeout 1800
 
 lint: $(READY)
 	$(BIN)/ruff format --check .

@@ -33,7 +33,7 @@ def material() -> list[str]:
 
 def is_left_over(file: Path) -> bool:
     """Whether an editor, a system or a tool left the file there: it is hidden, or .gitignore has its name."""
-    return file != GITIGNORE and any(
+    return file not in (GITIGNORE, Path(".gitattributes")) and any(
         part.startswith(".") or any(fnmatchcase(part, name) for name in ignored_names()) for part in file.parts
     )
 

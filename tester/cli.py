@@ -76,7 +76,7 @@ for module in _IN_ORDER:
 def main() -> None:
     """Entry point. Exit codes: 0 success, 1 a failure was found, 2 a usage error, 3 a harness error."""
     replace_what_cannot_be_shown()
-    sys.argv[1:] = [_HOME.sub(os.path.expanduser("~"), argument) for argument in sys.argv[1:]]
+    sys.argv[1:] = [_HOME.sub(lambda _: os.path.expanduser("~"), argument) for argument in sys.argv[1:]]
     try:
         app()
     except UsageError as error:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import functools
 import importlib.util
-import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -20,6 +19,7 @@ from labrpc.disturbance import Disturbance, check_schedule
 from labrpc.errors import UsageError
 from labrpc.fork_server import shared_fork_server
 from labrpc.sandbox.confinement import PROTECTIONS
+from labrpc.systems import CAN_FORK, demand_fork
 from labrpc.virtual.untrusted_child import Bounds
 from tester.parts import PACKAGES, course_folder
 
@@ -113,8 +113,8 @@ class Options:
             raise UsageError("a sandbox needs --clock virtual --servers processes")
         if self.covers and (self.is_real or self.servers != "threads"):
             raise UsageError("branches are recorded with --clock virtual --servers threads only")
-        if self.servers == "processes" and not hasattr(os, "fork"):
-            raise UsageError("--servers processes needs fork(); run with --servers threads on this system")
+        if self.servers == "processes":
+            demand_fork("the sandbox" if self.sandbox else "--servers processes", "use --servers threads")
         if self.solution is not None and not self.solution.is_dir():
             raise UsageError(f"--solution {self.solution} is not a folder; name the one that holds your packages")
 
@@ -187,5 +187,7 @@ def protections() -> dict[str, str]:
 
     `labrpc.sandbox.confinement.PROTECTIONS` describes them. The first call in a process tries them.
     """
+    if not CAN_FORK:
+        return dict.fromkeys(PROTECTIONS, "Windows has no such sandbox; WSL has")
     missing = shared_fork_server(sandboxed=True).missing
     return {name: missing.get(name, "") for name in PROTECTIONS}

@@ -1,6 +1,6 @@
 """Keeps what is slow to derive from source code, so that the next process need not parse that code again.
 
-    $XDG_CACHE_HOME/raftlab, or ~/.cache/raftlab      it may be removed at any time
+    $XDG_CACHE_HOME/raftlab, %LOCALAPPDATA%/raftlab, or ~/.cache/raftlab      it may be removed at any time
 
 A result is found by a hash of all that it depends on, so it is never out of date. There is a fixed number of files, and
 a new result replaces the one in its place. A cache that is damaged or cannot be written only costs time.
@@ -49,9 +49,12 @@ def _seal(key: bytes, result: bytes) -> bytes:
 def cache_folder() -> Path | None:
     """The cache's folder, if it is this user's alone: it holds code that will be executed."""
     try:
-        folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "raftlab")
+        home = os.environ.get("XDG_CACHE_HOME") or os.environ.get("LOCALAPPDATA") or Path.home() / ".cache"
+        folder = Path(home, "raftlab")
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        if sys.platform == "win32":  # there a user's folders are private
+            return folder
         found = folder.stat()
         return folder if found.st_uid == os.getuid() and not found.st_mode & 0o077 else None
-    except (OSError, RuntimeError, AttributeError):  # no home, or a system without user ids
+    except (OSError, RuntimeError):  # no home
         return None

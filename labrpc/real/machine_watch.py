@@ -26,6 +26,9 @@ _WINDOW_S = 0.25
 _LEAST_S = 0.02
 """A loss that is worth a line."""
 
+_CAN_POLL = hasattr(os, "set_blocking")
+"""False on Windows before Python 3.12."""
+
 _PROGRAM = f"""
 import os, time
 parent = os.getppid()
@@ -62,7 +65,8 @@ class MachineWatch:
         )
         assert self._process.stdout is not None
         self._pipe = self._process.stdout
-        os.set_blocking(self._pipe.fileno(), False)
+        if _CAN_POLL:
+            os.set_blocking(self._pipe.fileno(), False)
 
     def look(self) -> None:
         """Adds what the calling thread had to wait for a processor since the last look, if that was a window ago."""
@@ -81,7 +85,7 @@ class MachineWatch:
     @property
     def lost(self) -> Stall:
         """The most time that the machine took from a process in a quarter of a second, and when."""
-        while not self._pipe.closed:
+        while not self._pipe.closed and (_CAN_POLL or self._process.returncode is not None):
             try:
                 data = os.read(self._pipe.fileno(), 1 << 16)
             except BlockingIOError:

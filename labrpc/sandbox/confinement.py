@@ -12,12 +12,15 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import os
-import resource
+import sys
 from collections.abc import Callable
 from pathlib import Path
 
 from labrpc.sandbox import landlock, namespaces, own_user, seccomp
 from labrpc.sandbox.libc import call
+
+if sys.platform != "win32":
+    import resource
 
 __all__ = ["CPU_SECONDS", "MEMORY_BYTES", "PROTECTIONS", "Confinement"]
 

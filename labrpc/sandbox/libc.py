@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 import os
 from typing import Any
 
 __all__ = ["call", "clone"]
 
-_libc = ctypes.PyDLL(None, use_errno=True)  # it keeps the interpreter's lock: `clone` must not let another thread run
-_libc.syscall.restype = ctypes.c_long
-
 _CLONE = {"x86_64": 56, "aarch64": 220}
+
+
+@functools.cache
+def _libc() -> ctypes.PyDLL:
+    """It keeps the interpreter's lock: `clone` must not let another thread run. Windows has no such library."""
+    library = ctypes.PyDLL(None, use_errno=True)
+    library.syscall.restype = ctypes.c_long
+    return library
 
 
 def call(name: str, *arguments: Any) -> int:
@@ -20,7 +26,7 @@ def call(name: str, *arguments: Any) -> int:
     Raises:
         OSError: the function failed.
     """
-    result: int = _libc[name](*arguments)
+    result: int = _libc()[name](*arguments)
     if result == -1:
         number = ctypes.get_errno()
         raise OSError(number, f"{name}: {os.strerror(number)}")
@@ -38,7 +44,7 @@ def clone(flags: int) -> int:
         raise OSError(f"clone is not known on {os.uname().machine}")
     python = ctypes.pythonapi
     python.PyOS_BeforeFork()
-    pid = _libc.syscall(ctypes.c_long(number), ctypes.c_ulong(flags), None, None, None, None)
+    pid = _libc().syscall(ctypes.c_long(number), ctypes.c_ulong(flags), None, None, None, None)
     error = ctypes.get_errno()
     if pid == 0:
         python.PyOS_AfterFork_Child()

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import difflib
-import os
 import re
 from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course_parts import files_of_tests, use_nearest_course
 from tester.material import LABS
+from tester.shell_words import relative
 
 __all__ = ["file_name_of", "find_graded_test", "find_test", "has_own_servers", "own_test_files"]
 
@@ -45,7 +45,7 @@ def find_graded_test(test: str) -> str:
     """
     known = {name: path for path in files_of_tests() for name in _TEST.findall(path.read_text(encoding="utf-8"))}
     if test in known:
-        return f"{os.path.relpath(known[test])}::{test}"
+        return f"{relative(known[test])}::{test}"
     near = difflib.get_close_matches(test, known, n=1, cutoff=0.8)
     hint = f"is {near[0]} meant?" if near else f"name one, or write it as pytest does: {_EXAMPLE}"
     raise UsageError(f"there is no graded test {test}; {hint}")

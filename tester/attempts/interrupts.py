@@ -6,6 +6,7 @@ alive the handlers set a flag that preemption points and the event loop poll, an
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import signal
 import sys
@@ -44,6 +45,8 @@ class TookTooLong(AssertionError):
 
 
 _active: list[Run] = []
+_cancel: dict[str, Callable[[], object]] = {}
+"""Kind of limit -> what cancels its latest timer."""
 
 
 @contextlib.contextmanager
@@ -89,13 +92,13 @@ def stops_on_sigterm() -> Iterator[None]:
 
 def limit_wall_time(seconds: float) -> Callable[[], None]:
     """After `seconds` of wall time the test fails; the returned function lifts the limit."""
-    return _limit(seconds, "wall time", signal.ITIMER_REAL, signal.SIGALRM)
+    return _limit(seconds, "wall time")
 
 
 def lift_wall_limit() -> None:
     """Lifts the limit of `limit_wall_time` on the run that is on: somebody is looking into it."""
-    if _active and hasattr(signal, "setitimer"):
-        signal.setitimer(signal.ITIMER_REAL, 0)
+    if _active and "wall time" in _cancel:
+        _cancel["wall time"]()
 
 
 @contextlib.contextmanager
@@ -108,11 +111,11 @@ def limits(*, wall_s: float | None = None, cpu_s: float | None = None) -> Iterat
         if wall_s is not None:
             lifted.callback(limit_wall_time(wall_s))
         if cpu_s is not None:
-            lifted.callback(_limit(cpu_s, "CPU time", signal.ITIMER_PROF, signal.SIGPROF))
+            lifted.callback(_limit(cpu_s, "CPU time"))
         yield
 
 
-def _limit(seconds: float, kind: str, timer: int, alarm: signal.Signals) -> Callable[[], None]:
+def _limit(seconds: float, kind: str) -> Callable[[], None]:
     def on_alarm(number: int, frame: FrameType | None) -> None:
         site = _site(frame)
         where = f"; a server was at {site}" if site else ""
@@ -124,14 +127,41 @@ def _limit(seconds: float, kind: str, timer: int, alarm: signal.Signals) -> Call
         if not interrupt(error) or _is_checking(frame):
             raise error
 
+    alarm = _ALARMS[kind]
     before = signal.signal(alarm, on_alarm)
-    signal.setitimer(timer, seconds)
+    _cancel[kind] = cancel = _start_timer(seconds, kind)
 
     def lift() -> None:
-        signal.setitimer(timer, 0)
+        cancel()
         signal.signal(alarm, before)
 
     return lift
+
+
+if sys.platform == "win32":
+    _ALARMS = {"wall time": signal.SIGBREAK, "CPU time": signal.SIGTERM}
+
+    def _start_timer(seconds: float, kind: str) -> Callable[[], object]:
+        """Windows has no timers that send signals, so a thread does. Returns what cancels it."""
+        clock, is_over = time.monotonic if kind == "wall time" else time.process_time, threading.Event()
+        deadline = clock() + seconds
+
+        def watch() -> None:
+            while not is_over.wait(max(0.01, deadline - clock())):
+                if clock() >= deadline:
+                    _thread.interrupt_main(_ALARMS[kind])
+                    return
+
+        threading.Thread(target=watch, name="time limit", daemon=True).start()
+        return is_over.set
+
+else:
+    _ALARMS = {"wall time": signal.SIGALRM, "CPU time": signal.SIGPROF}
+
+    def _start_timer(seconds: float, kind: str) -> Callable[[], object]:
+        timer = signal.ITIMER_REAL if kind == "wall time" else signal.ITIMER_PROF
+        signal.setitimer(timer, seconds)
+        return lambda: signal.setitimer(timer, 0)
 
 
 def _is_checking(frame: FrameType | None) -> bool:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -30,6 +29,7 @@ from tester.grade.worker import replay_command
 from tester.grade.worker_pool import Limits, LocalPool, Pool
 from tester.parts import PARTS
 from tester.run import reference_root
+from tester.shell_words import quoted
 from tester.waiting.run_times import RUN_TIMES, RunTimes
 
 __all__ = ["check", "do_with_progress"]
@@ -142,5 +142,5 @@ def _show(out: Console, test: TestScore, folder: Path) -> None:
         say(out, f"      {first.verdict}")
         command = replay_command(rule.test, first.job.seed)
         if folder.resolve() != reference_root().resolve():
-            command += f" --solution {shlex.quote(str(folder))}"
+            command += f" --solution {quoted(folder)}"
         say(out, f"      {command}", "bold")

@@ -13,9 +13,9 @@ failing runs of each test with the lowest numbers.
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import json
 import sqlite3
+import sys
 import zlib
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -29,6 +29,9 @@ from labrpc.verdict import Verdict
 from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
 from tester.grade.submission_names import safe_name
 from tester.old_verdicts import read_old_verdict
+
+if sys.platform != "win32":
+    import fcntl
 
 __all__ = ["EXPLAINED", "FILE", "Store"]
 
@@ -374,7 +377,8 @@ def _lock(out: Path) -> Any:
     except OSError as error:
         raise UsageError(f"--out {out} cannot be written: {error.strerror or error}") from None
     try:
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        if sys.platform != "win32":  # there only `tester check` runs, in a folder of its own
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         file.close()
         raise UsageError(f"another process is grading into {out}; wait until it ends, or name another folder") from None

@@ -10,6 +10,7 @@ import functools
 from pathlib import Path
 
 from labrpc.fork_server import shared_fork_server
+from labrpc.systems import CAN_FORK
 from tester.attempts import code_fingerprint as fingerprint
 from tester.attempts.graded import GradedTest, graded_tests
 from tester.run import Options, protections
@@ -23,6 +24,8 @@ ENTRIES = ("tester.grade.worker", "tester.grade.run_jobs")
 @functools.cache
 def why_not_sandboxed() -> str:
     """The protections that this machine cannot provide, and why; "" if the sandbox is complete."""
+    if not CAN_FORK:
+        return "Windows has none, and its servers are threads; WSL has the sandbox"
     return "; ".join(f"{name}: {reason}" for name, reason in protections().items() if reason)
 
 
@@ -38,7 +41,7 @@ def options(solution: Path) -> Options:
     Raises:
         UsageError: this machine does not support them.
     """
-    return Options(clock="virtual", servers="processes", solution=solution, sandbox=True)
+    return Options(servers="processes", solution=solution, sandbox=True) if CAN_FORK else Options(solution=solution)
 
 
 @functools.cache
@@ -48,7 +51,7 @@ def graded_here(part: str) -> list[GradedTest]:
     Raises:
         UsageError: see `graded_tests`.
     """
-    world = Options(clock="virtual", servers="processes")
+    world = Options(servers="processes" if CAN_FORK else "threads")
     return [test for test in graded_tests(part) if test.runs_in(world)]
 
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import contextlib
 import os
-import resource
 import select
 import signal
+import sys
 import time
 import traceback
 import warnings
@@ -20,8 +20,12 @@ from typing import Any
 import msgspec
 
 from labrpc.errors import HarnessError, UsageError
+from labrpc.systems import CAN_FORK
 from tester.grade.folders_and_archives import Refused
 from tester.grade.graded_files import one_line
+
+if sys.platform != "win32":
+    import resource
 
 __all__ = ["Overrun", "apart"]
 
@@ -43,6 +47,8 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
         Refused, UsageError: the function raised that.
         HarnessError: the function raised another exception, whose traceback is in the text.
     """
+    if not CAN_FORK:  # there, one reads only one's own files: `tester grade` does not run
+        return function()
     reader, writer = os.pipe()
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)  # about other threads: the child does not need them

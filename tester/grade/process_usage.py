@@ -5,10 +5,12 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
-import resource
 import socket
 import sys
 from pathlib import Path
+
+if sys.platform != "win32":
+    import resource
 
 __all__ = ["below", "cpu_seconds", "memory_of_self", "take_cpu"]
 
@@ -43,7 +45,9 @@ def cpu_seconds(pid: int) -> float:
 
 
 def memory_of_self() -> int:
-    """This process's current memory in bytes; without /proc, its peak."""
+    """This process's current memory in bytes; without /proc, its peak; on Windows 0."""
+    if sys.platform == "win32":
+        return 0
     try:
         return int((_PROC / "self" / "statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
     except OSError:

@@ -22,7 +22,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from dataclasses import dataclass
 from pathlib import Path
-from typing import IO, Protocol, TypeVar
+from typing import IO, Any, Protocol, TypeVar
 
 from msgspec.structs import replace
 
@@ -34,6 +34,9 @@ from tester.course_parts import VARIABLE as COURSE_VARIABLE
 from tester.grade.jobs_and_outcomes import Job
 from tester.grade.worker_messages import Beat, Task, decode_answer, encode
 
+if sys.platform == "win32":
+    import _winapi
+
 __all__ = ["Limits", "LocalPool", "Lost", "Pool", "Task", "Worker"]
 
 T = TypeVar("T")
@@ -42,7 +45,10 @@ R = TypeVar("R")
 _MOST_JOBS = 400
 _MOST_SUBMISSIONS = 40
 """A worker process is replaced after this many jobs or submissions, since it keeps each submission's code in memory."""
-_PASSED_ON = ("HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TMPDIR", "TZ", "VIRTUAL_ENV", COURSE_VARIABLE)
+_PASSED_ON = (
+    "HOME", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TMPDIR", "TZ", "VIRTUAL_ENV", COURSE_VARIABLE,
+    "LOCALAPPDATA", "SYSTEMROOT", "TEMP", "USERPROFILE",
+)  # fmt: skip
 """The only environment variables that workers get, and so the processes in which submissions run."""
 _MOST_SAID = 2000
 
@@ -177,12 +183,13 @@ class Worker:
             self._process = subprocess.Popen(
                 [sys.executable, "-P", "-m", self._program, str(theirs.fileno()), str(self._folder)],
                 env={**environment, "PYTHONPATH": path},
-                pass_fds=[theirs.fileno()],
                 stdin=subprocess.DEVNULL,
                 stdout=self._said,
                 stderr=self._said,
-                start_new_session=True,
+                **_child_with(theirs),
             )
+        if sys.platform == "win32":  # closing it as a socket would end the connection for the child too
+            _winapi.CloseHandle(theirs.detach())
         theirs.close()
         ours.settimeout(self._limits.silence_s)
         self._connection = ours
@@ -227,6 +234,15 @@ class Worker:
         self._said.seek(max(0, end - _MOST_SAID))
         said = self._said.read().decode("utf-8", "replace").strip()
         return f"\n{said}" if said else ""
+
+
+def _child_with(connection: socket.socket) -> dict[str, Any]:
+    """The arguments of `Popen` for a child that inherits `connection`, and that Ctrl-C does not reach."""
+    if sys.platform == "win32":
+        connection.set_inheritable(True)
+        info = subprocess.STARTUPINFO(lpAttributeList={"handle_list": [connection.fileno()]})
+        return {"startupinfo": info, "creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
+    return {"pass_fds": [connection.fileno()], "start_new_session": True}
 
 
 class _Loss(Exception):

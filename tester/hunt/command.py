@@ -13,11 +13,13 @@ import typer
 from rich.console import Console
 
 from labrpc.errors import HarnessError, UsageError
+from labrpc.systems import demand_fork
 from tester.attempts.find_test import find_test, own_test_files
 from tester.attempts.pytest_command import run_pytest
 from tester.course_parts import files_of_tests, use_nearest_course
 from tester.parts import NAME, PACKAGES, PARTS, packages_of
 from tester.run import Options, parse_seed
+from tester.shell_words import relative
 from tester.shrink.command import Solution
 from tester.shrink.delta_debugging import parse_budget
 
@@ -76,8 +78,8 @@ def hunt(
         raise UsageError(f"--exhaustive {exhaustive} is not a number of faults; give 0 or more")
     if processes < 1:
         raise UsageError(f"-n {processes} is not a number of processes; give 1 or more")
-    if processes > 1 and not hasattr(os, "fork"):
-        raise UsageError("-n needs fork(); leave it out on this system")
+    if processes > 1:
+        demand_fork("-n", "start several hunts with different --seed")
     parse_budget(budget)
     options = Options(solution=solution)
     use_nearest_course([Path()])
@@ -134,5 +136,5 @@ def _all_tests(options: Options) -> list[str]:
 def _tests_of(parts: Sequence[str]) -> list[str]:
     from tester.attempts.graded import graded_tests
 
-    files = {file.name: os.path.relpath(file) for file in files_of_tests()}
+    files = {file.name: relative(file) for file in files_of_tests()}
     return [f"{files[Path(test.file).name]}::{test.name}" for part in parts for test in graded_tests(part)]

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import shlex
 import shutil
 import tempfile
 import xml.etree.ElementTree as ElementTree
@@ -24,6 +22,7 @@ from tester.run import reference_root
 
 if TYPE_CHECKING:
     from tester.instructor.mutants import Mutant
+from tester.shell_words import command_line, relative
 
 __all__ = ["register"]
 
@@ -69,7 +68,7 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
 
     root, material = reference_root().resolve(), material_root()
     here = root if material == root else Path.cwd()  # where the commands that are shown can be repeated
-    tests = os.path.relpath(material / LABS / "test_2a_election.py", here)
+    tests = relative(material / LABS / "test_2a_election.py", here)
     mutant = _mutant(material, mutant_name)
     broken = ["--solution", str(_plant(mutant, root, here))]
     reference = [] if here == root else ["--solution", str(root)]
@@ -140,7 +139,7 @@ def _give_up(console: Console, reason: str) -> int:
 
 
 def _pytest(console: Console, here: Path, arguments: list[str], *not_shown: str) -> int:
-    say(console, "$ pytest " + shlex.join(arguments), "dim")
+    say(console, "$ pytest " + command_line(arguments), "dim")
     colour = "yes" if console.is_terminal and not console.no_color else "no"
     return run_pytest([*arguments, *not_shown, f"--color={colour}"], folder=here)
 

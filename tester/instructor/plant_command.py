@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import shlex
 from pathlib import Path
 from typing import Annotated
 
@@ -13,6 +11,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.grade.commands import on_os_error, say
 from tester.parts import PACKAGES
+from tester.shell_words import quoted, relative
 
 __all__ = ["register"]
 
@@ -47,6 +46,6 @@ def plant(
     with on_os_error(f"cannot write into {folder}"):
         mutant.plant(reference_root(), folder)
     say(console, f"{folder} holds the reference with one mistake: it {mutant.title}")
-    labs = "" if Path(LABS).is_dir() else f"{shlex.quote(os.path.relpath(material_root() / LABS))} "
-    command = f"pytest {labs}-m {mutant.part} --runs 20 --solution={shlex.quote(str(folder))}"
+    labs = "" if Path(LABS).is_dir() else f"{quoted(relative(material_root() / LABS))} "
+    command = f"pytest {labs}-m {mutant.part} --runs 20 --solution={quoted(folder)}"
     say(console, f"to catch it: {command}")

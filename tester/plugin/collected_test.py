@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import shlex
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +10,7 @@ import pytest
 from tester.attempts.find_test import file_name_of
 from tester.plugin.prompt import without_prompts
 from tester.run import Options, Run
+from tester.shell_words import command_line, relative
 
 __all__ = ["PytestTest"]
 
@@ -55,7 +54,7 @@ class PytestTest:
         Args:
             shrunk: the file that holds what is left of the run; None: it is whole.
         """
-        arguments = [f"{os.path.relpath(self._item.path, folder)}::{self._case}", "--seed", str(run.seed)]
+        arguments = [f"{relative(self._item.path, folder)}::{self._case}", "--seed", str(run.seed)]
         options = run.options
         if options.is_real:
             arguments += ["--clock", options.clock]
@@ -64,16 +63,16 @@ class PytestTest:
         if options.servers != "threads":
             arguments += ["--servers", options.servers]
         if options.solution is not None:
-            arguments += ["--solution", os.path.relpath(options.solution, folder)]
+            arguments += ["--solution", relative(options.solution, folder)]
         if options.schedule != Options.schedule:
             arguments += ["--schedule", options.schedule]
         if shrunk is not None:
-            arguments += ["--shrunk", os.path.relpath(shrunk, folder)]
+            arguments += ["--shrunk", relative(shrunk, folder)]
         return arguments
 
     def replay_command(self, run: Run, folder: Path) -> str:
         """The command that runs it on the virtual clock, under the same seed; to be typed in `folder`."""
         command = ["tester", "replay", self._case.rpartition("::")[2], "--seed", str(run.seed)]
         if run.options.solution is not None:
-            command += ["--solution", os.path.relpath(run.options.solution, folder)]
-        return shlex.join(command)
+            command += ["--solution", relative(run.options.solution, folder)]
+        return command_line(command)

@@ -6,7 +6,6 @@ of pytest is, so it is shrunk, explained and kept in the usual way.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Generator
 from dataclasses import replace
 from pathlib import Path
@@ -38,6 +37,7 @@ from tester.plugin.prompt import without_prompts
 from tester.plugin.report import wants_colour
 from tester.plugin.running import shrunk_file
 from tester.run import Options, Run
+from tester.shell_words import command_line
 from tester.shrink.shrunk_run_file import ShrunkRun
 from tester.text import listed
 from tester.waiting.line_pace import LinePace
@@ -184,7 +184,7 @@ class HuntUnderPytest:
             test, here = PytestTest(self._items[trial.target]), self._config.invocation_params.dir
             file = self._save(trial, trial.plan.overrides) if trial.plan.calm else None
             arguments = test.arguments(Run(trial.seed, self._options), here, file)
-            command = shlex.join(["pytest", *arguments, "--timeout", f"{hunt.limit_s:.0f}"])
+            command = command_line(["pytest", *arguments, "--timeout", f"{hunt.limit_s:.0f}"])
             _say(f"left out, since a run had not ended after {hunt.limit_s:.0f} CPU seconds: {test.name}")
             _say(f"    to see what it does: {command}")
 

@@ -8,6 +8,7 @@ again with DIR joined to its option.
 from __future__ import annotations
 
 import os
+import subprocess
 import sys
 from collections.abc import Iterable
 
@@ -35,7 +36,10 @@ def find_settings_again(config: pytest.Config) -> None:
         return
     if sys.argv[1:] == given == sys.orig_argv[-len(given) :]:
         sys.stdout.flush()
-        os.execv(sys.executable, [*sys.orig_argv[: -len(given)], *wanted])
+        command = [*sys.orig_argv[: -len(given)], *wanted]
+        if sys.platform == "win32":  # there, execv does not wait for the new process
+            os._exit(subprocess.call([sys.executable, *command[1:]]))
+        os.execv(sys.executable, command)
     if not any((here / argument.partition("::")[0]).exists() for argument in wanted):
         changed = next(argument for argument in wanted if argument not in given)
         raise pytest.UsageError(f"pytest takes a path that follows a blank for a folder of tests; write {changed}")

@@ -13,7 +13,6 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import os
-import signal
 from collections.abc import Generator, Iterator
 from pathlib import Path
 from typing import Any
@@ -27,6 +26,7 @@ from labrpc.virtual.debugger import Break
 from labrpc.virtual.recorded_inbox import InboxHead, RecordingMachines, this_python
 from labrpc.virtual.step_machine import StepMachines
 from tester.attempts.debugged_run import DebuggedRun, LeftDebugger
+from tester.attempts.interrupts import lift_wall_limit
 from tester.cluster import Cluster
 from tester.failures.evidence import Evidence
 from tester.plugin import MAKE_RUN, run_of
@@ -136,8 +136,8 @@ class _ReplayedRun(DebuggedRun):
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any, Any]:
     """A run that ended because the user asked for it is no failure. This must be the innermost wrapper."""
     wishes = item.config.stash[_wishes_key]
-    if wishes.breaks and hasattr(signal, "setitimer"):
-        signal.setitimer(signal.ITIMER_REAL, 0)  # cancels a time-out that a mark on the test has set
+    if wishes.breaks:
+        lift_wall_limit()  # a mark on the test may have set one
     result = None
     try:
         with contextlib.nullcontext() if wishes.record is None else without_prompts(item.config):

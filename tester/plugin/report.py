@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 import sys
 import traceback
 from collections.abc import Generator, Sequence
@@ -23,6 +22,7 @@ from tester.failures import folder
 from tester.failures.evidence import Evidence
 from tester.material import is_packed
 from tester.plugin.collected_test import PytestTest
+from tester.shell_words import command_line, quoted, relative
 from tester.shrink.run import Shrunk
 from tester.terminal_excerpt import clipped, excerpt
 
@@ -80,7 +80,7 @@ class _PrintedReport:
     """A failing run's report as pytest prints it: the whole text below, the verdict alone in the short summary."""
 
     def __init__(self, text: str, verdict: str, place: str) -> None:
-        path, _, line = place.partition(":")
+        path, _, line = place.rpartition(":") if place[-1].isdigit() else (place, "", "")
         self.text = text
         self.reprcrash = _Crash(path, int(line or 0), verdict)
 
@@ -113,7 +113,7 @@ def _explain(
     command = ["pytest", *arguments]
     if is_packed(item.path) and not run.options.is_real and not config.option.check_determinism:
         command = ["tester", "replay", test.name, *arguments[1:]]  # shorter than the path of the test
-    evidence = Evidence(run, error, test.name, shlex.join(command))
+    evidence = Evidence(run, error, test.name, command_line(command))
     place = _place(item, excinfo)
     text = evidence.report(
         title=item.name,
@@ -125,7 +125,7 @@ def _explain(
     )
     if not isinstance(error, AssertionError):  # the harness's fault, or the test's own: the stack matters
         stack = traceback.format_exception(error)
-        text += "\n" + "".join(entry for entry in stack if not re.match(r'  File ".*/(_pytest|pluggy)/', entry))
+        text += "\n" + "".join(entry for entry in stack if not re.match(r'  File ".*[/\\](_pytest|pluggy)[/\\]', entry))
     was_stopped = isinstance(error, KeyboardInterrupt)  # with --pdb pytest reports that, too
     shown = excerpt(text)
     if run.clusters and not (config.option.keep_no_failures or was_stopped):
@@ -146,7 +146,7 @@ def _notes(
     options = attempt.run.options
     notes = []
     if options.solution is not None:
-        notes.append(("code", f"in {os.path.relpath(options.solution)}"))
+        notes.append(("code", f"in {relative(options.solution)}"))
     if known.not_shrunk:
         notes.append(("not shrunk", known.not_shrunk))
     elif known.shrunk is not None:
@@ -177,7 +177,7 @@ def _place(item: pytest.Item, excinfo: pytest.ExceptionInfo[BaseException]) -> s
         path = item.path.relative_to(item.config.rootpath)
     except ValueError:
         path = item.path
-    return f"{path}:{line}" if line else str(path)
+    return f"{path.as_posix()}:{line}" if line else path.as_posix()
 
 
 def _keep(config: pytest.Config, evidence: Evidence, text: str, *, is_shrunk: bool, is_longer: bool) -> str:
@@ -194,14 +194,16 @@ def _keep(config: pytest.Config, evidence: Evidence, text: str, *, is_shrunk: bo
         kept = folder.keep(root, evidence, text, is_shrunk=is_shrunk, disk=disk)
     except Exception as reason:  # whatever it is, it must not take the verdict's place
         return f"\n(the run could not be kept: {type(reason).__name__}: {reason})\n"
-    page = os.path.relpath(kept.folder / "timeline.html", here)
+    page = relative(kept.folder / "timeline.html", here)
     history = kept.folder / "history.html"
     if history.exists():
-        page += f"\n   history: {os.path.relpath(history, here)}"
+        page += f"\n   history: {relative(history, here)}"
+    if (kept.folder / "files").exists():
+        page += f"\n     files: {relative(kept.folder / 'files', here)}"
     if is_longer:
-        page += f"\n     whole: {os.path.relpath(kept.folder / 'report.txt', here)}"
+        page += f"\n     whole: {relative(kept.folder / 'report.txt', here)}"
     is_below = here.is_relative_to(root)
-    named = kept.failure.name if is_below else shlex.quote(os.path.relpath(kept.folder, here))
+    named = kept.failure.name if is_below else quoted(relative(kept.folder, here))
     if any(note.kind == "print" for note in evidence.reading.notes):
         named += f" --full\n    output: tester logs {named}"
     else:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import signal
 import threading
 import warnings
 from collections.abc import Generator
@@ -195,7 +194,7 @@ def _check_determinism(item: pytest.Item, run: Run) -> None:
 def pytest_timeout_set_timer(item: pytest.Item, settings: Any) -> bool | None:
     if ATTEMPT not in item.stash and "lab_run" not in getattr(item, "fixturenames", ()):
         return None
-    if threading.current_thread() is not threading.main_thread() or not hasattr(signal, "SIGALRM"):
+    if threading.current_thread() is not threading.main_thread():
         return None
     item.stash[_lift_key] = interrupts.limit_wall_time(settings.timeout)
     return True

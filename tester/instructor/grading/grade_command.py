@@ -9,6 +9,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
+from labrpc.systems import demand_fork
 from tester.grade.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command
 
 __all__ = ["GradeRequest", "register"]
@@ -108,6 +109,7 @@ class GradeRequest:
     all_runs: Annotated[bool, ALL_RUNS] = False
 
     def run(self, out: Console, err: Console) -> int:
+        demand_fork("a grading", "use tester check on your own work")
         from tester.instructor.grading.grade import grade
 
         return grade(out, err, self)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from pathlib import Path
 from typing import Annotated
 
@@ -11,6 +10,7 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.grade.commands import say
+from tester.shell_words import quoted
 
 __all__ = ["register"]
 
@@ -28,7 +28,7 @@ def new(
 ) -> None:
     """Make a lab to work in: the tests, the handouts, and the code to complete.
 
-    The folder is ready: cd into it and run pytest -m 2A. Each test fails at
+    The folder is ready: cd into it and run pytest -m 1A. Each test fails at
     first, and says what to write.
 
     For example: tester new lab
@@ -47,8 +47,8 @@ def new(
     write_tree(make_tree(load_manifest(root)), folder)
     for line in (
         f"{folder} is your lab; next:",
-        f"  cd {shlex.quote(str(folder))}",
-        "  pytest -m 2A          fails, and says what to write first",
-        "  docs/handouts/0.md    explains the lab, and 2a.md the first part",
+        f"  cd {quoted(folder)}",
+        "  pytest -m 1A          fails, and says what to write first; 2A is the first part of Raft",
+        "  docs/handouts/0.md    explains the lab, and 1a.md the first part",
     ):
         say(Console(highlight=False), line)

@@ -1,0 +1,35 @@
+"""Commands and paths as they are printed, for the user's shell: a POSIX shell, or cmd and PowerShell alike."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from collections.abc import Iterable
+from pathlib import Path
+
+__all__ = ["command_line", "quoted", "relative"]
+
+_PLAIN = re.compile(r"[\w/:=+][\w/:=+.-]*|\.[\w/.-]*|-[\w-]*(=[\w/:.-]+)?", re.ASCII)
+"""Words that neither cmd nor PowerShell reads in a way of its own."""
+
+
+def quoted(word: str | Path, *, is_windows: bool = os.name == "nt") -> str:
+    """`word` as one argument of a command."""
+    if not is_windows:
+        return shlex.quote(str(word))
+    text = word.as_posix() if isinstance(word, Path) else word
+    return text if _PLAIN.fullmatch(text) else '"' + text.replace('"', '""') + '"'
+
+
+def command_line(words: Iterable[str]) -> str:
+    """The command that consists of `words`."""
+    return " ".join(map(quoted, words))
+
+
+def relative(path: Path, start: Path | None = None) -> str:
+    """The way from `start`, or from the current folder, to `path`, with `/`. To another drive it is the whole path."""
+    try:
+        return Path(os.path.relpath(path, start)).as_posix()
+    except ValueError:
+        return path.absolute().as_posix()

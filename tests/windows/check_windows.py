@@ -1,0 +1,103 @@
+"""What a student does, on Windows Python under Wine. `make test-windows` runs this file; the other tiers do not."""
+
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+ROOT = Path(__file__).parents[2]
+WINE = ROOT / ".venv-windows" / "wine"
+
+
+def windows(folder, *command, code=0):
+    done = subprocess.run(
+        [WINE, *command], cwd=folder, input="", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
+        encoding="utf-8", errors="replace",
+    )  # fmt: skip
+    assert done.returncode == code, done.stdout
+    assert "Traceback" not in done.stdout, done.stdout
+    return done.stdout
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    """A new lab in a folder with a blank in its name, with the reference and a mutant beside its skeleton."""
+    folder = tmp_path_factory.mktemp("windows")
+    assert 'cd "my lab"' in windows(folder, "tester", "new", "my lab")
+    lab = folder / "my lab"
+    for package in ("mapreduce", "raft", "kvraft", "shardkv"):
+        shutil.copytree(ROOT / package, lab / "right" / package)
+    subprocess.run([sys.executable, "-m", "tester", "plant", "double-vote", lab / "so wrong"], cwd=ROOT, check=True)
+    return lab
+
+
+def hashes(file):
+    cases = ElementTree.parse(file).iter("testcase")
+    return {case.get("name"): case.find(".//property[@name='journal_hash']").get("value") for case in cases}
+
+
+def test_journals_equal_those_of_linux(lab, tmp_path):
+    arguments = ["-m", "1A or 2A or 2D or 4B or 5A", "--seed", "1", "-q", "-n", "2"]
+    windows(lab, "pytest", *arguments, "--solution=right", "--junitxml=windows.xml")
+    subprocess.run(
+        [sys.executable, "-m", "pytest", *arguments, f"--junitxml={tmp_path}/linux.xml"], cwd=ROOT, check=True
+    )
+    assert len(hashes(tmp_path / "linux.xml")) > 50
+    assert hashes(lab / "windows.xml") == hashes(tmp_path / "linux.xml")
+
+
+def test_the_skeleton_says_what_to_write(lab):
+    assert "not implemented yet" in windows(lab, "pytest", "-m", "2A", "-q", code=1)
+
+
+def test_a_failure_is_found_shrunk_replayed_and_drawn(lab):
+    hunted = windows(lab, "tester", "hunt", "2A", "--solution", "so wrong", "--seed", "1", "--budget", "5s", code=1)
+    assert "voted for" in hunted or "voted_for" in hunted
+    report = windows(lab, "pytest", "-k", "many_elections", "--runs", "10", "--seed", "1", "-x", "--solution=so wrong",
+                     "-n", "0", code=1)  # fmt: skip
+    printed, (seed,) = re.search(r"replay  (.*)", report)[1], re.findall(r"seed  (\d+)", report)
+    (lab / "again.bat").write_text(f"{printed}\nexit %errorlevel%\n")
+    hash_line = re.search(r"hash \w+", report)[0]
+    assert hash_line in windows(lab, "cmd", "/c", "again.bat", code=1)
+    run = ["test_many_elections", "--seed", seed, "--solution", "so wrong"]
+    assert hash_line in windows(lab, "tester", "replay", *run, code=1)
+    assert "shrunk" in windows(lab, "tester", "shrink", *run, "--budget", "5s")
+    assert "request_vote" in windows(lab, "tester", "timeline", f"test_many_elections-seed-{seed}").lower()
+
+
+def test_check_grades_without_the_sandbox_and_says_so(lab):
+    said = windows(lab, "tester", "check", "right", "--parts", "1A", "--runs", "1")
+    assert "50 of 50 points" in said
+    assert "WSL" in said
+
+
+def test_the_demo_runs(tmp_path):
+    assert "replay" in windows(tmp_path, "tester", "demo")
+
+
+def test_an_update_of_a_new_lab_changes_nothing(lab):
+    before = (lab / "release.json").read_bytes()
+    windows(lab, "tester", "update")
+    assert (lab / "release.json").read_bytes() == before
+
+
+def test_a_time_limit_ends_one_test_and_not_the_session(lab):
+    said = windows(lab, "pytest", "-k", "test_figure8", "--solution=right", "--timeout", "2", code=1)
+    assert "more than 2 s of wall time" in said
+    assert "2 failed" in said
+
+
+def test_the_real_clock_works(lab):
+    windows(lab, "pytest", "-k", "test_initial_election", "--clock", "real", "--solution=right")
+
+
+@pytest.mark.parametrize(
+    ("command", "code"),
+    [("pytest -m 2A --servers processes", 4), ("tester hunt 2A -n 2", 2), ("tester grade right --out grades", 2)],
+)
+def test_what_needs_fork_names_wsl(lab, command, code):
+    assert "WSL" in windows(lab, *command.split(), code=code)

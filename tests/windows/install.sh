@@ -1,0 +1,41 @@
+#!/bin/sh
+# install.sh DIR: installs Windows Python, and this checkout as a package, in DIR. DIR/wine then runs its programs.
+# It needs Wine, and micromamba for conda-forge's build of Python. Run it in the checkout, after `make setup`.
+set -eu
+for program in wine micromamba; do
+    command -v $program >/dev/null || { echo "make test-windows needs $program; install it first" >&2; exit 2; }
+done
+mkdir -p "$1"
+dir=$(cd "$1" && pwd)
+packages=$dir/venv/Lib/site-packages
+
+if [ ! -e "$dir/ready" ]; then
+    rm -rf "$dir/python" "$dir/venv"
+    micromamba create -q -y -p "$dir/python" --platform win-64 -c conda-forge python=3.12
+    rm -rf "$dir/python/lib" "$dir/python/bin"  # Wine would confuse lib/ with Lib/
+    # Wine 8 lacks two calls of Windows. Python can do without both.
+    printf '%s\n' 'import _winapi, sys' 'sys.modules["_wmi"] = None' 'del _winapi.CopyFile2' \
+        >"$dir/python/Lib/sitecustomize.py"
+    cat >"$dir/wine" <<END
+#!/bin/sh
+export WINEPREFIX="$dir/prefix" WINEDEBUG=-all WINEDLLOVERRIDES="mscoree=;mshtml=;winedbg.exe=d" LANG=C.UTF-8
+export WINEPATH="Z:$dir/venv/Scripts;Z:$dir/python;Z:$dir/python/Library/bin"
+unset PYTHONPATH PYTHONDONTWRITEBYTECODE
+exec wine "\$@"
+END
+    chmod +x "$dir/wine"
+    "$dir/wine" winecfg -v win10
+    "$dir/wine" "$dir/python/python.exe" -m venv "$dir/venv" </dev/null | cat
+    # Later versions of typer import a library that Wine 8 cannot load.
+    grep -iv '^\(typer\|click\)==' constraints.txt >"$dir/constraints.txt"
+    .venv/bin/python -m pip download -q --disable-pip-version-check -d "$dir/wheels" -c "$dir/constraints.txt" \
+        --platform win_amd64 --python-version 3.12 --only-binary :all: \
+        greenlet msgspec pytest pytest-timeout pytest-xdist rich colorama setuptools typer==0.20.0 click==8.1.8
+    "$dir/wine" python -m pip --isolated install -q --no-index --no-deps --no-compile "$dir"/wheels/*.whl </dev/null | cat
+    test -e "$dir/venv/Scripts/pytest.exe" && touch "$dir/ready"
+fi
+
+rm -rf "$dir/lab" "$packages"/raftlab-*
+.venv/bin/python -m pip wheel -q --disable-pip-version-check --no-deps -w "$dir/lab" .
+"$dir/wine" python -m pip --isolated install -q --no-index --no-deps --no-compile "$dir"/lab/*.whl </dev/null | cat
+test -d "$packages"/raftlab-*
