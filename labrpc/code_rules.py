@@ -18,7 +18,6 @@ __all__ = [
     "NO_DEADLOCK",
     "NO_MISUSE",
     "NO_SPIN",
-    "OUTPUT_LIMIT",
     "PROCESS_WORKS",
     "RUN_BUDGET",
     "RUN_LIMIT",
@@ -35,7 +34,6 @@ NO_DEADLOCK = Rule("no-deadlock", "No thread waits for a lock in a cycle, or for
 NO_SPIN = Rule("no-spin", "No thread computes for long without waiting or sleeping.")
 """Facts: `thread`, its name; `in_constructor`, whether it is the one that builds the server or clerk."""
 NO_MISUSE = Rule("no-misuse", "The code uses the lab's interfaces as they are documented.")
-OUTPUT_LIMIT = Rule("output-limit", "A host prints and annotates no more than it may.")
 CALLS_RETURN = Rule("calls-return", "A call from the test returns in time.")
 """Facts: `call`, the method's name; `in_constructor`, whether it waits for a constructor that has not returned."""
 HANDLERS_RETURN = Rule("handlers-return", "Once nothing fails any more, every handler returns.")

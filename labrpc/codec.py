@@ -2,11 +2,14 @@
 
     value --encode--> MessagePack --decode--> an equal value that shares nothing with the first
 
-None, bool, int, float, str, bytes, list, tuple, dict, enums and dataclasses marked `@message` round-trip exactly.
+None, bool, int, float, str, bytes, list, tuple, dict, enums, dataclasses and named tuples have a format of their own.
 Extension types carry what plain MessagePack loses: tuples, big ints, enums and dict keys that are not strings.
 Messages carry the names of their type and fields, so that a reader without the classes, such as the judge, can decode
 them as `Record`s. A list of messages of one class, such as a log, travels as one list for each field: no entry takes a
-step of its own.
+step of its own. Any other object that can be copied travels in parts; see `labrpc.objects`.
+
+A class marked `@message` travels under its bare name, any other as `module:name`. A host finds such a class in its own
+modules. Outside hosts only classes that were marked or encoded in this process are decoded, and `objects.EVERYWHERE`.
 """
 
 from __future__ import annotations
@@ -14,6 +17,8 @@ from __future__ import annotations
 import dataclasses
 import enum
 import functools
+import importlib
+import sys
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar
 
@@ -22,6 +27,7 @@ from msgspec.msgpack import Decoder, Encoder, Ext
 
 from labrpc import context
 from labrpc.errors import UsageError
+from labrpc.objects import EVERYWHERE, CannotTravel, name_of, put_together, taken_apart
 
 __all__ = [
     "CodecError",
@@ -38,7 +44,7 @@ __all__ = [
 T = TypeVar("T")
 
 # Extension codes on the wire. They are part of the format: never renumber.
-_MESSAGE, _TUPLE, _BIG_INT, _ENUM, _DICT, _COLUMNS = 1, 2, 3, 4, 5, 6
+_MESSAGE, _TUPLE, _BIG_INT, _ENUM, _DICT, _COLUMNS, _OBJECT = 1, 2, 3, 4, 5, 6, 7
 
 _NATIVE = frozenset({type(None), bool, float, str, bytes})
 _MOSTLY_NATIVE = _NATIVE | {int}  # but for ints of more than 64 bits
@@ -62,11 +68,11 @@ class CodecError(UsageError):
 class WireType:
     """What the codec knows of one registered class."""
 
-    __slots__ = ("as_map", "cls", "columns", "fields", "is_enum", "name", "plain_fields", "takes_positions")
+    __slots__ = ("as_map", "cls", "columns", "fields", "is_enum", "is_flag", "name", "plain_fields", "takes_positions")
 
     def __init__(self, cls: type, name: str, fields: tuple[str, ...]) -> None:
         self.cls, self.name, self.fields = cls, name, fields
-        self.is_enum = issubclass(cls, enum.Enum)
+        self.is_enum, self.is_flag = issubclass(cls, enum.Enum), issubclass(cls, enum.Flag)
         self.plain_fields, self.columns = _readers(fields)
         self.as_map = _map_type(fields)
         """Takes the fields' values. Returns what is encoded as the map from field to value."""
@@ -98,27 +104,46 @@ def _readers(fields: tuple[str, ...]) -> tuple[Callable[[Any, int, bool], Any], 
 
 
 class Registry:
-    """The messages known to one host (or, outside hosts, to this process), by type name."""
+    """The classes known to one host (or, outside hosts, to this process), by the names under which they travel.
 
-    def __init__(self) -> None:
-        self.types: dict[str, type] = {}
+    Args:
+        find: returns what has a qualified name in a module of the host. It raises `ImportError` or `AttributeError`.
+    """
+
+    def __init__(self, find: Callable[[str, str], Any] | None = None) -> None:
+        self.types: dict[str, Any] = {}
         self.takes_strangers = False
         """Whether a message of an unknown class is decoded as a `Record` instead of being refused."""
-        self.decoder = Decoder(ext_hook=self._extension)
+        self.decoder: Any = Decoder(ext_hook=self._extension)
+        self._find = find
 
-    def add(self, cls: type) -> None:
-        known = self.types.get(cls.__name__)
-        if known is not None and (known.__module__, known.__qualname__) != (cls.__module__, cls.__qualname__):
-            raise UsageError(
-                f"two messages are named {cls.__name__}: {known.__module__}.{known.__qualname__} and "
-                f"{cls.__module__}.{cls.__qualname__}; rename one"
-            )
-        self.types[cls.__name__] = cls
+    def add(self, name: str, thing: Any) -> None:
+        self.types[name] = thing
+
+    def named(self, thing: Any) -> str:
+        """The name under which a class or function travels, if it is no `@message`.
+
+        Raises:
+            LookupError: no host could find it by that name.
+        """
+        name = name_of(thing)
+        if name not in self.types:
+            if self._find is not None and self._found(name) is None:
+                raise LookupError(thing.__qualname__)
+            self.types.setdefault(name, thing)
+        return name
+
+    def intern_keys(self) -> None:
+        """From now on equal keys of decoded dicts are the same object.
+
+        Otherwise that depends on a cache of the whole process, and the length of a pickle on that.
+        """
+        self.decoder = _Interning(self.decoder)
 
     def _extension(self, code: int, data: memoryview) -> Any:
         if code == _MESSAGE:
             name, fields = self.decoder.decode(data)
-            if self.takes_strangers and name not in self.types:
+            if self._is_stranger(name):
                 return Record(name, fields)
             cls = self.types.get(name) or self._known(name)
             try:
@@ -131,23 +156,31 @@ class Registry:
             return self._rows(*_checked_columns(self.decoder.decode(data)))
         if code == _ENUM:
             name, member = self.decoder.decode(data)
-            if self.takes_strangers and name not in self.types:
+            if self._is_stranger(name):
                 return EnumRecord(name, member)
             cls = self._known(name)
             if not issubclass(cls, enum.Enum):
                 raise CodecError(f"message type {name} is no enum here")
             try:
-                return cls[member]
-            except KeyError:
+                return cls(member) if type(member) is int and issubclass(cls, enum.Flag) else cls[member]
+            except (KeyError, ValueError):
                 raise CodecError(f"enum {name} has no member {member}") from None
+        if code == _OBJECT:
+            try:
+                return put_together(self.decoder.decode(data), self._known)
+            except (CodecError, RecursionError):
+                raise
+            except Exception as error:
+                raise CodecError(f"an object does not fit its class: {error}") from None
         return _builtin(code, data, self.decoder)
 
     def _rows(self, name: str, columns: dict[str, Sequence[Any]]) -> list[Any]:
-        if self.takes_strangers and name not in self.types:
+        if self._is_stranger(name):
             return _records(name, columns)
         cls = self._known(name)
         try:
-            if cls.__wire__.takes_positions and tuple(columns) == cls.__wire__.fields:
+            wire = _wire_of(cls)
+            if wire is not None and wire.takes_positions and tuple(columns) == wire.fields:
                 return list(map(cls, *columns.values()))
             return [cls(**dict(zip(columns, row, strict=True))) for row in zip(*columns.values(), strict=True)]
         except RecursionError:
@@ -155,75 +188,154 @@ class Registry:
         except Exception as error:
             raise CodecError(f"message {name} does not fit its class: {error}") from None
 
+    def _is_stranger(self, name: str) -> bool:
+        return self.takes_strangers and name not in self.types and self._found(name) is None
+
     def _known(self, name: str) -> Any:
-        cls = self.types.get(name)
+        cls = self.types.get(name) or self._found(name)
         if cls is None:
             raise CodecError(f"message type {name} is not registered here; mark its class with @message")
         return cls
+
+    def _found(self, name: str) -> Any:
+        """Looks for what travels as `module:name`, and registers it; None if there is none."""
+        module, _, inner = name.partition(":")
+        try:
+            if inner and self._find is not None:
+                self.types[name] = self._find(module, inner)
+            elif name in EVERYWHERE:
+                self.types[name] = getattr(importlib.import_module(module), inner)
+        except (ImportError, AttributeError):
+            return None
+        return self.types.get(name)
+
+
+class _Interning:
+    """A decoder that interns the keys of dicts."""
+
+    def __init__(self, decoder: Decoder[Any]) -> None:
+        self._decoder = decoder
+
+    def decode(self, data: Any) -> Any:
+        return self._interned(self._decoder.decode(data))
+
+    def _interned(self, value: Any) -> Any:
+        if type(value) is dict:
+            return {sys.intern(key) if type(key) is str else key: self._interned(each) for key, each in value.items()}
+        return list(map(self._interned, value)) if type(value) is list else value
+
+
+def _bare(name: str) -> str:
+    """A class's name without its module."""
+    return name.rpartition(":")[2].rpartition(".")[2] if type(name) is str and ":" in name else name
 
 
 class Record:
     """A message decoded without its class: the name of its type, and its fields as attributes."""
 
-    __slots__ = ("__dict__", "fields", "type_name")
+    __slots__ = ("__dict__", "fields", "wire_name")
 
     def __init__(self, type_name: str, fields: dict[str, Any]) -> None:
-        self.type_name = type_name
+        self.wire_name = type_name
         self.__dict__ = self.fields = fields
 
+    @property
+    def type_name(self) -> str:
+        """The name of its class, without the module."""
+        return _bare(self.wire_name)
+
     def __reduce__(self) -> tuple[Any, ...]:
-        return Record, (self.type_name, dict(self.fields))  # a copy's `fields` must be its `__dict__` too
+        return Record, (self.wire_name, dict(self.fields))  # a copy's `fields` must be its `__dict__` too
 
     def __getattr__(self, name: str) -> Any:
         raise AttributeError(f"message {self.type_name} has no field {name}")
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Record) and (self.type_name, self.fields) == (other.type_name, other.fields)
+        return isinstance(other, Record) and (self.wire_name, self.fields) == (other.wire_name, other.fields)
 
     def __hash__(self) -> int:
-        return hash((self.type_name, *self.fields))  # the names alone: a dict's key may be a message with a list in it
+        return hash((self.wire_name, *self.fields))  # the names alone: a dict's key may be a message with a list in it
 
     def __repr__(self) -> str:
         return f"{self.type_name}({', '.join(f'{name}={value!r}' for name, value in self.fields.items())})"
 
 
+class _ObjectRecord(Record):
+    """Any other object without its class. Its fields are its attributes, or else its parts."""
+
+    __slots__ = ("wire",)
+
+    def __init__(self, data: bytes) -> None:
+        name, *parts = _record_decoder.decode(data)
+        if type(name) is not str:
+            raise ValueError("an object begins with the name of its class")
+        fields = {title: part for title, part in zip(("of", "state", "items", "pairs"), parts, strict=False) if part}
+        state = fields.get("state") if len(fields) == 1 else None
+        super().__init__(name, state if type(state) is dict and {str}.issuperset(map(type, state)) else fields)
+        self.wire = data
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _ObjectRecord, (self.wire,)
+
+
 @dataclasses.dataclass(frozen=True)
 class EnumRecord:
-    """An enum's member decoded without its class."""
+    """An enum's member decoded without its class. The member of a `Flag` is a number."""
 
     type_name: str
-    member: str
+    member: str | int
 
     def __repr__(self) -> str:
-        return f"{self.type_name}.{self.member}"
+        return f"{_bare(self.type_name)}.{self.member}"
 
 
 def message(cls: type[T]) -> type[T]:
-    """Class decorator: registers a dataclass or an enum under its name, so that it can be sent.
+    """Class decorator: registers a class of messages under its name, so that every program can decode its objects.
 
-    Raises:
-        UsageError: `cls` is neither, its constructor does not take its fields, or its name is taken.
+    Hosts can do without that: they find any class that is defined at the top of a module.
     """
-    fields: tuple[str, ...] = ()
-    if issubclass(cls, enum.Flag):
-        raise UsageError(f"@message cannot take flags: a combination of {cls.__name__} has no name; send an int")
-    if not issubclass(cls, enum.Enum):
-        declared = cls.__dict__.get("__dataclass_fields__")
-        if declared is None:
-            raise UsageError(f"@message needs a dataclass or an enum: put @dataclass under @message on {cls.__name__}")
-        for field in declared.values():
-            if field._field_type.name == "_FIELD_INITVAR":
-                raise UsageError(f"InitVar {field.name} of message {cls.__name__} is not kept and could not be decoded")
-        real = [f for f in declared.values() if f._field_type.name == "_FIELD"]
-        for field in real:
-            if not field.init:
-                raise UsageError(
-                    f"field {field.name} of message {cls.__name__} has init=False and could not be decoded"
-                )
-        fields = tuple(field.name for field in real)
-    cls.__wire__ = WireType(cls, cls.__name__, fields)  # type: ignore[attr-defined]
-    _registry().add(cls)
+    host, registry, name = context.here(), _registry(), name_of(cls)
+    known = registry.types.get(cls.__name__, cls)
+    is_twin = name_of(known) != name or (host is not None and cls.__name__ in host.loader.twins)
+    fields = _fields_of(cls)
+    if fields is not None:
+        cls.__wire__ = WireType(cls, name if is_twin else cls.__name__, fields)  # type: ignore[attr-defined]
+    if name_of(known) == name:
+        registry.add(cls.__name__, cls)
+    registry.add(name, cls)
     return cls
+
+
+def _fields_of(cls: type) -> tuple[str, ...] | None:
+    """The fields from which the constructor of `cls` makes an equal object; () for an enum; None if there are none."""
+    if issubclass(cls, enum.Enum):
+        return ()
+    if issubclass(cls, tuple):
+        return getattr(cls, "_fields", None) if "_fields" in vars(cls) else None
+    declared = vars(cls).get("__dataclass_fields__")
+    if declared is None:
+        return None
+    fields = [each for each in declared.values() if each._field_type.name != "_FIELD_CLASSVAR"]
+    are_arguments = all(each.init and each._field_type.name == "_FIELD" for each in fields)
+    return tuple(each.name for each in fields) if are_arguments else None
+
+
+def _wire_of(kind: type) -> WireType | None:
+    """How objects of `kind` travel as messages; None if they do not."""
+    wire: WireType | None = getattr(kind, "__wire__", None)
+    if wire is not None and wire.cls is kind:
+        return wire
+    fields = None if kind in _NO_MESSAGES else _fields_of(kind)
+    if fields is None:
+        return None
+    try:
+        kind.__wire__ = wire = WireType(kind, _registry().named(kind), fields)  # type: ignore[attr-defined]
+    except LookupError:
+        return None
+    return wire
+
+
+_NO_MESSAGES = _MOSTLY_NATIVE | {list, tuple, dict, Record, _ObjectRecord, EnumRecord}
 
 
 def encode(value: Any, *, columns: bool = True) -> bytes:
@@ -238,9 +350,9 @@ def encode(value: Any, *, columns: bool = True) -> bytes:
     """
     try:
         return _encoder.encode(_plain(value, _LEVELS, columns))
-    except _CannotTravel:
-        path, kind = _locate(value) or ("value", type(value))
-        raise CodecError(f"cannot encode {path}: {_advice(kind)}") from None
+    except CannotTravel as error:
+        start = type(value).__name__ if _wire_of(type(value)) else getattr(value, "type_name", "value")
+        raise CodecError(f"cannot encode {start}{_locate(value, error.part) or ''}: {error.reason}") from None
     except (_TooDeep, RecursionError):
         raise CodecError(f"cannot encode a value that is nested more than {_LEVELS} deep or contains itself") from None
     except (UnicodeEncodeError, OverflowError, ValueError) as error:
@@ -272,10 +384,6 @@ def decode_shared_record(data: bytes) -> Any:
     return _decode(data, _outer_decoder)
 
 
-class _CannotTravel(Exception):
-    pass
-
-
 class _TooDeep(Exception):
     pass
 
@@ -295,9 +403,9 @@ def _plain(value: Any, levels: int, in_columns: bool) -> Any:
     if kind is tuple:
         return Ext(_TUPLE, _encoder.encode(_plain_items(value, levels, in_columns)))
     wire = getattr(kind, "__wire__", None)
-    if wire is not None and wire.cls is kind:
+    if (wire is not None and wire.cls is kind) or (wire := _wire_of(kind)):
         if wire.is_enum:
-            return Ext(_ENUM, _encoder.encode((wire.name, value._name_)))
+            return Ext(_ENUM, _encoder.encode((wire.name, value._value_ if wire.is_flag else value._name_)))
         try:
             return Ext(_MESSAGE, _encoder.encode((wire.name, wire.plain_fields(value, levels, in_columns))))
         except OverflowError:  # an int is too big
@@ -311,11 +419,11 @@ def _plain_items(values: Iterable[Any], levels: int, in_columns: bool) -> list[A
 
 
 def _plain_map(value: Any, levels: int, in_columns: bool) -> Any:
-    """`_plain` of a dict or of a record. Its items may be `levels` containers deep."""
+    """`_plain` of a dict, a record or any other object. Its items may be `levels` containers deep."""
     kind = type(value)
     if kind is Record:
         fields = {name: _plain(item, levels, in_columns) for name, item in value.fields.items()}
-        return Ext(_MESSAGE, _encoder.encode([value.type_name, fields]))
+        return Ext(_MESSAGE, _encoder.encode([value.wire_name, fields]))
     if kind is EnumRecord:
         return Ext(_ENUM, _encoder.encode([value.type_name, value.member]))
     if kind is dict:
@@ -323,7 +431,9 @@ def _plain_map(value: Any, levels: int, in_columns: bool) -> Any:
             return {key: _plain(item, levels, in_columns) for key, item in value.items()}
         items = [[_plain(key, levels, in_columns), _plain(item, levels, in_columns)] for key, item in value.items()]
         return Ext(_DICT, _encoder.encode(items))
-    raise _CannotTravel
+    if kind is _ObjectRecord:
+        return Ext(_OBJECT, value.wire)
+    return Ext(_OBJECT, _encoder.encode(_plain_items(taken_apart(value, _registry().named), levels, in_columns)))
 
 
 def _plain_list(values: Sequence[Any], levels: int, in_columns: bool) -> Any:
@@ -333,12 +443,12 @@ def _plain_list(values: Sequence[Any], levels: int, in_columns: bool) -> Any:
         return values
     if in_columns and len(kinds) == 1:
         (kind,) = kinds
-        wire = getattr(kind, "__wire__", None)
-        if wire is not None and wire.cls is kind and wire.fields and not wire.is_enum:
+        wire = _wire_of(kind)
+        if wire is not None and wire.fields:
             return _in_columns(wire.name, wire.as_map, wire.columns(values), levels)
         if kind is Record and (fields := _common_fields(values)):
             columns = [[record.fields[name] for record in values] for name in fields]
-            return _in_columns(values[0].type_name, _map_type(fields), columns, levels)
+            return _in_columns(values[0].wire_name, _map_type(fields), columns, levels)
     return _plain_items(values, levels, in_columns)
 
 
@@ -362,52 +472,26 @@ def _in_columns(name: str, as_map: Callable[..., Any], columns: list[list[Any]],
 
 def _common_fields(records: Sequence[Record]) -> tuple[str, ...]:
     """The names of the fields if all `records` are messages of one class; () if not, or if no class has such names."""
-    shapes = {(record.type_name, *record.fields) for record in records}
+    shapes = {(record.wire_name, *record.fields) for record in records}
     names = shapes.pop()[1:] if len(shapes) == 1 else ()
     return names if all(name.isidentifier() and not name.startswith("__") for name in names) else ()
 
 
-def _advice(kind: type) -> str:
-    name = kind.__qualname__
-    if issubclass(kind, frozenset):  # server code's sets are of classes of ours, which it does not know
-        return "frozenset is not supported; use a sorted tuple"
-    if issubclass(kind, set):
-        return "set is not supported; use a sorted list"
-    if kind in (bytearray, memoryview):
-        return f"{name} is not supported; use bytes"
-    if dataclasses.is_dataclass(kind) or issubclass(kind, enum.Enum):
-        return f"{name} is not registered; mark the class with @message"
-    return (
-        f"{name} is not supported; send a @message dataclass, or None, bool, int, float, str, bytes, list, tuple, dict"
-    )
-
-
-def _locate(value: Any, path: str = "") -> tuple[str, type] | None:
-    """The first part of `value` that cannot be encoded: its path, e.g. `AppendEntriesArgs.entries[3].command`, and its
-    type."""
-    kind = type(value)
-    wire = getattr(kind, "__wire__", None)
-    parts: list[tuple[str, Any]] = []
-    if wire is not None and wire.cls is kind:
-        path = path or wire.name
-        parts = [(f"{path}.{name}", getattr(value, name)) for name in wire.fields]
-    elif kind is Record:
-        path = path or value.type_name
-        parts = [(f"{path}.{name}", item) for name, item in value.fields.items()]
-    elif kind in (list, tuple):
-        path = path or "value"
-        parts = [(f"{path}[{n}]", item) for n, item in enumerate(value)]
-    elif kind is dict:
-        path = path or "value"
-        for key, item in value.items():
-            parts += [(f"{path} key", key), (f"{path}[{key!r}]", item)]
-    elif kind is not int and kind is not EnumRecord and kind not in _NATIVE:
-        return path or "value", kind
-    for where, part in parts:
-        found = _locate(part, where)
-        if found is not None:
-            return found
-    return None
+def _locate(value: Any, culprit: Any, levels: int = _LEVELS) -> str | None:
+    """The way from `value` to `culprit`, such as `.entries[3].command`; None if it is not found."""
+    if value is culprit:
+        return ""
+    parts: Iterable[tuple[str, Any]] = ()
+    if wire := _wire_of(type(value)):
+        parts = ((f".{name}", getattr(value, name)) for name in wire.fields)
+    elif isinstance(value, dict):
+        parts = (part for key, item in value.items() for part in ((" key", key), (f"[{key!r}]", item)))
+    elif isinstance(value, list | tuple):
+        parts = ((f"[{n}]", item) for n, item in enumerate(value))
+    elif type(getattr(value, "__dict__", None)) is dict:
+        parts = ((f".{name}", item) for name, item in vars(value).items())
+    ways = ((where, _locate(part, culprit, levels - 1)) for where, part in (parts if levels else ()))
+    return next((where + rest for where, rest in ways if rest is not None), None)
 
 
 def _decode(data: bytes, decoder: Decoder[Any]) -> Any:
@@ -459,6 +543,8 @@ def _record_extension(code: int, data: memoryview) -> Any:
         return _records(*_checked_columns(_record_body_decoder.decode(data)))
     if code == _ENUM:
         return EnumRecord(*_enum_decoder.decode(data))
+    if code == _OBJECT:
+        return _ObjectRecord(bytes(data))
     if code == _BIG_INT and len(data) > _LONGEST_INT:  # nobody counts that far, and to print it would take long
         raise CodecError(f"an int of {len(data)} hexadecimal digits, more than {_LONGEST_INT}")
     return _builtin(code, data, _record_decoder)
@@ -520,7 +606,7 @@ _record_decoder: Decoder[Any] = Decoder(ext_hook=_record_extension)
 _outer_decoder: Decoder[Any] = Decoder(ext_hook=_outer_extension)
 _inner_body_decoder = Decoder(tuple[str, dict[str, Any]], ext_hook=_inner_extension)
 _record_body_decoder = Decoder(tuple[str, dict[str, Any]], ext_hook=_record_extension)
-_enum_decoder = Decoder(tuple[str, str])
+_enum_decoder: Decoder[Any] = Decoder(tuple[str, str | int])
 _process_registry = Registry()
 _shared: dict[tuple[Any, ...], dict[tuple[Any, ...], Record]] = {}
 """The cache of `_shared_records`: (name of a type, its fields, the types in their columns) -> what tells a record from

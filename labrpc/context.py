@@ -22,15 +22,20 @@ class MessageTypes(Protocol):
     """The classes that one host sends and receives; see `labrpc.codec.Registry`."""
 
     decoder: Any
-    types: dict[str, type]
+    types: dict[str, Any]
 
-    def add(self, cls: type) -> None: ...
+    def add(self, name: str, thing: Any) -> None: ...
+
+    def named(self, thing: Any) -> str: ...
+
+    def intern_keys(self) -> None: ...
 
 
 class Environment(Protocol):
     """What the public functions of `labrpc` need from the host they are called on."""
 
     registry: MessageTypes
+    loader: Any
 
     def annotate(self, tag: str, text: str) -> int: ...
 

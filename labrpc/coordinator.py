@@ -62,11 +62,10 @@ _BROKEN = {
     "deadlock": code_rules.NO_DEADLOCK,
     "spin": code_rules.NO_SPIN,
     "misuse": code_rules.NO_MISUSE,
-    "output": code_rules.OUTPUT_LIMIT,
 }
 """Kind of report -> the rule that it says is broken. Any other kind comes from a process that does not work."""
 
-_NOTES = (frames.Output, frames.Annotation, frames.AnnotationEnd, frames.Report)
+_NOTES = (frames.Output, frames.FileChange, frames.Annotation, frames.AnnotationEnd, frames.Report)
 
 
 class Coordinator(EventLoop):
@@ -78,7 +77,7 @@ class Coordinator(EventLoop):
         disturbance: preemption and disk speed.
         network: the network's policy; None makes one from `streams`.
         limit_ns: how long the run may take on its own clock.
-        output_limit: bytes that each incarnation may print and annotate.
+        output_limit: bytes that each incarnation may print, annotate and write into files. The rest is cut.
     """
 
     def __init__(
@@ -109,6 +108,8 @@ class Coordinator(EventLoop):
         """Whether a breach ends the run instead."""
         self._warned: set[tuple[str, str]] = set()
         self._output_limit = output_limit
+        self.files: dict[tuple[str, int, str], bytearray] = {}
+        """(host, incarnation, path) -> a copy of a file that the code under test has written."""
         self._nodes: dict[str, Node[Any]] = {}
         """The last incarnation of each host."""
         self._ghosts: list[Node[Any]] = []
@@ -136,6 +137,7 @@ class Coordinator(EventLoop):
             frames.Apply: self._on_apply,
             frames.Result: self._on_result,
             frames.Output: self._on_output,
+            frames.FileChange: self._on_file_change,
             frames.Annotation: self._on_annotation,
             frames.AnnotationEnd: self._on_annotation_end,
             frames.Report: self._on_report,
@@ -233,8 +235,9 @@ class Coordinator(EventLoop):
 
         Args:
             kind: "slow disk": each save takes `seconds` longer; "stall": threads stall so long before each lock in some
-                functions, which `choice` selects. Both outlast a restart, and 0 seconds end them. "hurry": the host's
-                time jumps ahead, as after a pause that nobody else notices.
+                functions, which `choice` selects; "race": they stall at some steps at which they hold no lock. These
+                outlast a restart, and 0 seconds end them. "hurry": the host's time jumps ahead,
+                as after a pause that nobody else notices.
         """
         ns, node = round(seconds * 1e9), self._nodes[name]
         self.journal.append(Faulted(self.clock.now, kind if ns else f"end of {kind}", f"{name} {seconds:g} s"))
@@ -524,6 +527,13 @@ class Coordinator(EventLoop):
 
     def _on_output(self, node: Node[Any], effect: frames.Output) -> None:
         self.journal.append(Printed(self.clock.now, node.name, effect.thread, effect.text))
+
+    def _on_file_change(self, node: Node[Any], effect: frames.FileChange) -> None:
+        key = node.name, node.incarnation, effect.path
+        if effect.offset < 0:
+            self.files.pop(key, None)
+        else:
+            self.files.setdefault(key, bytearray())[effect.offset : effect.offset + len(effect.data)] = effect.data
 
     def _on_annotation(self, node: Node[Any], effect: frames.Annotation) -> None:
         # The annotations of a server that was shut down may be in the next incarnation's lane, so they are instants.

@@ -12,6 +12,8 @@ from __future__ import annotations
 import msgspec
 
 __all__ = [
+    "LEAST_OUTPUT",
+    "LONGEST_PATH",
     "Annotation",
     "AnnotationEnd",
     "Answer",
@@ -22,6 +24,7 @@ __all__ = [
     "Disturb",
     "Dump",
     "Effect",
+    "FileChange",
     "HostSettings",
     "InboxItem",
     "Output",
@@ -189,6 +192,20 @@ class Output(_Frame):
     text: str
 
 
+LEAST_OUTPUT = 48
+"""The bytes that a short piece of output counts as. So all output fits into the effects that one step may have."""
+LONGEST_PATH = 200
+
+
+class FileChange(_Frame):
+    """The host has written `data` into a file of its own, at `offset`. The offset -1 says that the file is gone."""
+
+    at: int
+    path: str
+    offset: int
+    data: bytes
+
+
 class Annotation(_Frame):
     """Annotation `number` of this incarnation, counted from 1. With `lasts` it continues until it is ended."""
 
@@ -209,7 +226,7 @@ class AnnotationEnd(_Frame):
 class Report(_Frame, omit_defaults=True):
     """The host's diagnosis of the code it runs.
 
-    These kinds fail the test: `boot`, `died`, `deadlock`, `spin`, `misuse`, `output` and `missing`. On real time there
+    These kinds fail the test: `boot`, `died`, `deadlock`, `spin`, `misuse` and `missing`. On real time there
     are also `process` (a child process died or sent garbage), and `disk` and `lab`, which do not blame the code under
     test. These kinds warn: `rpc-under-lock`, `wait-under-lock`, `foreign-release`, `breach`. `threads` answers a
     `Dump`; its `text` has one thread name per line, or says where the overdue call is blocked. `site` is file:line.
@@ -230,4 +247,4 @@ class Report(_Frame, omit_defaults=True):
     new: int | str | None = None
 
 
-Effect = Call | Answer | Save | Saved | Apply | Result | Output | Annotation | AnnotationEnd | Report
+Effect = Call | Answer | Save | Saved | Apply | Result | Output | FileChange | Annotation | AnnotationEnd | Report

@@ -13,11 +13,12 @@ from types import FrameType
 from typing import Any
 
 from labrpc import context, frames
+from labrpc.code.stdlib.files import Folder
 from labrpc.codec import CodecError, Registry, decode, encode
 from labrpc.errors import HarnessError, UsageError
 from labrpc.random_streams import Streams
 from labrpc.sandbox import audit_hook
-from labrpc.server_api import Handler, handlers_of
+from labrpc.server_api import Handler, handlers_of, service_name, undecorated
 from labrpc.thread_states import ThreadState, described
 
 __all__ = ["HostBase", "HostEnd"]
@@ -39,11 +40,13 @@ class HostBase:
         self.settings = settings
         self.name = settings.name
         self.streams = streams
-        self.registry: context.MessageTypes = Registry()
+        self.registry: context.MessageTypes = Registry(lambda module, name: self.loader.find(module, name))
+        self.folder = Folder(self._copy_change)
         self.ends: list[HostEnd] = []
         self.config: Any = None
         self._files = files
         self._handlers: dict[str, Handler] | None = None
+        self.services: tuple[object, ...] = ()
         self._early: list[frames.Request] = []
         self._controls: object | None = None
         self._early_controls: list[frames.Control] = []
@@ -107,8 +110,8 @@ class HostBase:
             self.report_death(self.running_name(), error)
             return None, ""
         handler = self._handlers[item.method]  # type: ignore[index]
-        if handler.reply_type is not None and type(reply) is not handler.reply_type:
-            code = function.__func__.__code__  # type: ignore[attr-defined]
+        if handler.reply_type is not None and not isinstance(reply, handler.reply_type):
+            code = undecorated(function).__code__
             returned = "nothing (is a return missing?)" if reply is None else type(reply).__name__
             self.report(
                 "misuse",
@@ -122,7 +125,11 @@ class HostBase:
         handlers = self._handlers or {}
         handler = handlers.get(item.method)
         if handler is None:
-            service, _, _ = item.method.partition(".")
+            service, _, method = item.method.partition(".")
+            for unmarked in (getattr(each, method, None) for each in self.services if service_name(each) == service):
+                if code := getattr(undecorated(unmarked), "__code__", None):
+                    site = f"{self.short_path(code.co_filename)}:{code.co_firstlineno}"
+                    raise UsageError(f"{item.method} is no handler: put @rpc above its definition ({site})")
             known = sorted({name.partition(".")[0] for name in handlers})
             if service not in known:
                 raise UsageError(f"{self.name} has no service {service}; it has {', '.join(known) or 'none'}")
@@ -132,7 +139,7 @@ class HostBase:
             argument = decode(item.payload)
         except CodecError as error:
             raise UsageError(f"{self.name} cannot read the argument of {item.method}: {error}") from None
-        if handler.argument_type is not None and type(argument) is not handler.argument_type:
+        if handler.argument_type is not None and not isinstance(argument, handler.argument_type):
             raise UsageError(f"{item.method} takes {handler.argument_type.__name__}, not {type(argument).__name__}")
         return handler.function, argument
 
@@ -156,7 +163,7 @@ class HostBase:
         handlers: dict[str, Handler] = {}
         for service in services:
             handlers.update(handlers_of(service))
-        self._handlers = handlers
+        self._handlers, self.services = handlers, services
 
     def apply(self, message: Any) -> None:
         """Tells the judge that the server handed `message` to its service."""
@@ -167,7 +174,7 @@ class HostBase:
     def annotate(self, tag: str, text: str) -> int:
         """See `labrpc.annotate`. Returns the annotation's number, or 0 if there was too much output to make one."""
         tag, text = _sendable(tag), _sendable(text)
-        if not self._has_room_for(len(tag) + len(text) + 2):
+        if not self.has_room_for(len(tag) + len(text) + 2):
             return 0
         self._annotation_count += 1
         self.emit(frames.Annotation(self.instant(), self._annotation_count, tag, text))
@@ -179,20 +186,22 @@ class HostBase:
 
     def output(self, text: str) -> None:
         """Takes a line that server code printed or logged."""
-        if self._has_room_for(len(text) + 1):
+        if self.has_room_for(len(text) + 1):
             self.emit(frames.Output(self.instant(), _sendable(self.running_name()), _sendable(text)))
 
-    def _has_room_for(self, size: int) -> bool:
-        """Whether `size` more bytes of output are within the limit. The first excess is reported."""
+    def _copy_change(self, path: str, offset: int, data: bytes) -> None:
+        if (data or offset < 0) and self.has_room_for(len(data)):
+            self.emit(frames.FileChange(self.instant(), _sendable(path)[-frames.LONGEST_PATH :], offset, data))
+
+    def has_room_for(self, size: int) -> bool:
+        """Whether `size` more bytes of output are within the limit. A last line says where the output is cut."""
         limit = self.settings.output_limit
         if self._output_bytes > limit:
             return False
-        self._output_bytes += size
+        self._output_bytes += max(size, frames.LEAST_OUTPUT)
         if self._output_bytes > limit:
-            text = f"it printed and annotated more than {limit} bytes; do it less often"
-            self.report("output", text, self.running_site())
-            return False
-        return True
+            self.emit(frames.Output(self.instant(), "", f"(the output is cut here: it has more than {limit} bytes)"))
+        return self._output_bytes <= limit
 
     # -------------------------------------------------------------- debugging
 

@@ -11,16 +11,20 @@ Arguments and replies are copied, so two servers never share an object.
 
 from __future__ import annotations
 
+import inspect
 import typing
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from types import CellType, FunctionType
 from typing import Any, NamedTuple, Protocol, TypeVar, runtime_checkable
 
 from labrpc import context
 from labrpc.errors import UsageError
 
-__all__ = ["Annotation", "ClientEnd", "Handler", "annotate", "handlers_of", "rpc"]
+__all__ = ["Annotation", "ClientEnd", "Handler", "annotate", "handlers_of", "rpc", "service_name", "undecorated"]
 
 F = TypeVar("F", bound=Callable[..., Any])
+
+_MOST_DECORATORS = 20
 
 
 @runtime_checkable
@@ -48,9 +52,10 @@ class Handler(NamedTuple):
 
 
 def rpc(function: F) -> F:
-    """Method decorator: lets other servers call the method as "Service.method". It takes one annotated argument.
+    """Method decorator: lets other servers call the method as "Service.method". It takes one argument.
 
-    A service has the name of its class, unless the class has a `service_name`.
+    A service has the name of its class, unless the class has a `service_name`. Where the argument and the result are
+    annotated with classes, each call is checked against them. Other decorators may stand above or below this one.
     """
     function.__rpc__ = True  # type: ignore[attr-defined]
     return function
@@ -60,19 +65,49 @@ def handlers_of(service: object) -> dict[str, Handler]:
     """The handlers of `service` by their full names.
 
     Raises:
-        UsageError: there are none, or one lacks annotations. The text names the file and line.
+        UsageError: there are none, or one takes no single argument. The text names the file and line.
     """
-    cls = type(service)
-    prefix = getattr(cls, "service_name", cls.__name__)
+    cls, prefix = type(service), service_name(service)
     found: dict[str, Handler] = {}
     for name in dir(cls):
         function = getattr(cls, name, None)
-        if getattr(function, "__rpc__", False):
-            argument_type, reply_type = _annotated_types(function, f"{cls.__name__}.{name}")
+        if getattr(function, "__rpc__", False) or _is_hidden_handler(function):
+            argument_type, reply_type = _annotated_types(undecorated(function), f"{cls.__name__}.{name}")
             found[f"{prefix}.{name}"] = Handler(getattr(service, name), argument_type, reply_type)
     if not found:
         raise UsageError(f"service {prefix} has no handlers: mark its RPC methods with @rpc")
     return found
+
+
+def service_name(service: object) -> str:
+    """What stands before the dot in the names of its handlers."""
+    name: str = getattr(type(service), "service_name", type(service).__name__)
+    return name
+
+
+def undecorated(function: Any) -> Any:
+    """The function that the programmer wrote, beneath its decorators, whether or not they use `functools.wraps`."""
+    *_, innermost = _layers(getattr(function, "__func__", function))
+    return innermost
+
+
+def _layers(function: Any) -> Iterator[Any]:
+    for _ in range(_MOST_DECORATORS):
+        yield function
+        inner = getattr(function, "__wrapped__", None)
+        if inner is None and type(function) is FunctionType and function.__qualname__.split(".")[-2:-1] == ["<locals>"]:
+            cells = (cell.cell_contents for cell in function.__closure__ or () if cell != CellType())
+            wrapped = [each for each in cells if type(each) is FunctionType and "." in each.__qualname__]
+            inner = wrapped[0] if len(wrapped) == 1 else None
+        if inner is None:
+            return
+        function = inner
+
+
+def _is_hidden_handler(function: Any) -> bool:
+    """Whether `@rpc` stands beneath a decorator that does not pass its mark on."""
+    is_wrapper = type(function) is FunctionType and function.__closure__ is not None
+    return is_wrapper and any(getattr(each, "__rpc__", False) for each in _layers(function))
 
 
 class Annotation:
@@ -121,24 +156,20 @@ def annotate(tag: str, text: str) -> Annotation:
 
 
 def _annotated_types(function: Any, title: str) -> tuple[type | None, type | None]:
-    code = function.__code__
+    code = getattr(function, "__code__", None)
+    if code is None or code.co_flags & inspect.CO_VARARGS:
+        return None, None
     names = code.co_varnames[1 : code.co_argcount]
-    site = f"{code.co_filename}:{code.co_firstlineno}"
-    if len(names) != 1:
+    if not names or len(names) - len(function.__defaults__ or ()) > 1:
+        site = f"{code.co_filename}:{code.co_firstlineno}"
         raise UsageError(f"handler {title} takes {len(names)} arguments, must take one message, at {site}")
-    hints = _named_classes(function)
-    if any(isinstance(hint, str) for hint in hints.values()):
-        try:
+    try:
+        hints = _named_classes(function)
+        if any(isinstance(hint, str) for hint in hints.values()):
             hints = typing.get_type_hints(function)
-        except NameError as error:
-            raise UsageError(f"handler {title} has an annotation that does not resolve: {error}, at {site}") from None
-    missing = [name for name in (*names, "return") if name not in hints]
-    if missing:
-        raise UsageError(
-            f"handler {title} lacks the annotation of {' and '.join(missing)}, at {site}; "
-            f"write `def {function.__name__}(self, args: SomeArgs) -> SomeReply`"
-        )
-    return _checkable(hints[names[0]]), _checkable(hints["return"])
+    except NameError:  # a name that is imported for the type checker only
+        return None, None
+    return _checkable(hints.get(names[0])), _checkable(hints.get("return"))
 
 
 def _named_classes(function: Any) -> dict[str, Any]:
@@ -154,4 +185,5 @@ def _named_classes(function: Any) -> dict[str, Any]:
 
 def _checkable(hint: Any) -> type | None:
     is_class = isinstance(hint, type) and typing.get_origin(hint) is None
-    return hint if is_class and hint not in (Any, object) else None
+    is_structural = typing.is_typeddict(hint) or getattr(hint, "_is_protocol", False)
+    return hint if is_class and not is_structural and hint not in (Any, object) else None

@@ -12,6 +12,7 @@ import functools
 import importlib.util
 import linecache
 import marshal
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from types import CodeType
@@ -20,7 +21,9 @@ from typing import Any, NamedTuple
 from labrpc.code.coverage import Coverage, add_probes
 from labrpc.code.disk_cache import cached
 from labrpc.code.instrument import instrument, order_sets
-from labrpc.code.project import Project, modules_in
+from labrpc.code.looks import Vocabulary, vocabulary_of
+from labrpc.code.outline import Outline, helpers_of, outline_of
+from labrpc.code.project import Project, is_within, modules_in
 from labrpc.code.watched_names import watch_assignments
 from labrpc.errors import UsageError
 
@@ -69,6 +72,10 @@ class CodeBundle:
         self.under_test = under_test
         self.packages = parent_packages(modules)
         """The packages that contain the modules."""
+        self.imports: dict[str, list[tuple[str, int, bool, bool]]] = {}
+        """Full path -> (module, line, whether it is used, whether it is nested) of its imports from elsewhere."""
+        self.twins: frozenset[str] = frozenset()
+        """The names that more than one class marked `@message` has."""
         self.coverage: Coverage | None = None
         """The probes in the server packages, if they have any. Only hosts in this process can run such code."""
         self.dataclasses: dict[Any, Any] = {}
@@ -90,6 +97,7 @@ class CodeBundle:
         Args:
             programs: the program modules, by module name. They get no preemption points.
             packages: name -> folder of each server package, which may be missing; by default raft/ in `root`.
+                The modules and packages in `root` that they import are server code too.
             instrumented: whether the server packages get preemption points.
             covers: whether they also get probes; see `labrpc.code.coverage`.
             left_out: folders to leave out because no server needs them.
@@ -103,7 +111,9 @@ class CodeBundle:
         if not wanted:
             names = ", ".join(f"{name}/" for name in packages)
             raise UsageError(f"there is none of the packages {names} in {root}; --solution names their folder")
-        return cls._of(wanted, programs, instrumented, covers, tuple(packages), None)
+        helpers = helpers_of(root, (path for _, path in wanted), packages)
+        wanted += (module for helper in helpers.items() for module in modules_in(*helper))
+        return cls._of(wanted, programs, instrumented, covers, (*packages, *helpers), None)
 
     @classmethod
     def of_project(
@@ -126,35 +136,61 @@ class CodeBundle:
         files: dict[str, str] = {}
         sources: dict[str, str] = {}
         coverage = Coverage() if covers and instrumented else None
-        for name, path in found:
+        paths = dict(found)
+        texts = {name: path.read_bytes() for name, path in paths.items()}
+        outlines = {name: outline_of(text) for name, text in texts.items()}
+        vocabularies = _vocabularies(outlines)
+        for name, path in paths.items():
             is_package = path.stem == "__init__"
             files[str(path)] = "/".join(path.parts[-1 - is_package - name.count(".") + path.stem.count(".") :])
-            make = (
-                functools.partial(_instrumented, file=files[str(path)], coverage=coverage) if instrumented else _code_of
-            )
-            modules[name] = _compile(path, is_package, make, is_server=True)
-            sources[str(path)] = path.read_bytes().decode("utf-8", "replace")
+            words = Vocabulary(*(each & outlines[name].names for each in vocabularies[name.partition(".")[0]]))
+            make = functools.partial(_instrumented, file=files[str(path)], coverage=coverage, vocabulary=words)
+            modules[name] = _compile(path, is_package, make if instrumented else _code_of, is_server=True)
+            sources[str(path)] = texts[name].decode("utf-8", "replace")
         for name, path in programs.items():
             modules[name] = _compile(path, False, _shared_code_of)
         bundle = cls(modules, files, sources, project, under_test)
         bundle.coverage = coverage
+        for name, outline in outlines.items():
+            foreign = (each for each in outline.imports if not each.level and not is_within(each.module, under_test))
+            bundle.imports[str(paths[name])] = [(e.module, e.line, e.is_used, e.is_nested) for e in foreign]
+        messages = Counter(message for outline in outlines.values() for message in set(outline.messages))
+        bundle.twins = frozenset(name for name, count in messages.items() if count > 1)
         return bundle
 
     def to_bytes(self) -> bytes:
         """Encodes the bundle for `from_bytes` in a child process of the same interpreter."""
         modules = {name: tuple(each._replace(code=marshal.dumps(each.code))) for name, each in self.modules.items()}
-        return marshal.dumps((self.files, modules, self.sources, self.project and tuple(self.project), self.under_test))
+        project: Any = self.project and tuple(self.project)
+        return marshal.dumps((self.files, modules, self.sources, project, self.under_test, self.imports, self.twins))
 
     @classmethod
     def from_bytes(cls, data: bytes) -> CodeBundle:
-        files, modules, sources, project, under_test = marshal.loads(data)
+        files, modules, sources, project, under_test, imports, twins = marshal.loads(data)
         unpacked = {name: ModuleCode(*module) for name, module in modules.items()}
-        return cls(unpacked, files, sources, project and Project(*project), under_test)
+        bundle = cls(unpacked, files, sources, project and Project(*project), under_test)
+        bundle.imports, bundle.twins = imports, twins
+        return bundle
 
     def show_sources(self) -> None:
         """Lets tracebacks in this process show source lines even if it cannot read the files."""
         for path, text in self.sources.items():
             linecache.cache[path] = (len(text), None, text.splitlines(keepends=True), path)
+
+
+def _vocabularies(outlines: Mapping[str, Outline]) -> dict[str, Vocabulary]:
+    """By package, of it and of all that it imports. So a run of Raft does not depend on the store's code."""
+    packages: dict[str, list[Outline]] = {}
+    for name, outline in outlines.items():
+        packages.setdefault(name.partition(".")[0], []).append(outline)
+    found = {}
+    for package in packages:
+        used = [package]
+        for each in used:  # the list grows while it is read
+            named = {i.module.partition(".")[0] for outline in packages[each] for i in outline.imports if not i.level}
+            used += (named & packages.keys()) - {*used}
+        found[package] = vocabulary_of(f for each in used for outline in packages[each] for f in outline.functions)
+    return found
 
 
 def _compile(
@@ -178,16 +214,19 @@ _shared_code_of = functools.lru_cache(maxsize=128)(_code_of)
 """For the programs, which are the same in the bundles of all solutions."""
 
 
-def _instrumented(source: bytes, path: Path, *, file: str, coverage: Coverage | None) -> CodeType:
+def _instrumented(
+    source: bytes, path: Path, *, file: str, coverage: Coverage | None, vocabulary: Vocabulary
+) -> CodeType:
     """The code of a server's module for virtual hosts. With `coverage` it has probes, which are added to that."""
 
     def make() -> bytes:
-        tree = watch_assignments(instrument(ast.parse(source, str(path))))
+        tree = watch_assignments(instrument(ast.parse(source, str(path)), vocabulary))
         probes = None if coverage is None else add_probes(tree, len(coverage))
         return marshal.dumps((compile(tree, str(path), "exec", dont_inherit=True), probes))
 
     first_probe = b"" if coverage is None else b"%d" % len(coverage)
-    code, probes = marshal.loads(cached(make, source, _instrumenter(), first_probe))
+    words = repr([sorted(each) for each in vocabulary]).encode()
+    code, probes = marshal.loads(cached(make, source, _instrumenter(), first_probe, words))
     if coverage is not None:
         coverage.add(file, probes)
     return _placed(code, str(path))
@@ -202,9 +241,8 @@ def _placed(code: CodeType, path: str) -> CodeType:
 @functools.cache
 def _instrumenter() -> bytes:
     """The source of what changes the code under test."""
-    return b"".join(
-        Path(__file__).with_name(name).read_bytes() for name in ("instrument.py", "watched_names.py", "coverage.py")
-    )
+    names = "instrument.py", "looks.py", "watched_names.py", "coverage.py"
+    return b"".join(Path(__file__).with_name(name).read_bytes() for name in names)
 
 
 @functools.cache

@@ -18,6 +18,9 @@ class CodeHost(Protocol):
     settings: HostSettings
     stdlib: dict[str, Any]
     """State that modules of the standard library keep for this host, by name."""
+    loader: Any
+    """Its `labrpc.code.loader.Loader`."""
+    registry: context.MessageTypes
     ended: bool
     """Whether the host has crashed or was stopped."""
     current: Any

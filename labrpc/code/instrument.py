@@ -4,14 +4,10 @@ An AST pass inserts a call to `__step__()` before each statement that touches an
 each loop body, and into each comprehension. Statements that load and store get `__stepped__(value)` in between, so that
 `self.x += 1` can lose an update as it can on real threads. Line numbers stay, so tracebacks show the real source.
 
-Statements that only print, log or annotate get no preemption points, so adding them to look at a failing run does not
-change the run. These are:
+Statements that only show something (`labrpc.code.looks`) get none, and run in a `with __look__:`, where the preemption
+points of what they call take no time. So adding one to look at a failing run does not change the run.
 
-    print(...), annotate(...), with annotate(...):
-    waiting = annotate(...) or self.waiting = annotate(...), and then waiting.end()
-    logging.info(...), logger = logging.getLogger(...), and then logger.info(...)
-
-`__del__` gets none either, since the garbage collector may call it anywhere.
+`__del__` gets no preemption points, since the garbage collector may call it anywhere.
 
 The pass also replaces set literals and set operators by insertion-ordered versions (see `deterministic_builtins.py`).
 """
@@ -19,9 +15,8 @@ The pass also replaces set literals and set operators by insertion-ordered versi
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
-from contextlib import contextmanager
-from typing import TypeGuard
+
+from labrpc.code.looks import Looks, Vocabulary, functions_in, is_annotating, vocabulary_of
 
 __all__ = ["instrument"]
 
@@ -29,12 +24,6 @@ _NO_STEP = (
     ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom, ast.Global, ast.Nonlocal,
     ast.Pass, ast.Break, ast.Continue,
 )  # fmt: skip
-_SILENT_CALLS = {"print", "annotate"}
-_LOGS = {"debug", "info", "warning", "warn", "error", "critical", "exception", "log"}
-"""The methods with which a logger logs.
-
-The object's name alone is not enough: `self.log` may be a logger in one class and Raft's log in another.
-"""
 _BODIES = ("body", "orelse", "finalbody")
 _NOT_HEADER = {*_BODIES, "handlers", "cases", "annotation"}
 # These names must differ from methods: in a class body that defines `__sub__`, `__sub__(a, b)` would call that method.
@@ -46,19 +35,17 @@ _SET_OPERATORS: dict[type[ast.operator], str] = {
 }
 
 
-def instrument(tree: ast.Module) -> ast.Module:
-    """Adds preemption points and ordered sets to `tree`, in place."""
-    silent = _Silent(tree)
-    tree = _Expressions(silent).visit(tree)
-    steps = _Steps(silent)
-    for statement in tree.body:
-        steps.descend(statement)  # the module's own statements run once, at import, and need none
+def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Module:
+    """Adds preemption points and ordered sets to `tree`, in place. `vocabulary` is that of its whole program."""
+    steps = _Steps(Looks(tree, vocabulary or vocabulary_of(functions_in(tree))))
+    tree = _Expressions(steps=True).visit(tree)
+    tree.body = steps.definitions(tree.body)
     return ast.fix_missing_locations(tree)
 
 
 def order_sets(tree: ast.Module) -> ast.Module:
     """Adds ordered sets, but no preemption points, to the `tree` of library code that runs on a host, in place."""
-    ordered: ast.Module = ast.fix_missing_locations(_Expressions(None).visit(tree))
+    ordered: ast.Module = ast.fix_missing_locations(_Expressions(steps=False).visit(tree))
     return ordered
 
 
@@ -98,100 +85,6 @@ def _header(statement: ast.stmt) -> list[ast.AST]:
     return found
 
 
-def _calls(node: ast.AST | None, names: set[str]) -> bool:
-    return isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id in names
-
-
-def _is_of_logging(node: ast.AST | None) -> bool:
-    """Whether `node` is `logging.info(...)`, `logging.getLogger(...)` or `logging.getLogger(...).info(...)`."""
-    if not isinstance(node, ast.Call):
-        return False
-    function = node.func
-    while isinstance(function, (ast.Attribute, ast.Call)):
-        function = function.value if isinstance(function, ast.Attribute) else function.func
-    return isinstance(function, ast.Name) and function.id == "logging"
-
-
-def _targets(statement: ast.AST) -> list[ast.expr]:
-    if isinstance(statement, ast.Assign):
-        return statement.targets
-    return [statement.target] if isinstance(statement, ast.AnnAssign) else []
-
-
-def _last_name(node: ast.expr) -> str | None:
-    """`waiting` for both `waiting` and `self.waiting`."""
-    if isinstance(node, ast.Attribute):
-        return node.attr
-    return node.id if isinstance(node, ast.Name) else None
-
-
-class _Silent:
-    """The silent statements of a module: those that only print, log or annotate.
-
-    Names decide about method calls. `x.end()` is silent if the module contains `x = annotate(...)` or
-    `with annotate(...) as x`, and `x.info(...)` if it contains `x = logging.getLogger(...)`.
-    """
-
-    def __init__(self, tree: ast.Module) -> None:
-        nodes = list(ast.walk(tree))
-        named = [target for node in nodes if self._is_noted(node) for target in _targets(node)]
-        named += [
-            item.optional_vars for node in nodes if self.is_block(node) for item in node.items if item.optional_vars
-        ]
-        self._names = {_last_name(node) for node in named} - {None}
-        self._loggers = {ast.unparse(target) for node in nodes if self._is_logger(node) for target in _targets(node)}
-
-    def __contains__(self, statement: ast.AST) -> bool:
-        if isinstance(statement, ast.Expr):
-            call = statement.value
-            return _calls(call, _SILENT_CALLS) or self._is_end(call) or _is_of_logging(call) or self._is_log(call)
-        return self._is_noted(statement) or self._is_logger(statement)
-
-    def is_block(self, statement: ast.AST) -> TypeGuard[ast.With]:
-        """Whether `statement` is a `with` that only annotates. The statements inside may still do more."""
-        return isinstance(statement, ast.With) and all(
-            _calls(item.context_expr, {"annotate"}) and (item.optional_vars is None or _last_name(item.optional_vars))
-            for item in statement.items
-        )
-
-    def first_loud(self, statements: list[ast.stmt]) -> ast.stmt | None:
-        """The first statement that is not silent, also inside blocks that only annotate."""
-        for statement in statements:
-            if self.is_block(statement):
-                inner = self.first_loud(statement.body)
-                if inner is not None:
-                    return inner
-            elif statement not in self:
-                return statement
-        return None
-
-    def _is_noted(self, statement: ast.AST) -> bool:
-        targets = _targets(statement)
-        return bool(targets) and _calls(statement.value, {"annotate"}) and all(map(_last_name, targets))  # type: ignore[attr-defined]
-
-    def _is_logger(self, statement: ast.AST) -> bool:
-        targets = _targets(statement)
-        return bool(targets) and _is_of_logging(statement.value) and all(map(_last_name, targets))  # type: ignore[attr-defined]
-
-    def _is_log(self, node: ast.AST) -> bool:
-        return (
-            isinstance(node, ast.Call)
-            and isinstance(node.func, ast.Attribute)
-            and node.func.attr in _LOGS
-            and ast.unparse(node.func.value) in self._loggers
-        )
-
-    def _is_end(self, node: ast.expr) -> bool:
-        return (
-            isinstance(node, ast.Call)
-            and isinstance(node.func, ast.Attribute)
-            and node.func.attr == "end"
-            and not node.args
-            and not node.keywords
-            and _last_name(node.func.value) in self._names
-        )
-
-
 def _call(name: str, at: ast.AST, *args: ast.expr) -> ast.Call:
     call = ast.Call(ast.Name(name, ast.Load()), list(args), [])
     ast.copy_location(call, at)
@@ -216,25 +109,30 @@ def _split_load_and_store(statement: ast.stmt) -> None:
 class _Steps:
     """Inserts preemption points between statements."""
 
-    def __init__(self, silent: _Silent) -> None:
-        self._silent = silent
+    def __init__(self, looks: Looks) -> None:
+        self._looks = looks
 
-    def descend(self, statement: ast.stmt) -> None:
+    def definitions(self, statements: list[ast.stmt]) -> list[ast.stmt]:
+        """The body of a module or a class. Its own statements run once, at import, and need no preemption points."""
+        for statement in statements:
+            self._descend(statement)
+        return [_looking(each) if each in self._looks else each for each in statements]
+
+    def _descend(self, statement: ast.stmt) -> None:
         """Instruments the blocks inside `statement`."""
         if isinstance(statement, (ast.FunctionDef, ast.AsyncFunctionDef)):
             if statement.name != "__del__":
                 statement.body = self._block(statement.body)
             return
-        if isinstance(statement, ast.ClassDef):  # its body runs once, at import
-            for inner in statement.body:
-                self.descend(inner)
+        if isinstance(statement, ast.ClassDef):
+            statement.body = self.definitions(statement.body)
             return
         loop = isinstance(statement, (ast.For, ast.While, ast.AsyncFor))
         for name in _BODIES:
             body = getattr(statement, name, None)
             if body:
-                # A loop body needs a preemption point: before its first statement that is not silent, if there is one.
-                owed = self._silent.first_loud(body) or body[0] if loop and name == "body" else None
+                # A loop body needs a preemption point: before its first statement that is no look, if there is one.
+                owed = self._first_deed(body) or body[0] if loop and name == "body" else None
                 setattr(statement, name, self._block(body, owed))
         for part in (*getattr(statement, "handlers", ()), *getattr(statement, "cases", ())):
             part.body = self._block(part.body)
@@ -245,26 +143,39 @@ class _Steps:
         for statement in statements:
             if statement is owed or self._wants_step(statement):
                 result.append(_step_before(statement))
-            if self._silent.is_block(statement):
+            if is_annotating(statement):
+                for item in statement.items:  # only its header is a look
+                    item.context_expr = _call("__look__", statement, _call("__look__", statement), item.context_expr)
                 statement.body = self._block(statement.body, owed)
-            elif statement not in self._silent:
+            else:
                 _split_load_and_store(statement)
-                self.descend(statement)
-            result.append(statement)
+                self._descend(statement)
+            result.append(_looking(statement) if statement in self._looks else statement)
         return result
 
+    def _first_deed(self, statements: list[ast.stmt]) -> ast.stmt | None:
+        """The first statement that is no look, also inside blocks that only annotate."""
+        deeds = (each for each in statements if each not in self._looks)
+        return next(
+            filter(None, (self._first_deed(each.body) if is_annotating(each) else each for each in deeds)), None
+        )
+
     def _wants_step(self, statement: ast.stmt) -> bool:
-        if isinstance(statement, _NO_STEP) or statement in self._silent or self._silent.is_block(statement):
+        if isinstance(statement, _NO_STEP) or statement in self._looks or is_annotating(statement):
             return False
         return _touch(*_header(statement))
+
+
+def _looking(statement: ast.stmt) -> ast.stmt:
+    look = ast.copy_location(ast.Name("__look__", ast.Load()), statement)
+    return ast.copy_location(ast.With([ast.withitem(look)], [statement]), statement)
 
 
 class _Expressions(ast.NodeTransformer):
     """Adds preemption points to comprehensions, and ordered sets. Skips annotations: `int | None` is not a set."""
 
-    def __init__(self, silent: _Silent | None) -> None:
-        self._silent = silent
-        self._steps = silent is not None
+    def __init__(self, *, steps: bool) -> None:
+        self._steps = steps
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
         return node if node.name == "__del__" else self._function(node)
@@ -277,35 +188,6 @@ class _Expressions(ast.NodeTransformer):
         self.generic_visit(node)
         node.returns = returns
         return node
-
-    def visit_Expr(self, node: ast.Expr) -> ast.AST:
-        return self._statement(node)
-
-    def visit_Assign(self, node: ast.Assign) -> ast.AST:
-        return self._statement(node)
-
-    def visit_With(self, node: ast.With) -> ast.AST:
-        if self._silent is None or not self._silent.is_block(node):
-            self.generic_visit(node)
-        else:
-            with self._no_steps():
-                node.items = [self.visit(item) for item in node.items]
-            node.body = [self.visit(statement) for statement in node.body]
-        return node
-
-    def _statement(self, node: ast.stmt) -> ast.AST:
-        if self._silent is None or node not in self._silent:
-            self.generic_visit(node)
-        else:
-            with self._no_steps():
-                self.generic_visit(node)
-        return node
-
-    @contextmanager
-    def _no_steps(self) -> Iterator[None]:
-        before, self._steps = self._steps, False
-        yield
-        self._steps = before
 
     def visit_ListComp(self, node: ast.ListComp) -> ast.AST:
         return self._comprehension(node)
@@ -348,7 +230,7 @@ class _Expressions(ast.NodeTransformer):
 
     def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
         annotation, node.annotation = node.annotation, ast.Constant(None)
-        self._statement(node)
+        self.generic_visit(node)
         node.annotation = annotation
         return node
 

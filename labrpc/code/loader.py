@@ -14,6 +14,7 @@ from __future__ import annotations
 import builtins
 import importlib
 import linecache
+import operator
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
@@ -24,11 +25,11 @@ from typing import Any
 
 import labrpc
 from labrpc.code import dataclasses, stdlib
-from labrpc.code.allowed_modules import ALLOWED, ALLOWED_IN_PROJECTS, OVERLAYS, PRIVATE, REFUSED
+from labrpc.code.allowed_modules import ALLOWED, OVERLAYS, PRIVATE, REFUSED
 from labrpc.code.bundle import CodeBundle, ModuleCode, library_code, parent_packages
 from labrpc.code.host_interface import CodeHost
 from labrpc.code.project import is_within
-from labrpc.code.stdlib import breakpoints, printing
+from labrpc.code.stdlib import breakpoints, files, printing
 
 __all__ = ["Loader", "warm"]
 
@@ -36,6 +37,8 @@ _SERVER_NAMES = (
     "SHARDS", "Annotation", "ClientEnd", "CodecError", "Configuration", "Disk", "Persister", "UsageError", "annotate",
     "decode", "encode", "message", "rpc", "shard_of",
 )  # fmt: skip
+
+_open = files.on_host("open")
 
 _ANY_LOADER: Any = object()
 """The loader in each module's spec. Without one, Python 3.15 warns when a traceback passes through the module."""
@@ -75,20 +78,40 @@ class Loader:
         self.modules: dict[str, ModuleType] = {}
         """The host's `sys.modules`."""
         self.dataclasses = bundle.dataclasses
-        shared = {**vars(builtins), **_imports(self._import_trusted)}
+        self.twins = bundle.twins
+        shared = {**vars(builtins), **_imports(self._import_trusted), "open": _open}
         self._trusted_builtins = shared
         self._library_builtins = {**shared, **(library_builtins or {})}
-        self._server_builtins = {
-            **shared,
+        self._builtins = ModuleType("builtins")
+        self._server_builtins = vars(self._builtins)
+        self._server_builtins.update(
+            shared,
             **printing.builtins_for(host),
             **breakpoints.builtins_for(host),
             **_imports(self._import_from_server),
             **(server_builtins or {}),
-        }
+        )
 
     def import_module(self, name: str) -> ModuleType:
         """Imports module `name` as trusted code on this host would."""
         return self._get(name, trusted=True)
+
+    def import_for_server(self, name: str) -> ModuleType:
+        """Imports module `name` as the code under test would."""
+        return self._import(name, {}, ("",), 0, trusted=False)
+
+    def has_own(self, module: str) -> bool:
+        """Whether this host's classes of `module` are others than the process's."""
+        return module in self._bundle.modules or module.partition(".")[0] in (*self._bundle.under_test, "datetime")
+
+    def find(self, module: str, name: str) -> Any:
+        """What has the qualified `name` in `module`, as this host's code sees it.
+
+        Raises:
+            ImportError, AttributeError: there is no such thing.
+        """
+        is_own = self.has_own(module) or module in OVERLAYS or module in PRIVATE
+        return operator.attrgetter(name)(self.import_module(module) if is_own else importlib.import_module(module))
 
     def clear(self) -> None:
         """Empties the modules, so that a dead incarnation's memory is freed at once."""
@@ -115,13 +138,15 @@ class Loader:
 
     def _import(self, name: str, globals: Any, fromlist: Any, level: int, *, trusted: bool) -> ModuleType:
         full = _absolute(name, globals, level) if level else name
+        if not trusted and full not in self.modules and self._is_needless(full, globals):
+            return _Unused(full)
         module = self._get(full, trusted=trusted)
         if not fromlist:
             return self._get(full.partition(".")[0], trusted=True) if "." in full else module
         if "*" in fromlist and hasattr(module, "__path__"):
             fromlist = getattr(module, "__all__", ())  # may name submodules
         for child in fromlist:
-            if child == "*" or hasattr(module, child):
+            if child in ("*", "") or hasattr(module, child):
                 continue
             if hasattr(module, "__path__"):
                 try:
@@ -176,6 +201,9 @@ class Loader:
             raise ModuleNotFoundError(f"No module named {full!r}", name=full)
         if full == "dataclasses":
             return dataclasses.shared_module()
+        if full == "builtins":
+            self.modules[full] = self._builtins
+            return self._builtins
         if full == "labrpc":
             self.modules[full] = lab = _server_labrpc()
             return lab
@@ -236,28 +264,46 @@ class Loader:
     # -------------------------------------------------------------- what may be imported
 
     def _check_allowed(self, full: str) -> None:
-        top = full.partition(".")[0]
+        """Refuses `full`, and names all other imports that would be refused, so that one run shows them all."""
+        advice = self._refusal(full)
+        if not advice:
+            return
+        others = {
+            f"\n  nor {module} ({self._bundle.files[path]}:{line}): {self._refusal(module)}": None
+            for path, imports in self._bundle.imports.items()
+            for module, line, is_used, is_nested in imports
+            if module != full and is_used and not is_nested and self._refusal(module)
+        }
+        is_there = full.partition(".")[0] in (*sys.stdlib_module_names, "labrpc")
+        kind = ImportError if is_there else ModuleNotFoundError  # so that `try: import orjson` can fall back
+        raise kind(f"server code may not import {full}: {advice}{''.join(others)}", name=full)
+
+    def _refusal(self, full: str) -> str:
+        """What to do instead of importing `full`; "" if the code under test may import it."""
+        top, project = full.partition(".")[0], self._bundle.project
         if full in self._bundle.modules or top in self._bundle.under_test or full == "labrpc":
-            return
-        if full in ALLOWED or top in ALLOWED or self._is_covered(full) or full in OVERLAYS:
-            return
-        project = self._bundle.project
-        wider = () if project is None else (*ALLOWED_IN_PROJECTS, *project.imports)
-        if is_within(full, wider) or full in parent_packages(wider):
-            return
-        advice = REFUSED.get(full) or REFUSED.get(top)
-        if advice is None and top == "labrpc":
-            advice = "import the public names from labrpc itself"
-        kind = ImportError
-        if advice is None and top in sys.stdlib_module_names:
-            advice = "it is not among the modules a server may use"
-        elif advice is None:
-            advice = "only the standard library and labrpc"
-            kind = ModuleNotFoundError  # as if it were not installed, so that `try: import orjson` can fall back
-        if project is not None and top != "labrpc":
-            simulate = "add it to raftlab_packages to simulate it" if kind is ModuleNotFoundError else advice
-            advice = f"{simulate}; or add it to raftlab_imports in pytest's settings, to allow it as it is"
-        raise kind(f"server code may not import {full}: {advice}", name=full)
+            return ""
+        if top in ALLOWED or self._is_covered(full) or full in OVERLAYS:
+            return ""
+        allowed = (*ALLOWED, *(project.imports if project else ()))
+        if is_within(full, allowed) or full in parent_packages(allowed):
+            return ""
+        if top == "labrpc":
+            return "import the public names from labrpc itself"
+        if top in sys.stdlib_module_names:
+            advice = REFUSED.get(full) or REFUSED.get(top) or "it is not among the modules a server may use"
+        elif project is None:
+            advice = "only the standard library, labrpc and your own modules"
+        else:
+            advice = "add it to raftlab_packages to simulate it"
+        as_it_is = "; or add it to raftlab_imports in pytest's settings, to allow it as it is"
+        return advice if project is None else advice + as_it_is
+
+    def _is_needless(self, full: str, globals: Any) -> bool:
+        """Whether `full` is refused, but the importing file uses nothing of it."""
+        imports = self._bundle.imports.get((globals or {}).get("__file__", ""), ())
+        uses = [is_used or is_nested for module, _, is_used, is_nested in imports if module == full]
+        return bool(uses) and not any(uses) and bool(self._refusal(full))
 
     def _is_private(self, full: str) -> bool:
         return any(full == name or (name.endswith(".*") and full.startswith(name[:-1])) for name in self._private)
@@ -267,6 +313,14 @@ class Loader:
 
     def _has_private_child(self, full: str) -> bool:
         return full in self._above_private
+
+
+class _Unused(ModuleType):
+    """Stands for a refused module that a file imports and never uses."""
+
+    def __getattr__(self, name: str) -> None:
+        if name.startswith("__"):
+            raise AttributeError(name)
 
 
 def _imports(function: Callable[..., ModuleType]) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-__all__ = ["Project", "is_within", "modules_in"]
+__all__ = ["Project", "is_installed", "is_within", "modules_in"]
 
 
 class Project(NamedTuple):
@@ -36,6 +36,11 @@ def modules_in(name: str, place: Path) -> Iterator[tuple[str, Path]]:
         parts = path.relative_to(place).with_suffix("").parts
         if "__pycache__" not in parts:
             yield ".".join((name, *(parts[:-1] if parts[-1] == "__init__" else parts))), path
+
+
+def is_installed(place: Path) -> bool:
+    """Whether it lies in an environment, which may be a folder of the project."""
+    return not {"site-packages", "dist-packages"}.isdisjoint(place.parts)
 
 
 def is_within(module: str, packages: Iterable[str]) -> bool:

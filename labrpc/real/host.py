@@ -125,7 +125,7 @@ class RealHost(HostBase):
     def forget(self) -> None:
         """Frees everything that ran on the host. Called when it has ended and has no threads left."""
         self._controls = None
-        self._handlers = {}
+        self._handlers, self.services = {}, ()
         self._at_end.clear()
         self.ends.clear()
         self.registry = Registry()

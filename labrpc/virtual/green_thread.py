@@ -16,6 +16,7 @@ class GreenThread:
         "anchor",
         "atomic",
         "cpu_steps",
+        "free_steps",
         "greenlet",
         "ident",
         "locals",
@@ -50,6 +51,8 @@ class GreenThread:
         """What it is parked on: a lock (anything with an `owner`), or a phrase such as "sleeps"."""
         self.cpu_steps = 0
         """Preemption points that it has passed since it last blocked."""
+        self.free_steps = 0
+        """What its looks have cost since then, in preemption points. They take no virtual time, but may be a spin."""
         self.parks = 0
         """How many times it has blocked."""
         self.turns = 0

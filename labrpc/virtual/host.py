@@ -42,6 +42,10 @@ __all__ = ["Host"]
 _RPC_STEPS = 20
 """The CPU time, in preemption points, that sending or receiving a message costs, besides the cost of its bytes."""
 _BYTES_PER_STEP = 100
+_GOLDEN = 2_654_435_761
+"""Multiples of it spread evenly over 32 bits."""
+_OUTPUT_STEPS = 50
+"""What a line of output counts towards a spin. It takes no virtual time."""
 
 
 class Host(HostBase, Scheduler):
@@ -67,7 +71,6 @@ class Host(HostBase, Scheduler):
         self.may_hold_locks_long = bundle.project is not None
         self.loader = VirtualLoader(self, bundle)
         self.persister = HostPersister(self)
-        self.services: tuple[object, ...] = ()
         self.lock_count = 0
         """How many numbered objects (locks, events, …) exist so far. The next one gets the next number."""
         self._effects: list[frames.Effect] = []
@@ -79,9 +82,9 @@ class Host(HostBase, Scheduler):
         self._definitions: Definitions | None = None
         """What the modules under test held before anything ran, on a host that was booted again."""
         self._warned: set[str] = set()
-        self._stall = frames.Disturb("stall", 0)
+        self._stall = self._race = frames.Disturb("stall", 0)
         self._stalled: set[str] = set()
-        """The functions that `_stall` has struck so far."""
+        """The functions that `_stall` or `_race` has struck so far."""
         self._hurried_ns = 0
         """How far its virtual time is ahead of the run's."""
         self._offset_ns = 0
@@ -172,10 +175,6 @@ class Host(HostBase, Scheduler):
         self._early.clear()
         self._early_controls.clear()
 
-    def serve(self, *services: object) -> None:
-        super().serve(*services)
-        self.services = services
-
     def _request(self, item: frames.Request) -> None:
         if self._handlers is None:
             self._early.append(item)
@@ -219,6 +218,8 @@ class Host(HostBase, Scheduler):
             self.persister.extra_ns = item.ns
         elif item.kind == "stall":
             self._stall, self._stalled = item, set()
+        elif item.kind == "race":
+            self._race, self._stalled, self.is_racing = item, set(), bool(item.ns)
         else:
             self._hurried_ns += item.ns
 
@@ -261,6 +262,11 @@ class Host(HostBase, Scheduler):
 
     def emit(self, effect: frames.Effect) -> None:
         self._effects.append(effect)
+
+    def has_room_for(self, size: int) -> bool:
+        if self.current is not None:
+            self.current.free_steps += _OUTPUT_STEPS
+        return super().has_room_for(size)
 
     def prolong_annotation(self, number: int) -> None:
         """Has annotation `number` last until it is ended, if it is the latest effect.
@@ -333,10 +339,20 @@ class Host(HostBase, Scheduler):
         name = "".join(diagnosis.functions(self, thread)[-1:])
         if not name or _is_spared(name, self._stall.choice):
             return 0
-        if name not in self._stalled:
-            self._stalled.add(name)
-            self.annotate("stall", f"threads stall at {self.running_site()}, in {name}")
+        self._note_stall(name)
         return self._stall.ns
+
+    def race_stall(self, thread: GreenThread) -> int:
+        """One in eight places is chosen, by the number of steps since the thread's last wait. A look takes none."""
+        if (thread.cpu_steps + self._race.choice) * _GOLDEN >> 29 & 7:
+            return 0
+        self._note_stall("".join(diagnosis.functions(self, thread)[-1:]))
+        return self._race.ns
+
+    def _note_stall(self, function: str) -> None:
+        if function not in self._stalled:
+            self._stalled.add(function)
+            self.annotate("stall", f"threads stall at {self.running_site()}, in {function}")
 
     def on_stall(self, thread: GreenThread, length: int, *, at_lock: bool = False) -> None:
         ledger = self.streams.ledger
@@ -354,7 +370,7 @@ class Host(HostBase, Scheduler):
             ledger.record(stream, thread.turns, overtaken, at=self.clock() - self._hurried_ns, detail="\n".join(names))
 
     def on_spin(self, thread: GreenThread) -> None:
-        seconds = thread.cpu_steps * STEP_NS / 1e9
+        seconds = (thread.cpu_steps + thread.free_steps) * STEP_NS / 1e9
         name = diagnosis.thread_name(thread)
         text = f"thread {name} used {seconds:.1f} s of CPU without blocking once; wait or sleep in the loop"
         site, detail = diagnosis.where(self, thread), diagnosis.describe_threads(self)

@@ -40,6 +40,7 @@ class VirtualLoader(Loader):
                 **_SERVER_BUILTINS,
                 **self.watch.builtins(),
                 "hash": _hash_function(host),
+                "__look__": _Look(host),
                 "__step__": _step_function(host),
                 "__stepped__": _stepped_function(host),
             },
@@ -77,6 +78,25 @@ class _Atomic:
         thread = self._host.current
         if thread is not None:
             thread.atomic -= 1
+
+
+class _Look:
+    """Makes a look of a statement, as in `with __look__: …`, or of an expression, as in `__look__(__look__(), …)`."""
+
+    def __init__(self, host: Kernel) -> None:
+        self._host = host
+
+    def __enter__(self) -> None:
+        self._host.begin_look()
+
+    def __exit__(self, kind: object, error: object, trace: object) -> None:
+        self._host.end_look()
+
+    def __call__(self, *begun: Any) -> Any:
+        if not begun:
+            return self._host.begin_look()
+        self._host.end_look()
+        return begun[1]
 
 
 def _hash_function(host: Kernel) -> Callable[[Any], int]:

@@ -97,9 +97,28 @@ class Scheduler:
 
     # A host has so many attributes that Python keeps them in a dict, which is slower. These are read at every step.
     __slots__ = (
-        "__dict__", "_budget", "_gap_steps", "_hub", "_idle", "_make_ready", "_order", "_pins", "_priorities",
-        "_quantum_steps", "_stale_timers", "_timer_count", "_timers", "current", "ended", "interrupted", "left", "now",
-        "ready", "threads",
+        "__dict__",
+        "_budget",
+        "_gap_steps",
+        "_hub",
+        "_idle",
+        "_make_ready",
+        "_order",
+        "_pins",
+        "_priorities",
+        "_quantum_steps",
+        "_stale_timers",
+        "_timer_count",
+        "_timers",
+        "current",
+        "ended",
+        "interrupted",
+        "is_racing",
+        "left",
+        "looks",
+        "now",
+        "ready",
+        "threads",
     )  # fmt: skip
 
     def __init__(self, streams: Streams, stalls: StallPlan) -> None:
@@ -115,6 +134,9 @@ class Scheduler:
         """Whether a debugger's prompt is open. Code evaluated there is not part of the run and cannot wait."""
         self.left = _STEPS_OUTSIDE_THREADS
         """Preemption points until something is due: a stall, or the end of the quantum."""
+        self.looks = 0
+        """How many looks the running thread is inside; see `begin_look`."""
+        self._left_after_look = 0
         self.stdlib: dict[str, Any] = {}
         """State that modules of the standard library keep for this host, by name."""
         self._budget = self.left
@@ -141,6 +163,8 @@ class Scheduler:
         self._gap_steps = self._draw_gap()
         self.stalls_at_locks = bool(stalls.locks_between_stalls)
         """Whether `may_stall` is to be called where threads meet."""
+        self.is_racing = False
+        """Whether `race_stall` is asked at each preemption point at which the thread holds no lock."""
         self._gap_locks = 0
         self._stall_credit = STALL_CREDIT_NS
         self._credited_at = 0
@@ -153,7 +177,21 @@ class Scheduler:
 
     def charge(self, steps: int) -> None:
         """Charges the running thread for work without preemption points of its own, such as copying a message."""
-        self.left -= steps
+        if not self.looks:
+            self.left -= steps
+
+    def begin_look(self) -> None:
+        """From now on the running thread takes no time and is not preempted, until `end_look` or until it waits."""
+        if not self.looks:
+            self._left_after_look, self.left = self.left, 0
+            self._budget -= self._left_after_look
+        self.looks += 1
+
+    def end_look(self) -> None:
+        if self.looks == 1:
+            self.left += self._left_after_look
+            self._budget += self._left_after_look
+        self.looks -= self.looks > 0
 
     def _settle(self) -> None:
         used = self._budget - self.left
@@ -168,7 +206,8 @@ class Scheduler:
     def _arm(self) -> None:
         gap = self._gap_steps if self._pins is None else self._pins.steps_to_next(self.current)
         left = gap if gap < self._quantum_steps else self._quantum_steps
-        self.left = self._budget = left if left > 0 else 0
+        self.left = self._budget = left if left > 0 and not self.is_racing else 0
+        self.looks = 0
 
     def slow_step(self) -> None:
         """Does what is due at a preemption point: a stall, the end of the quantum, or the end of the host."""
@@ -178,10 +217,17 @@ class Scheduler:
             return
         if self.ended:
             self._refuse()
+        if self.looks and thread.free_steps * STEP_NS <= SPIN_LIMIT_NS and not self.interrupted:
+            thread.free_steps += 1
+            self.left = 0
+            return
+        self.looks = 0
         self._settle()
         if thread.atomic:
             self._step_in_import(thread)
             return
+        if self.is_racing and not thread.locks_held and (length := self.race_stall(thread)):
+            self._pause(thread, self.now + length, "is stalled by the scheduler")
         length = 0
         if self._pins is not None or self._gap_steps <= 0:
             length = self._draw_stall() if self._pins is None else self._pins.take(thread)
@@ -209,7 +255,7 @@ class Scheduler:
         self.left = self._budget = max(0, self._quantum_steps)
 
     def _look_for_spin(self, thread: GreenThread) -> None:
-        if thread.cpu_steps * STEP_NS > SPIN_LIMIT_NS and not thread.spinning:
+        if (thread.cpu_steps + thread.free_steps) * STEP_NS > SPIN_LIMIT_NS and not thread.spinning:
             thread.spinning = True
             self.on_spin(thread)
 
@@ -230,7 +276,7 @@ class Scheduler:
         few steps, which stalls at random steps seldom hit.
         """
         thread = self.current
-        if thread is None or thread.atomic or self.ended or getcurrent() is not thread.greenlet:
+        if thread is None or thread.atomic or self.looks or self.ended or getcurrent() is not thread.greenlet:
             return
         thread.meetings += 1
         if length := self.ordered_stall(thread):
@@ -366,7 +412,7 @@ class Scheduler:
         if thread is None or getcurrent() is not thread.greenlet:
             raise RuntimeError("blocking call outside the host's threads")
         self._settle()  # the CPU time used so far counts as used before the thread blocks
-        thread.cpu_steps = 0
+        thread.cpu_steps = thread.free_steps = 0
         thread.parks += 1
         thread.turns = thread.meetings = 0
         thread.spinning = False
@@ -485,6 +531,10 @@ class Scheduler:
 
     def ordered_stall(self, thread: GreenThread) -> int:
         """For how many ns the test wants `thread` to stall where it is about to take a lock."""
+        return 0
+
+    def race_stall(self, thread: GreenThread) -> int:
+        """For how many ns the test wants `thread` to stall at this preemption point, where it holds no lock."""
         return 0
 
     def on_stall(self, thread: GreenThread, length: int, *, at_lock: bool = False) -> None:

@@ -34,7 +34,6 @@ _REPORTS = frozenset(
         "foreign-release",
         "missing",
         "misuse",
-        "output",
         "rpc-under-lock",
         "spin",
         "threads",
@@ -236,6 +235,10 @@ class Claims:
         effect.text = harmless(effect.text, _MOST_DETAIL, keeps="\t")
         effect.thread = harmless(effect.thread, _MOST_NAME)
 
+    def _file_change(self, effect: frames.FileChange) -> None:
+        self._print(max(len(effect.data), frames.LEAST_OUTPUT))
+        effect.path = effect.path[-frames.LONGEST_PATH :]
+
     def _annotation(self, effect: frames.Annotation) -> None:
         self._annotations += 1
         if effect.number != self._annotations:
@@ -280,6 +283,7 @@ _CHECKS: dict[type, Callable[[Claims, Any], None]] = {
     frames.Apply: Claims._apply,
     frames.Result: Claims._result,
     frames.Output: Claims._output,
+    frames.FileChange: Claims._file_change,
     frames.Annotation: Claims._annotation,
     frames.AnnotationEnd: Claims._annotation_end,
     frames.Report: Claims._report,

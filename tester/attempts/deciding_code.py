@@ -52,7 +52,7 @@ LEFT_OUT = frozenset(
         *(f"tester.failures.evidence.Evidence.{name}" for name in ("clues", "facts", "history", "keep")),
         *(f"tester.failures.evidence.Evidence.{name}" for name in ("page", "report", "seconds")),
         *(f"tester.failures.evidence.{name}" for name in ("section", "_more", "_print_output", "_print_story")),
-        *(f"tester.failures.evidence.{name}" for name in ("_seed_text", "_time_title")),
+        *(f"tester.failures.evidence.{name}" for name in ("_keep_files", "_seed_text", "_time_title")),
         *(f"tester.grade.worker.{name}" for name in ("_page", "_place", "_report")),
     }
 )

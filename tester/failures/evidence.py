@@ -8,6 +8,8 @@ run, error --Evidence--> verdict, reading, history --report--> the text for the 
 from __future__ import annotations
 
 import io
+import itertools
+import re
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -45,6 +47,7 @@ from tester.trace.run_elements import Reading
 
 __all__ = ["JOURNAL", "Evidence", "section"]
 
+_MOST_FILES = 1000
 JOURNAL = "run.journal"
 """In the folder of a run that is kept."""
 
@@ -222,7 +225,7 @@ class Evidence:
         )
 
     def keep(self, folder: Path, *, title: str | None = None, facts: Mapping[str, str] | None = None) -> None:
-        """Writes journal, timeline and, if clerks did anything, their history into `folder`.
+        """Writes journal, timeline, the hosts' files and, if clerks did anything, their history into `folder`.
 
         Raises:
             OSError: they cannot be written.
@@ -234,8 +237,22 @@ class Evidence:
             save_history(folder / "history.jsonl", "kv", cluster.clerks.history)
         if self.history is not None:
             visualize(*self.history, folder / "history.html", time_unit="ns")
+        _keep_files(folder / "files", cluster.coordinator.files)
         page = self.page(title=title, facts=facts)
         (folder / "timeline.html").write_text(page, encoding="utf-8", newline="\n")
+
+
+def _keep_files(folder: Path, files: Mapping[tuple[str, int, str], bytearray]) -> None:
+    """The code under test chose the paths, so only a plain name is made of each. The start's number comes first."""
+    taken: set[Path] = set()
+    for (host, incarnation, path), content in itertools.islice(files.items(), _MOST_FILES):
+        name = re.sub(r"[^\w.-]", "_", path.rpartition("/")[2], flags=re.ASCII)[-80:].rstrip(".")
+        file = folder / re.sub(r"\W", "-", host_title(host)) / f"{incarnation}-{name}"
+        while file in taken:
+            file = file.with_name(f"{incarnation}-{len(taken)}-{file.name.partition('-')[2]}")
+        taken.add(file)
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_bytes(content)
 
 
 def _seed_text(run: Run) -> str:

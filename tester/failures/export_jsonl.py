@@ -100,8 +100,8 @@ def _value(value: Any) -> Any:
             return {"tuple": [_value(each) for each in value]}
         case dict():
             return {"dict": [[_value(key), _value(each)] for key, each in value.items()]}
-        case EnumRecord(type_name=str() as name, member=str() as member):
-            return {"enum": name, "member": member}
+        case EnumRecord(type_name=str() as name, member=member):
+            return {"enum": name, "member": str(member)}
         case Record(type_name=str() as name, fields=dict() as fields) if all(type(field) is str for field in fields):
             return {"type": name, "fields": {field: _value(each) for field, each in fields.items()}}
         case _:

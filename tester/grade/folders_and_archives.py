@@ -44,6 +44,7 @@ CLASS_SIZE = 10
 MOST_RATIO = 200
 """The largest allowed ratio of unpacked to packed size, after the first `_FREE` bytes."""
 _FREE = 16 << 20
+_CAREFULLY = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)
 _LZMA_MEMORY = 128 << 20
 _MOST_PAST_ITS_END = 100
 
@@ -122,6 +123,11 @@ class FolderSource:
                     elif inner.name.lower().endswith((".py", *ARCHIVES)):
                         yield Member(path, kind)
 
+    def helper_package(self, path: str) -> Iterator[Member]:
+        """The contents of another folder, if there is one. It is listed only if the code imports it."""
+        if (self._folder / path).is_dir() and not (self._folder / path).is_symlink():
+            yield from self._below(path)
+
     def _too_far_down(self, path: str) -> Iterator[Member]:
         """Packages that are too deep to be graded, so that a refusal can name them."""
         with contextlib.suppress(Refused):
@@ -141,7 +147,7 @@ class FolderSource:
 
     def _content(self, path: str, most: int) -> bytes:
         try:
-            descriptor = os.open(self._folder / path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+            descriptor = os.open(self._folder / path, os.O_RDONLY | _CAREFULLY)
             with open(descriptor, "rb") as file:
                 if not stat.S_ISREG(os.fstat(descriptor).st_mode):
                     raise Refused(f"{path} is not a file")

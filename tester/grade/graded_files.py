@@ -2,8 +2,9 @@
 
     Source --files_of--> raft/**/*.py, kvraft/**/*.py, …, the paths of all other files, notes for the student
 
-These folders are at its top or one folder down. A submission that is malicious or ambiguous is refused, with a reason.
-A fault in a file that the graded parts do not import only costs that file.
+These folders are at its top or one folder down. The modules and packages beside them count if they are imported. A
+submission that is malicious or ambiguous is refused, with a reason. A fault in a file that the graded parts do not
+import only costs that file.
 """
 
 from __future__ import annotations
@@ -12,9 +13,10 @@ import contextlib
 import itertools
 import re
 import unicodedata
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-from tester.grade.folders_and_archives import ARCHIVES, MOST_FILE, Kind, Member, Refused, Source
+from labrpc.code.outline import may_be_a_helper, outline_of
+from tester.grade.folders_and_archives import ARCHIVES, MOST_FILE, FolderSource, Kind, Member, Refused, Source
 from tester.grade.imported_modules import imported_modules, module_of
 from tester.grade.submission_names import PACKAGES, folder_list, is_name
 from tester.parts import ELECTIVE, packages_of
@@ -105,13 +107,17 @@ def _files_among(
                 left_out.append(member.path)
         except Refused as fault:
             faults[path] = fault
-    _check_clashes(wanted)
-    if len(wanted) > MOST_FILES:
-        raise Refused(f"it has {len(wanted)} Python files to grade; at most {MOST_FILES} are allowed")
-    contents = source.read(set(wanted.values()))
-    files = {path: contents[wanted[path]] for path in sorted(wanted)}
-    if sum(map(len, files.values())) > MOST_TOTAL:
-        raise Refused(f"its files have more than {MOST_TOTAL >> 20} MiB")
+    files: dict[str, bytes] = {}
+    while unread := {path: name for path, name in wanted.items() if path not in files}:
+        _check_clashes(wanted)
+        if len(wanted) > MOST_FILES:
+            raise Refused(f"it has {len(wanted)} Python files to grade; at most {MOST_FILES} are allowed")
+        contents = source.read(set(unread.values()))
+        files = dict(sorted((files | {path: contents[name] for path, name in unread.items()}).items()))
+        if sum(map(len, files.values())) > MOST_TOTAL:
+            raise Refused(f"its files have more than {MOST_TOTAL >> 20} MiB")
+        wanted |= _helpers(source, written, root, [files[path] for path in unread])
+    left_out = [path for path in left_out if not (path.startswith(root) and path.removeprefix(root) in wanted)]
     for path in sorted(wanted):
         try:
             _check_source(path, files[path])
@@ -125,6 +131,22 @@ def _files_among(
     unused = [f"not taken, and not imported by the graded parts: {one_line(str(each))}" for each in faults.values()]
     notes = [*unused[:_MOST_NOTES], *_notes(left_out, root)]
     return files, _shortened([*left_out, *(root + path for path in faults)]), notes
+
+
+def _helpers(source: Source, written: Mapping[str, Member], root: str, sources: Iterable[bytes]) -> dict[str, str]:
+    """Path below `root` -> path in `source`, for the modules and packages beside the graded ones that these import."""
+    imports = (each for text in sources if len(text) <= MOST_FILE for each in outline_of(text).imports)
+    names = {each.module.partition(".")[0] for each in imports if not each.level} - {*PACKAGES}
+    names = {name for name in names if may_be_a_helper(name)}
+    members = dict(written)
+    if isinstance(source, FolderSource):
+        members |= {each.path: each for name in sorted(names) for each in checked(source.helper_package(root + name))}
+    below = {path.removeprefix(root): member for path, member in members.items() if path.startswith(root)}
+    return {
+        path: member.path
+        for path, member in below.items()
+        if member.kind is Kind.FILE and is_name(path) and path.partition("/")[0].removesuffix(".py") in names
+    }
 
 
 def checked(members: Iterable[Member]) -> Iterator[Member]:

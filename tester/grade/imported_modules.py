@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import ast
 import unicodedata
-import warnings
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
+
+from labrpc.code.outline import outline_of
 
 __all__ = ["imported_modules", "module_of"]
 
@@ -27,20 +27,8 @@ def imported_modules(packages: Iterable[str], files: Mapping[str, bytes]) -> set
         if name and name not in found:
             found.add(name)
             waiting.append(name.rpartition(".")[0])
-            waiting += (each for path in paths.get(name, ()) for each in _imports(path, files[path]))
+            for path in paths.get(name, ()):
+                waiting += (
+                    each.full_name(name, path.endswith("/__init__.py")) for each in outline_of(files[path]).imports
+                )
     return found
-
-
-def _imports(path: str, content: bytes) -> Iterator[str]:
-    try:
-        with warnings.catch_warnings(action="ignore"):
-            tree = ast.parse(content)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):  # the run reports that
-        return
-    folders = path.split("/")[:-1]
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            yield from (alias.name for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            start = folders[: len(folders) + 1 - node.level] if node.level else []
-            yield from (".".join(filter(None, (*start, node.module, alias.name))) for alias in node.names)

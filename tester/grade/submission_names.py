@@ -7,6 +7,7 @@ import re
 import unicodedata
 from collections.abc import Collection
 
+from labrpc.code.outline import may_be_a_helper
 from tester.parts import PACKAGES
 
 __all__ = ["PACKAGES", "alike", "folder_list", "is_name", "readable", "safe_name"]
@@ -14,7 +15,7 @@ __all__ = ["PACKAGES", "alike", "folder_list", "is_name", "readable", "safe_name
 _MOST_DEPTH = 8
 _MOST_NAME = 100
 _WORD = r"[A-Za-z_][A-Za-z0-9_]{0,99}"
-_NAME = re.compile(rf"{_WORD}(?:/{_WORD}){{0,{_MOST_DEPTH}}}/{_WORD}\.py")
+_NAME = re.compile(rf"(?:{_WORD}/){{0,{_MOST_DEPTH + 1}}}{_WORD}\.py")
 _UNSAFE = re.compile(r"[^A-Za-z0-9._@+-]")
 
 
@@ -25,9 +26,13 @@ def folder_list(packages: Collection[str]) -> str:
 
 
 def is_name(name: str) -> bool:
-    """Whether a file of this name is graded: x.py within one of `PACKAGES`, with an ASCII identifier for each part."""
+    """Whether a file of this name can be graded: x.py, with an ASCII identifier for each part."""
     folders = name.split("/")
-    return folders[0] in PACKAGES and _NAME.fullmatch(name) is not None and "__pycache__" not in folders
+    return (
+        may_be_a_helper(folders[0].removesuffix(".py"))
+        and _NAME.fullmatch(name) is not None
+        and "__pycache__" not in folders
+    )
 
 
 def readable(name: str) -> str:

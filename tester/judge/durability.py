@@ -168,7 +168,7 @@ class DurabilityProbe:
 
 
 def _changed(args: Record, **fields: Any) -> Record:
-    return Record(args.type_name, {**args.fields, **fields})
+    return Record(args.wire_name, {**args.fields, **fields})
 
 
 def _request(args: Record, candidate: int) -> Record:

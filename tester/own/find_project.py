@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import functools
 import importlib.util
 import sys
@@ -10,8 +9,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from labrpc.code.allowed_modules import OVERLAYS, PRIVATE
-from labrpc.code.project import Project, is_within, modules_in
+from labrpc.code.allowed_modules import SIMULATED
+from labrpc.code.outline import outline_of
+from labrpc.code.project import Project, is_installed, is_within, modules_in
 from labrpc.errors import UsageError
 
 __all__ = ["ProjectSettings", "find_project", "name_of"]
@@ -73,10 +73,10 @@ def find_project(modules: tuple[str, ...], settings: ProjectSettings) -> Project
     unread = list(sources)
     while unread:
         name = unread.pop()
-        for top in sorted({top for module, file in modules_in(name, sources[name]) for top in _imported(module, file)}):
+        for top in sorted({top for _, file in modules_in(name, sources[name]) for top in _imported(file)}):
             is_known = top in sources or top in sys.stdlib_module_names or top in ("labrpc", *_OF_TESTS, *imports)
             place = None if is_known else _place_of(top)
-            if place is not None and place.is_relative_to(settings.root.resolve()) and not _is_installed(place):
+            if place is not None and place.is_relative_to(settings.root.resolve()) and not is_installed(place):
                 sources[top] = place
                 unread.append(top)
     return Project(tuple(sorted((name, str(place)) for name, place in sources.items())), imports, tuple(sys.path))
@@ -85,7 +85,7 @@ def find_project(modules: tuple[str, ...], settings: ProjectSettings) -> Project
 def _check_imports(names: tuple[str, ...]) -> None:
     for name in names:
         top = name.partition(".")[0]
-        if name in OVERLAYS or name in PRIVATE or top in ("labrpc", "concurrent"):
+        if name in SIMULATED or top in ("labrpc", "concurrent"):
             raise UsageError(f"servers get a simulated {name} without a setting; take it out of raftlab_imports")
         if top not in sys.modules and not (top and importlib.util.find_spec(top)):
             raise UsageError(f"raftlab_imports names {name!r}, which is not installed; write it as import does")
@@ -102,19 +102,6 @@ def _place_of(name: str) -> Path | None:
     return Path(spec.origin).resolve() if spec is not None and spec.origin and spec.origin.endswith(".py") else None
 
 
-def _is_installed(place: Path) -> bool:
-    """Whether it lies in an environment, which may be a folder of the project."""
-    return not {"site-packages", "dist-packages"}.isdisjoint(place.parts)
-
-
-def _imported(module: str, file: Path) -> Iterator[str]:
-    """The top-level packages that `module` imports anywhere in its `file`."""
-    try:
-        tree = ast.parse(file.read_bytes())
-    except (SyntaxError, ValueError):  # the host that imports it reports that
-        return
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            yield from (each.name.partition(".")[0] for each in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            yield (module if node.level or not node.module else node.module).partition(".")[0]
+def _imported(file: Path) -> Iterator[str]:
+    """The top-level packages that a module imports anywhere in its `file`."""
+    return (each.module.partition(".")[0] for each in outline_of(file.read_bytes()).imports if not each.level)

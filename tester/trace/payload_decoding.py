@@ -73,7 +73,7 @@ def apply_msg(payload: bytes) -> ApplyMsg:
 
 def member_name(value: Any) -> str:
     """The name of an enum's member; any other value as text."""
-    return value.member if isinstance(value, EnumRecord) else str(value)
+    return str(value.member if isinstance(value, EnumRecord) else value)
 
 
 def err_of(reply: Any) -> str:

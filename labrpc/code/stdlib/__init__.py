@@ -7,6 +7,8 @@ Each host gets its own copy, so what server code sets on a module affects no oth
 
 from __future__ import annotations
 
+import importlib
+import importlib.util
 import sys
 import typing
 from collections import ChainMap
@@ -16,7 +18,7 @@ from typing import Any
 
 from labrpc.code.allowed_modules import REFUSED
 from labrpc.code.host_interface import CodeHost
-from labrpc.code.stdlib import breakpoints, os_and_sys, printing, sqlite
+from labrpc.code.stdlib import breakpoints, files, os_and_sys, pickling, printing, sqlite
 from labrpc.errors import UsageError
 
 __all__ = ["Modules", "overlay"]
@@ -29,8 +31,44 @@ _Fill = Callable[[CodeHost, Modules, ModuleType], dict[str, Any]]
 
 
 def _atexit(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """`atexit` for library code that imports it. It never calls anything: a host ends as if its power failed."""
+    """`atexit` never calls anything: a host ends as if its power failed."""
     return {"register": lambda function, *args, **kwargs: function, "unregister": lambda function: None}
+
+
+def _idle(name: str, *functions: str) -> _Fill:
+    """Module `name` with its constants, and with `functions` that do nothing: they would affect the whole process."""
+
+    def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+        real = vars(importlib.import_module(name))
+        constants = {key: value for key, value in real.items() if key[0].isupper()}
+        advise = os_and_sys.advising(name, {}, "it belongs to the whole process, not to one server")
+        return {**constants, **dict.fromkeys(functions, lambda *args, **kwargs: 0), "__getattr__": advise}
+
+    return fill
+
+
+def _only(name: str, advice: str, **contents: Any) -> _Fill:
+    """Module `name` with nothing but `contents`."""
+    return lambda host, modules, module: {**contents, "__getattr__": os_and_sys.advising(name, {}, advice)}
+
+
+def _mkdtemp(suffix: str = "", prefix: str = "tmp", dir: str = "/tmp") -> str:
+    path = f"{dir}/{prefix}{len(files.on_host('below')(dir))}{suffix}"
+    files.on_host("makedirs")(path, exist_ok=True)
+    return path
+
+
+def _importlib(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    def import_module(name: str, package: str | None = None) -> Any:
+        return host.loader.import_for_server(importlib.util.resolve_name(name, package))
+
+    return _only("importlib", "use an import statement", import_module=import_module)(host, modules, module)
+
+
+def _typing_extensions(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    """The host's `typing`, and what newer versions add to it that does nothing at run time."""
+    newer = {"override": lambda method: method, "deprecated": lambda *args, **kwargs: lambda thing: thing}
+    return {"TypeIs": typing.TypeGuard, "ReadOnly": typing.Required, **_typing(host, modules, module), **newer}
 
 
 def _no_pool(name: str) -> _Fill:
@@ -66,13 +104,25 @@ _FILLS: dict[str, _Fill] = {
     "atexit": _atexit,
     "concurrent.futures.interpreter": _no_pool("InterpreterPoolExecutor"),
     "concurrent.futures.process": _no_pool("ProcessPoolExecutor"),
+    "faulthandler": _idle(
+        "faulthandler", "cancel_dump_traceback_later", "disable", "dump_traceback", "dump_traceback_later", "enable",
+        "is_enabled", "register", "unregister",
+    ),
+    "gc": _idle("gc", "collect", "disable", "enable", "freeze", "isenabled", "set_threshold"),
+    "importlib": _importlib,
     "io": lambda host, modules, module: printing.io_namespace(),
+    "pathlib": lambda host, modules, module: files.pathlib_namespace(),
     "pdb": lambda host, modules, module: breakpoints.pdb_namespace(host),
+    "pickle": lambda host, modules, module: pickling.namespace(host),
+    "shutil": _only("shutil", "use open() and pathlib", rmtree=files.on_host("rmtree")),
+    "signal": _idle("signal", "getsignal", "signal"),
     "sqlite3": lambda host, modules, module: sqlite.namespace(),
     "sys": os_and_sys.sys_namespace,
+    "tempfile": _only("tempfile", "open a file of any name", gettempdir=lambda: "/tmp", mkdtemp=_mkdtemp),
     "traceback": lambda host, modules, module: printing.traceback_namespace(),
     "typing": _typing,
-}
+    "typing_extensions": _typing_extensions,
+}  # fmt: skip
 
 
 def overlay(name: str, host: CodeHost, modules: Modules) -> ModuleType | None:

@@ -5,17 +5,17 @@ from __future__ import annotations
 import os as real_os
 import sys as real_sys
 import zlib
-from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Mapping, MutableMapping
 from types import MappingProxyType, ModuleType
 from typing import Any, NoReturn
 
 from labrpc.code.host_interface import CodeHost
+from labrpc.code.stdlib.files import OF_OS, OF_PATH, on_host
 from labrpc.code.stdlib.printing import HostInput, stderr, stdout
-from labrpc.errors import UsageError
 
 __all__ = ["advising", "os_namespace", "sys_namespace"]
 
-_USE_PERSISTER = "a server has no files (its persister keeps what must survive a crash)"
+_USE_OPEN = "a server has a simple folder of its own; use open() and pathlib"
 _USE_THREADS = "a server is one process; use threading"
 _USE_KILL = "a server ends when the test stops or crashes it"
 
@@ -41,6 +41,7 @@ _PATH_NAMES = (
     "altsep", "basename", "commonpath", "commonprefix", "curdir", "devnull", "dirname", "extsep", "isabs", "join",
     "normcase", "normpath", "pardir", "pathsep", "sep", "split", "splitdrive", "splitext", "splitroot",
 )  # fmt: skip
+_OF_OS, _OF_PATH = ({name: on_host(name) for name in names} for names in (OF_OS, OF_PATH))
 _OS_ADVICE = {
     **dict.fromkeys(("_exit", "abort", "kill", "killpg"), _USE_KILL),
     **dict.fromkeys(
@@ -48,35 +49,8 @@ _OS_ADVICE = {
          "spawnv", "system", "wait", "waitpid"), _USE_THREADS,
     ),
     **dict.fromkeys(("getloadavg", "times", "wait3", "wait4"), "use time.monotonic()"),
-    **dict.fromkeys(("putenv", "unsetenv"), "the environment cannot be changed on a host"),
+    **dict.fromkeys(("putenv", "unsetenv"), "change os.environ, which is the host's own copy"),
 }  # fmt: skip
-
-
-class _Environment(Mapping[str, str]):
-    """A read-only copy of the process's environment."""
-
-    def __init__(self) -> None:
-        self._values = dict(real_os.environ)
-
-    def __getitem__(self, name: str) -> str:
-        return self._values[name]
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._values)
-
-    def __len__(self) -> int:
-        return len(self._values)
-
-    def _refuse(self, *args: object, **kwargs: object) -> NoReturn:
-        raise UsageError("os.environ is read-only on a host; keep settings in your own variables")
-
-    __setitem__ = __delitem__ = clear = pop = popitem = setdefault = update = _refuse
-
-    def copy(self) -> dict[str, str]:
-        return dict(self._values)
-
-    def __repr__(self) -> str:
-        return f"environ({self._values!r})"
 
 
 def _process_id(host: CodeHost) -> int:
@@ -85,10 +59,11 @@ def _process_id(host: CodeHost) -> int:
 
 
 def _path_module() -> ModuleType:
-    """A host's `os.path`: the functions that work on names and never look at a disk."""
+    """A host's `os.path`: the functions that work on names, and those of its own folder."""
     contents = {name: getattr(real_os.path, name) for name in _PATH_NAMES if hasattr(real_os.path, name)}
+    contents.update(_OF_PATH)
     module = ModuleType("os.path")
-    module.__dict__.update(contents, __all__=list(contents), __getattr__=advising("os.path", {}, _USE_PERSISTER))
+    module.__dict__.update(contents, __all__=list(contents), __getattr__=advising("os.path", {}, _USE_OPEN))
     return module
 
 
@@ -101,10 +76,11 @@ def os_namespace(
 ) -> dict[str, Any]:
     """The contents of a host's `os`. Adds `os.path` to the host's `modules`."""
     modules["os.path"] = path = _path_module()
-    environment = _Environment()
+    environment = dict(real_os.environ)
     process = _process_id(host)
     contents: dict[str, Any] = {name: getattr(real_os, name) for name in _OS_NAMES if hasattr(real_os, name)}
     contents.update(
+        _OF_OS,
         cpu_count=lambda: 1,
         environ=environment,
         getenv=environment.get,
@@ -115,7 +91,7 @@ def os_namespace(
         sched_yield=sched_yield,
         urandom=urandom,
     )
-    return {**contents, "__all__": list(contents), "__getattr__": advising("os", _OS_ADVICE, _USE_PERSISTER)}
+    return {**contents, "__all__": list(contents), "__getattr__": advising("os", _OS_ADVICE, _USE_OPEN)}
 
 
 # ------------------------------------------------------------------ sys
@@ -128,13 +104,11 @@ _SYS_NAMES = (
     "stdlib_module_names", "thread_info", "version", "version_info",
 )  # fmt: skip
 _SYS_ADVICE = {
-    **dict.fromkeys(("meta_path", "path", "path_hooks"), "a server's modules are in the packages under test"),
+    **dict.fromkeys(("meta_path", "path_hooks"), "a server's modules are in the packages under test"),
     **dict.fromkeys(
         ("monitoring", "setprofile", "settrace"), "tracing affects the whole process; start it outside the server"
     ),
-    **dict.fromkeys(("getswitchinterval", "setswitchinterval"), "the scheduler decides where threads are preempted"),
     "getrefcount": "reference counts differ from run to run",
-    "setrecursionlimit": "each thread of a host has a fixed allowance; use a loop",
 }
 
 
@@ -152,7 +126,11 @@ def sys_namespace(host: CodeHost, modules: MutableMapping[str, ModuleType], modu
         __stdout__=stdout(host),
         argv=[""],
         excepthook=excepthook,
+        getswitchinterval=lambda: 0.005,
         modules=MappingProxyType(modules),
+        path=[],
+        setrecursionlimit=lambda limit: None,  # each thread of a host has a fixed allowance
+        setswitchinterval=lambda seconds: None,
         stderr=stderr(host),
         stdin=HostInput(),
         stdout=stdout(host),

@@ -1,4 +1,4 @@
-"""`print`, `sys.stdout`, `io` and `traceback` on a host: printed lines go to the journal, and there are no files."""
+"""`print`, `sys.stdout`, `io` and `traceback` on a host: printed lines go to the journal."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from threading import Lock
 from typing import Any, NoReturn
 
 from labrpc.code.host_interface import CodeHost, current_host
+from labrpc.code.stdlib.files import on_host
 from labrpc.context import HostEnded
 from labrpc.errors import UsageError
 
 __all__ = ["HostInput", "HostStream", "builtins_for", "io_namespace", "stderr", "stdout", "traceback_namespace"]
 
-_NO_FILES = "server code has no files (the persister keeps what must survive a crash, print() shows the rest)"
 _NO_INPUT = "server code has no input: what it works on comes in calls"
 
 
@@ -91,16 +91,12 @@ def stderr(host: CodeHost) -> HostStream:
     return _stream(host, "stderr")
 
 
-def _refuse_open(*args: object, **kwargs: object) -> NoReturn:
-    raise UsageError(_NO_FILES)
-
-
 def _refuse_input(*args: object) -> NoReturn:
     raise UsageError(_NO_INPUT)
 
 
 def builtins_for(host: CodeHost) -> dict[str, object]:
-    """The builtins that differ on `host`: `print` writes output, and `open` and `input` raise `UsageError`."""
+    """The builtins that differ on `host`: `print` writes output, and `input` raises `UsageError`."""
 
     def host_print(
         *values: object, sep: str | None = None, end: str | None = None, file: Any = None, flush: bool = False
@@ -115,14 +111,14 @@ def builtins_for(host: CodeHost) -> dict[str, object]:
             file.flush()
 
     host_print.__name__ = host_print.__qualname__ = "print"
-    return {"print": host_print, "open": _refuse_open, "input": _refuse_input}
+    return {"print": host_print, "input": _refuse_input}
 
 
 def io_namespace() -> dict[str, Any]:
-    """The contents of a host's `io`: everything except files."""
+    """The contents of a host's `io`. Its `open` opens the host's own files."""
     refused = {"FileIO", "open", "open_code"}
     public = {name: value for name, value in vars(io).items() if not name.startswith("_") and name not in refused}
-    return {**public, "__all__": [name for name in io.__all__ if name in public], "open": _refuse_open}
+    return {**public, "__all__": [name for name in io.__all__ if name in public], "open": on_host("open")}
 
 
 _FILE_POSITIONS = {"print_exc": 1, "print_exception": 4, "print_last": 1, "print_list": 1, "print_tb": 2}

@@ -16,7 +16,7 @@ def namespace() -> dict[str, Any]:
     def connect(database: Any, *args: Any, **options: Any) -> Any:
         if database != ":memory:":
             raise UsageError(
-                f"a server has no files, so it cannot open the database {str(database)!r}; use ':memory:', "
+                f"a server cannot open the database {str(database)!r}; use ':memory:', "
                 "and save connection.serialize() on the server's disk"
             )
         return sqlite3.connect(database, *args, **options)

@@ -8,9 +8,7 @@ from typing import Any
 import pytest
 
 from labrpc import Annotation, annotate
-from labrpc.code_rules import (
-    OUTPUT_LIMIT,
-)
+from labrpc.code_rules import NO_SPIN
 from labrpc.journal import Annotated, AnnotationEnded, Booted, Printed, Stopped
 from tester.trace.journal_reader import read
 from tester.trace.run_elements import Interval, Reading
@@ -159,9 +157,9 @@ def test_they_do_not_change_the_run(lab, world, seed):
     assert run(SERVER) == run(without_annotations(SERVER))
 
 
-def test_too_many_are_too_much_output(lab, world):
+def test_endless_ones_are_cut_and_then_a_spin(lab, world):
     cluster = lab(SERVER + '    def go(self):\n        while True:\n            with annotate("x", "y" * 1000): pass\n')
-    with breaks(OUTPUT_LIMIT, 0):
+    with breaks(NO_SPIN, 0):
         cluster.server(0).call("go")
     assert sum(isinstance(event, Annotated) for event in cluster.journal) == (1 << 20) // 1003
 

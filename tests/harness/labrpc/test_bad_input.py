@@ -10,7 +10,6 @@ import pytest
 from labrpc.code_rules import (
     NO_MISUSE,
     NO_SPIN,
-    OUTPUT_LIMIT,
     PROCESS_WORKS,
     STARTS,
     THREADS_SURVIVE,
@@ -51,14 +50,15 @@ def line_of(snippet: str, text: str) -> str:
 
 
 CALLS = {
-    "unregistered type": (
-        '    def go(self): self.ends[1].call("Server.ping", Ping({1, 2}))\n',
-        "call of Server.ping: cannot encode Ping.number: set is not supported; use a sorted list",
+    "a lock in a message": (
+        '    def go(self): self.ends[1].call("Server.ping", Ping(threading.Lock()))\n',
+        "call of Server.ping: cannot encode Ping.number: a Lock belongs to its host; send plain data",
     ),
-    "unregistered class": (
-        '    def go(self): self.ends[1].call("Server.ping", self)\n',
-        "Server is not supported; send a @message dataclass",
+    "a lambda in a message": (
+        '    def go(self): self.ends[1].call("Server.ping", Ping(lambda: 1))\n',
+        "by its name; define it at the top of a module",
     ),
+    "a forgotten @rpc": ('    def go(self): self.ends[1].call("Server.go", 1)\n', "Server.go is no handler: put @rpc"),
     "unknown service": (
         '    def go(self): self.ends[1].call("Raft.ping", Ping(1))\n',
         "1 refused Raft.ping of 0: 1 has no service Raft; it has Server",
@@ -75,7 +75,7 @@ CALLS = {
         '    def go(self): self.persister.save({"term": 1})\n',
         "raft_state must be bytes, not dict; use labrpc.encode",
     ),
-    "open": ('    def go(self): open("/tmp/x", "w")\n', "server code has no files"),
+    "open": ('    def go(self): open("/tmp/x")\n', "only the files that it has written"),
     "a late import": ("    def go(self): import subprocess\n", "server code may not import subprocess"),
 }
 
@@ -104,26 +104,16 @@ def test_a_misuse_that_is_swallowed_still_fails_the_test(lab, world):
 
 
 BOOTS = {
-    "handler without annotations": (
-        "class Server:\n    def __init__(self, *a): pass\n    @rpc\n    def ping(self, args):\n        return args\n",
-        "handler Server.ping lacks the annotation of args and return",
-    ),
-    "handler without reply annotation": (
-        "class Server:\n    def __init__(self, *a): pass\n    @rpc\n    def ping(self, args: Ping): return args\n",
-        "handler Server.ping lacks the annotation of return",
-    ),
     "handler with two arguments": (
         "class Server:\n    def __init__(self, *a): pass\n    @rpc\n    def ping(self, a: Ping, b: Ping) -> Pong: pass",
         "handler Server.ping takes 2 arguments",
     ),
-    "asyncio": ("import asyncio\n", "server code may not import asyncio"),
-    "pickle": ("from pickle import dumps\n", "server code may not import pickle"),
-    "labrpc's inside": ("import labrpc.virtual.host\n", "server code may not import labrpc.virtual.host"),
+    "asyncio": ("import asyncio; asyncio.run\n", "server code may not import asyncio"),
+    "labrpc's inside": ("import labrpc.virtual.host; labrpc\n", "server code may not import labrpc.virtual.host"),
     "a real disk": ("from labrpc import DiskPersister\n", "labrpc.DiskPersister is not for code on a host"),
-    "a third party": ("import numpy\n", "server code may not import numpy"),
+    "a third party": ("import numpy; numpy.array\n", "server code may not import numpy"),
     "a module that is not there": ("import raft.nothing\n", "No module named 'raft.nothing'"),
     "a syntax error": ("class Server:\n    def\n", "SyntaxError"),
-    "message without dataclass": ("@message\nclass M: pass\n", "put @dataclass under @message on M"),
     "an import that raises": ("1 / 0\n", "ZeroDivisionError"),
 }
 
@@ -163,7 +153,7 @@ def test_a_handler_that_returns_the_wrong_type_is_named(lab, world):
 def test_a_server_that_prints_without_end_is_stopped(lab, world):
     error = error_of(lab, world, BASE + '    def go(self):\n        while True: print("x" * 1000)\n')
     place = line_of(BASE + "    def go(self):\n        while True: print()", "while True")
-    assert_breaks(Verdict.of(error), OUTPUT_LIMIT, 0, place=place)
+    assert_breaks(Verdict.of(error), NO_SPIN, 0, place=place)
     golden(str(error))
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import copy
 import dataclasses
-import enum
 import struct
 import types
 from typing import Any
@@ -24,7 +23,6 @@ from labrpc.codec import (
     encode,
     message,
 )
-from labrpc.errors import UsageError
 from raft import AppendEntriesArgs, LogEntry
 from tests.harness.labrpc.codec_values import (
     EDGES,
@@ -214,7 +212,7 @@ def test_a_record_is_read_without_any_registration(monkeypatch: pytest.MonkeyPat
 
 def test_a_host_decodes_into_its_own_classes(monkeypatch: pytest.MonkeyPatch) -> None:
     data = encode(WireKey("k", 1))
-    host = types.SimpleNamespace(registry=Registry())
+    host = types.SimpleNamespace(registry=Registry(), loader=types.SimpleNamespace(twins=()))
     monkeypatch.setattr(context, "current", host)
     with pytest.raises(CodecError, match="message type WireKey is not registered here"):
         decode(data)
@@ -232,42 +230,16 @@ def test_a_host_decodes_into_its_own_classes(monkeypatch: pytest.MonkeyPatch) ->
 # ------------------------------------------------------------------ registration
 
 
-def test_two_messages_of_one_name_are_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_two_messages_of_one_name_stay_apart(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(codec, "_process_registry", Registry())
     first = dataclasses.make_dataclass("WireTwice", ["a"], namespace={"__qualname__": "one.WireTwice"})
     second = dataclasses.make_dataclass("WireTwice", ["a"], namespace={"__qualname__": "two.WireTwice"})
     message(first)
-    with pytest.raises(
-        UsageError, match=r"two messages are named WireTwice: .*one\.WireTwice and .*two\.WireTwice; rename one"
-    ):
-        message(second)
+    message(second)
+    assert list(map(type, decode(encode([first(1), second(2)])))) == [first, second]
 
 
 def test_a_class_that_is_executed_again_replaces_the_first(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(codec, "_process_registry", Registry())
     first, second = (message(dataclasses.make_dataclass("WireAgain", ["a"])) for _ in range(2))
     assert type(decode(encode(first(1)))) is second
-
-
-@pytest.mark.parametrize(
-    ("make", "error"),
-    [
-        (lambda: type("Bare", (), {}), "@message needs a dataclass or an enum: put @dataclass under @message on Bare"),
-        (lambda: type("Heir", (WirePair,), {}), "put @dataclass under @message on Heir"),
-        (
-            lambda: dataclasses.make_dataclass("Hidden", [("x", int, dataclasses.field(init=False))]),
-            "field x of message Hidden has init=False and could not be decoded",
-        ),
-        (
-            lambda: dataclasses.make_dataclass("Given", [("x", dataclasses.InitVar[int])]),
-            "InitVar x of message Given is not kept and could not be decoded",
-        ),
-        (lambda: enum.Flag("Bits", "A B"), "a combination of Bits has no name; send an int"),
-        (lambda: enum.IntFlag("IntBits", "A B"), "a combination of IntBits has no name; send an int"),
-    ],
-    ids=["no-dataclass", "heir-of-a-message", "init-false", "init-var", "flag", "int-flag"],
-)
-def test_a_class_that_could_not_be_decoded_is_refused(make: Any, error: str) -> None:
-    with pytest.raises(UsageError) as caught:
-        message(make())
-    assert error in str(caught.value)

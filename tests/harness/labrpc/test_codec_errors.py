@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import re
+import threading
+import uuid
 from typing import Any
 
 import msgspec
@@ -51,58 +54,61 @@ from tests.harness.labrpc.codec_values import (
 
 # ------------------------------------------------------------------ values that cannot be encoded
 
-SIMPLE = "is not supported; send a @message dataclass, or None, bool, int, float, str, bytes, list, tuple, dict"
+BAD = threading.Lock()
 
 
 @pytest.mark.parametrize(
-    ("value", "error"),
-    [
-        ({1}, "set is not supported; use a sorted list"),
-        (frozenset({1}), "frozenset is not supported; use a sorted tuple"),
-        (OrderedSet([1]), "set is not supported; use a sorted list"),
-        (OrderedFrozenSet([1]), "frozenset is not supported; use a sorted tuple"),
-        (MySet(), "set is not supported; use a sorted list"),
-        (bytearray(b"x"), "bytearray is not supported; use bytes"),
-        (memoryview(b"x"), "memoryview is not supported; use bytes"),
-        (PlainData(1), "PlainData is not registered; mark the class with @message"),
-        (PlainChild(1), "PlainChild is not registered; mark the class with @message"),
-        (PlainEnum.ONE, "PlainEnum is not registered; mark the class with @message"),
-        (NamedPair(1, 2), f"NamedPair {SIMPLE}"),
-        (MyInt(1), f"MyInt {SIMPLE}"),
-        (MyStr("x"), f"MyStr {SIMPLE}"),
-        (MyList(), f"MyList {SIMPLE}"),
-        (MyDict(), f"MyDict {SIMPLE}"),
-        (collections.OrderedDict(), f"OrderedDict {SIMPLE}"),
-        (1j, f"complex {SIMPLE}"),
-        (object(), f"object {SIMPLE}"),
-        (exact, f"function {SIMPLE}"),
-        (WirePair, f"type {SIMPLE}"),
-        (range(3), f"range {SIMPLE}"),
-        ({}.keys(), f"dict_keys {SIMPLE}"),
-    ],
-    ids=lambda value: "" if type(value) is str else type(value).__name__,
+    "value",
+    [BAD, threading.Event(), memoryview(b"x"), {}.keys(), (n for n in ())],
+    ids=lambda value: type(value).__name__,
 )
-def test_what_cannot_travel_is_named_with_its_fix(value: object, error: str) -> None:
-    with pytest.raises(CodecError) as caught:
+def test_what_cannot_travel_is_named_with_its_fix(value: object) -> None:
+    with pytest.raises(CodecError, match=f"^cannot encode value: a {type(value).__name__} .*; send plain data$"):
         encode(value)
-    assert str(caught.value) == f"cannot encode value: {error}"
 
 
-ENTRIES = [LogEntry(1, "a"), LogEntry(1, "b"), LogEntry(2, "c"), LogEntry(2, {"x"})]
+@pytest.mark.parametrize(
+    "value",
+    [
+        {1}, frozenset({1}), MySet([1]), bytearray(b"x"), PlainData(1), PlainChild(1), PlainEnum.ONE, NamedPair(1, 2),
+        MyInt(1), MyStr("x"), MyList([1]), MyDict(a=1), collections.OrderedDict(a=1), collections.deque([1], 2),
+        collections.defaultdict(list, a=[1]), 1j, exact, WirePair, range(3), uuid.UUID(int=7), re.I | re.M,
+    ],
+    ids=lambda value: type(value).__name__,
+)  # fmt: skip
+def test_what_can_be_copied_can_travel_and_the_judge_passes_it_on_unchanged(value: object) -> None:
+    data = encode(value)
+    assert (type(decode(data)), decode(data)) == (type(value), value)
+    assert encode(decode_record(data)) == data
+
+
+def test_a_virtual_hosts_sets_travel_as_sets() -> None:
+    assert encode([OrderedSet([1]), OrderedFrozenSet([2])]) == encode([{1}, frozenset({2})])
+
+
+def test_bytes_from_elsewhere_call_nothing_that_they_name(tmp_path) -> None:
+    data = extension(7, msgspec.msgpack.encode(["os:mkdir", [str(tmp_path / "made")]]))
+    with pytest.raises(CodecError, match="os:mkdir is not registered here"):
+        decode(data)
+    assert decode_record(data).type_name == "mkdir"
+    assert not (tmp_path / "made").exists()
+
+
+ENTRIES = [LogEntry(1, "a"), LogEntry(1, "b"), LogEntry(2, "c"), LogEntry(2, BAD)]
 
 
 @pytest.mark.parametrize(
     ("value", "place"),
     [
         (AppendEntriesArgs(2, 0, 0, 0, ENTRIES, 0), "AppendEntriesArgs.entries[3].command"),
-        ([1, [object()]], "value[1][0]"),
-        ((1, {"k": object()}), "value[1]['k']"),
-        ({(1, object()): 2}, "value key[1]"),
-        ({1: object(), (2, object()): 3}, "value[1]"),
-        (WirePair({"a": [WireKey(object())]}), "WirePair.first['a'][0].name"),
-        ([Record("Anything", {"a": 1}), EnumRecord("Any", "X"), object()], "value[2]"),
-        (Record("Anything", {"a": [object()]}), "Anything.a[0]"),
-        ([2**70, -(2**70), WireErr.OK, None, object()], "value[4]"),
+        ([1, [BAD]], "value[1][0]"),
+        ((1, {"k": BAD}), "value[1]['k']"),
+        ({(1, BAD): 2}, "value key[1]"),
+        ({1: BAD, (2, BAD): 3}, "value[1]"),
+        (WirePair({"a": [WireKey(BAD)]}), "WirePair.first['a'][0].name"),
+        ([Record("Anything", {"a": 1}), EnumRecord("Any", "X"), BAD], "value[2]"),
+        (Record("Anything", {"a": [BAD]}), "Anything.a[0]"),
+        ([2**70, -(2**70), WireErr.OK, None, BAD], "value[4]"),
     ],
     ids=["raft", "list", "dict", "key", "second-key", "message", "after-a-record", "in-a-record", "after-plain-values"],
 )
@@ -115,7 +121,7 @@ def test_the_error_names_the_place(value: object, place: str) -> None:
 @pytest.mark.slow
 @given(values, st.randoms(use_true_random=False))
 def test_one_bad_part_anywhere_is_found_and_named(value: Any, random: Any) -> None:
-    bad = {1}
+    bad = BAD
     spots = [part for part in mutable_parts(value) if isinstance(part, (list, dict))]
     whole = [value, bad]
     if spots:
@@ -124,7 +130,7 @@ def test_one_bad_part_anywhere_is_found_and_named(value: Any, random: Any) -> No
             spot.insert(random.randint(0, len(spot)), bad)
         else:
             spot["bad"] = bad
-    with pytest.raises(CodecError, match=r"^cannot encode value\[[01]\].*: set is not supported; use a sorted list$"):
+    with pytest.raises(CodecError, match=r"^cannot encode value\[[01]\].*: a lock .*; send plain data$"):
         encode(whole)
 
 
@@ -176,8 +182,8 @@ def test_what_can_be_encoded_can_be_decoded_however_deep(kind: str) -> None:
 
 
 def test_deep_nesting_behind_a_bad_part_does_not_hide_it() -> None:
-    with pytest.raises(CodecError, match=r"cannot encode value\[0\]: set"):
-        encode([{1}, nested("list", 10 * LEVELS)])
+    with pytest.raises(CodecError, match=r"cannot encode value\[0\]: a lock"):
+        encode([BAD, nested("list", 10 * LEVELS)])
 
 
 # ------------------------------------------------------------------ damage

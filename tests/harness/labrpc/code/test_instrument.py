@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from types import CodeType
 from typing import Any
+from unittest import mock
 
 import pytest
 
@@ -34,6 +35,7 @@ def server_builtins(step: Callable[[], bool], stepped: Callable[[Any], Any]) -> 
     return {
         **vars(builtins),
         **set_operators,
+        "__look__": mock.MagicMock(),
         "__step__": step,
         "__stepped__": stepped,
         "set": OrderedSet,
@@ -186,78 +188,28 @@ PLACES = {
             a = [y for x in xs if x for y in [z for z in x]]  # inner
             return a
     """,
-    "print-and-annotate": """
+    "looks": """
+        logger = logging.getLogger("raft")
+        def dprint(text):
+            print(text)
         def f(self, xs):
             print(self.x)
-            print("x", self.x[0], [x.y for x in xs], {y for y in xs}, file=sys.stderr)
-            annotate("tag", f"{self.x}")
-            x = print(self.x)  # step
-            self.print(self.x)  # step
-            log.print()  # step
-            print
-            if x: print(self.x)
-            y = [x for x in xs]  # inner
-    """,
-    "print-in-loops": """
-        def f(self, xs):
-            for x in xs:
-                print(self.x)
-                annotate("a", self.x)
-                self.x = 1  # step
-                print(self.x)
-            for x in xs:
-                print(self.x)  # step
-                print(self.y)
-            while True:
-                print(1)
-                break  # step
-    """,
-    "logging": """
-        logger = logging.getLogger("raft")
-        class Server:
-            def __init__(self, xs):
-                self.logger: logging.Logger = logging.getLogger(f"{self.me}")
-                self.log = [x for x in xs]  # step inner
-            def f(self, xs):
-                logging.warning("%s %s", self.x, [x for x in xs])
-                logging.getLogger(self.x).info(self.x)
-                logger.info(self.x)
-                for x in xs:
-                    self.logger.log(logging.INFO, self.x)
-                    self.x = x  # step
-                self.log.append(x)  # step
-                self.logger.other(x)  # step
-                log.info(self.x)  # step
-                level = self.level(logging.INFO)  # step
-    """,
-    "intervals": """
-        def f(self, xs):
-            with annotate("a", f"{self.x} {[x for x in xs]}") as noted:
-                noted.end()
-                self.x = 1  # step
-            self.waiting = annotate("a", f"{self.x} {[x for x in xs]}")
+            dprint(self.x)
+            logger.info(self.x)
+            self.waiting = annotate("tag", "text")
             self.waiting.end()
-            other: Annotation = annotate("a", self.x)
-            other.end()
-            self.waiting.end(1)  # step
+            last = self.log[-1]
+            if self.debug:
+                print(last)
+            with annotate("a", self.x):
+                self.x = 1  # step
+            self.log.append(1)  # step
             self.nobody.end()  # step
-            self.waiting.x = 1  # step
-            self.xs[0] = annotate("a", "b")  # step
-            with self.mu, annotate("a", "b"):  # step
-                pass
             for x in xs:
-                with annotate("a", "b"):
-                    self.waiting.end()
-                    with annotate("a", "b"):
-                        print(x)
-                        y = x  # step
-                    z = x
+                print(self.x)
+                self.x = 1  # step
             while xs:
-                with annotate("a", "b"):  # step
-                    print(self.x)
-            for x in xs:
-                with annotate("a", "b"):
-                    self.x += x  # step split
+                print(self.x)  # step
     """,
     "docstrings": '''
         def f(self):
@@ -369,44 +321,6 @@ def test_a_comprehension_has_a_step_point_in_each_iteration() -> None:
     counted = Counted("def f(): return [x + y for x in range(3) for y in range(4) if y % 2]")
     assert counted.names["f"]() == [1, 3, 2, 4, 3, 5]
     assert len(counted.lines) == 12
-
-
-WITH_PRINTS = """
-    def f(self, xs):
-        print("begin", self.total)
-        for x in xs:
-            print(f"{x}: {[y for y in xs]}")
-            annotate("turn", str(self.total))
-            self.total += x
-            print(self.total)
-        print({y for y in xs}, sum(y for y in xs))
-        while True:
-            annotate("a", "b")
-            print(len(xs))
-            break
-        for x in xs:
-            print(x)
-            pass
-        with self:
-            print(self.total)
-            if self.total:
-                print(self.total)
-                self.total -= 1
-        return self.total
-"""
-
-
-def test_adding_prints_and_annotations_adds_no_step_points() -> None:
-    passed = []
-    for source in (
-        WITH_PRINTS,
-        "\n".join(line for line in WITH_PRINTS.splitlines() if "print(" not in line and "annotate(" not in line),
-    ):
-        counted = Counted(source, print=lambda *args: None, annotate=lambda tag, text: None)
-        this = type("This", (), {"total": 0, "__enter__": lambda self: self, "__exit__": lambda self, *args: None})()
-        assert counted.names["f"](this, [1, 2, 3]) == 5
-        passed.append(len(counted.lines))
-    assert passed[0] == passed[1] > 0
 
 
 # ------------------------------------------------------------------ what step points make possible

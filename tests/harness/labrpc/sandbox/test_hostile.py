@@ -164,7 +164,7 @@ SENTENCES = {
         "hoard = []\nwhile True: hoard.append(bytearray(1 << 24))",
         "server 0: its process used more than 1 GiB of memory",
     ),
-    "prints for ever": ("while True: print('x' * 1000)", "server 0: it printed and annotated more than 1048576 bytes"),
+    "prints for ever": ("while True: print('x' * 1000)", "server 0: thread test calls go used 1.0 s of CPU"),
     "fills standard error": (
         "while True: real('posix').write(2, b'x' * (1 << 20))",
         "server 0: thread test calls go died: OSError: [Errno 27] File too large",
@@ -267,7 +267,7 @@ AT_IMPORT = {
     "forks": ("real('posix').fork()\n", "server 0: its process tried to start a process"),
     "writes": ("real('io').open('/evil', 'w')\n", "server 0: it did not start: OSError: [Errno 30]"),
     "imports sockets": (
-        "import socket\n",
+        "import socket; socket.socket\n",
         "server 0: it did not start: ImportError: server code may not import socket",
     ),
     "loops": (SPIN, "server 0: thread MainThread used 1.0 s of CPU without blocking once"),

@@ -286,7 +286,7 @@ def test_names_of_files_that_are_taken():
     assert is_name("raft/raft.py")
     assert is_name("kvraft/a/b/_c1.py")
     bad = [
-        "raft.py",
+        "queue.py",
         "raft/../x.py",
         "raft//x.py",
         "/raft/x.py",

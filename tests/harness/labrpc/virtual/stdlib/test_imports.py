@@ -14,26 +14,20 @@ from tests.harness.labrpc.virtual.stdlib.conftest import Run
 @pytest.mark.parametrize(
     ("statement", "advice"),
     [
-        ("open('state.json')", "persister"),
         ("input()", "comes in calls"),
         ("import sys; sys.stdin.readline()", "comes in calls"),
-        ("import io; io.open('x')", "persister"),
-        ("import os; os.listdir('.')", "os.listdir: a server has no files"),
         ("import os; os.fork()", "os.fork: a server is one process; use threading"),
         ("import os; os._exit(1)", "the test stops or crashes it"),
-        ("import os.path; os.path.exists('x')", "os.path.exists: a server has no files"),
-        ("import os; os.environ['X'] = '1'", "read-only"),
-        ("import sys; sys.path.append('x')", "the packages under test"),
-        ("import sys; sys.setrecursionlimit(10)", "use a loop"),
         ("import sys; sys.nonsense", "sys.nonsense"),
-        ("import logging; logging.basicConfig(filename='x')", "a server has no files"),
         ("import concurrent.futures; concurrent.futures.ProcessPoolExecutor()", "ThreadPoolExecutor"),
         pytest.param(
             "import concurrent.futures; concurrent.futures.InterpreterPoolExecutor()",
             "ThreadPoolExecutor",
             marks=pytest.mark.skipif(sys.version_info < (3, 14), reason="it came with Python 3.14"),
         ),
-        *((f"import {name}", advice) for name, advice in sorted(allowed_modules.REFUSED.items())),
+        *((f"import {name}", advice) for name, advice in sorted(allowed_modules.REFUSED.items()) if name != "urllib"),
+        ("import urllib.request", "end.call"),
+        ("open('state.json')", "since its start"),
     ],
 )
 def test_an_error_for_a_refused_module_says_what_to_use_instead(run: Run, statement: str, advice: str) -> None:
@@ -90,7 +84,10 @@ def test_code_can_fall_back_if_a_third_party_package_is_missing(run: Run) -> Non
         print(json.dumps([]))
         """
     )
-    assert outcome.lines == ["orjson server code may not import orjson: only the standard library and labrpc", "[]"]
+    assert outcome.lines == [
+        "orjson server code may not import orjson: only the standard library, labrpc and your own modules",
+        "[]",
+    ]
 
 
 @pytest.mark.parametrize("statement", ["from . import {}", "from raft import {}", "import raft.{0} as {0}"])

@@ -44,7 +44,8 @@ MEASURES = """
     def measure():
         uses = [lambda lock=lock: use(lock) for lock in (lock, again, condition)]
         for action in (work, *uses, lambda: acquire(lock), start):
-            print("stalls" if longest(action) > 0.0001 else "runs on")
+            seconds = longest(action)
+            print("stalls" if seconds > 0.0001 else "runs on")
 
     threading.Thread(target=measure, name="{name}").start()
 """

@@ -29,7 +29,7 @@ class Controls:
 
     def start_what_cannot_be_encoded(self) -> str:
         try:
-            self._raft.start(object())
+            self._raft.start(memoryview(b""))
         except CodecError as error:
             return f"CodecError: {error}"
         return ""

@@ -1,0 +1,99 @@
+"""Takes apart the objects for which the codec has no format of its own, and puts them together again.
+
+    deque([1, 2], maxlen=5) --taken_apart--> ["collections:deque", [(), 5], None, [1, 2]] --put_together--> a copy
+
+It uses the protocol of `copy` and `pickle`. A class or function travels as its name, `module:qualified name`. Whoever
+decodes says what a name stands for, so bytes from elsewhere can call nothing that the reader has not allowed.
+"""
+
+from __future__ import annotations
+
+import copyreg
+from collections.abc import Callable, Sequence
+from types import BuiltinFunctionType, FunctionType
+from typing import Any
+
+__all__ = ["EVERYWHERE", "CannotTravel", "name_of", "put_together", "taken_apart"]
+
+EVERYWHERE = frozenset(
+    {
+        *(f"builtins:{name}" for name in ("set", "frozenset", "list", "dict", "int", "str", "complex")),
+        *(f"collections:{name}" for name in ("deque", "defaultdict", "OrderedDict", "Counter")),
+        *(f"datetime:{name}" for name in ("date", "datetime", "timedelta", "timezone")),
+        "uuid:UUID",
+    }
+)
+"""The names that any process may decode. None of these runs foreign code, or makes much of a few bytes."""
+
+_OF_ONE_HOST = frozenset({"threading", "_thread", "queue", "_queue", "concurrent", "labrpc"})
+_NEW = "+"
+"""Before a name: the object is made without its constructor."""
+
+
+class CannotTravel(Exception):
+    """`part` of a value cannot be encoded, for `reason`."""
+
+    def __init__(self, part: Any, reason: str) -> None:
+        self.part, self.reason = part, reason
+
+
+def name_of(thing: Any) -> str:
+    """The name under which a class or function travels."""
+    if thing.__name__ in ("set", "frozenset") and isinstance(thing, type):  # a virtual host has its own
+        return f"builtins:{thing.__name__}"
+    return f"{thing.__module__}:{thing.__qualname__}"
+
+
+def taken_apart(value: Any, named: Callable[[Any], str]) -> list[Any]:
+    """[name] for a class or function. Else [name, arguments, state, items, pairs], without what is missing at the end.
+
+    Args:
+        named: as `name_of`; it raises `LookupError` if no reader could find the thing by its name.
+
+    Raises:
+        CannotTravel: `value` cannot be copied, or means nothing on another host.
+    """
+    kind = type(value)
+    try:
+        if isinstance(value, type | FunctionType | BuiltinFunctionType):
+            return [named(value)]
+        if name_of(kind).partition(":")[0].partition(".")[0] in _OF_ONE_HOST:
+            raise CannotTravel(value, f"a {kind.__name__} belongs to its host; send plain data")
+        if name_of(kind) in ("builtins:set", "builtins:frozenset"):
+            return [named(kind), [list(value)]]
+        make, arguments, *more = value.__reduce_ex__(2)
+        if make is copyreg.__newobj__:  # type: ignore[attr-defined]
+            name, arguments = _NEW + named(arguments[0]), arguments[1:]
+        else:
+            name = named(make)
+    except LookupError as error:
+        raise CannotTravel(
+            value, f"nobody could find {error.args[0]} by its name; define it at the top of a module"
+        ) from None
+    except (TypeError, ValueError):
+        raise CannotTravel(value, f"a {kind.__name__} cannot be copied; send plain data") from None
+    state, items, pairs = (*more, None, None, None)[:3]
+    parts = [name, list(arguments), state, list(items or ()) or None, dict(pairs or ()) or None]
+    while parts[-1] is None:
+        parts.pop()
+    return parts
+
+
+def put_together(parts: Sequence[Any], find: Callable[[str], Any]) -> Any:
+    """The inverse of `taken_apart`. `find` returns the class or function of a name."""
+    name, arguments, state, items, pairs = (*parts, None, None, None, None)[:5]
+    make = find(name.removeprefix(_NEW))
+    if arguments is None:
+        return make
+    value = make.__new__(make, *arguments) if name.startswith(_NEW) else make(*arguments)
+    if state is not None and hasattr(value, "__setstate__"):
+        value.__setstate__(state)
+    elif state is not None:
+        for fields in state if isinstance(state, tuple) else (state,):  # its __dict__, and its slots
+            for field, content in (fields or {}).items():
+                object.__setattr__(value, field, content)
+    for item in items or ():
+        value.append(item)
+    for key, item in (pairs or {}).items():
+        value[key] = item
+    return value
