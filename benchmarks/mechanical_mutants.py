@@ -15,6 +15,7 @@ import shutil
 from collections import defaultdict
 from collections.abc import Iterator
 from copy import copy
+from itertools import chain, zip_longest
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Annotated, NamedTuple
@@ -105,7 +106,8 @@ def drawn(design: Variant, count: int) -> list[Mutation]:
 def hunted(design: Variant, solution: Path, seconds: float) -> str:
     """What a hunt finds in the parts that are about the design's own package; "" if nothing."""
     parts = [part for part in design.parts if packages_of(part) == packages_of(design.parts[0])]
-    tests = [test.name for part in parts for test in graded_tests(part) if test.name not in design.lacks]
+    in_turns = chain.from_iterable(zip_longest(*map(graded_tests, parts)))
+    tests = [test.name for test in in_turns if test and test.name not in design.lacks]
     hunt = hunt_graded(tests, Options(solution=solution), seconds=seconds, seed=1)
     if hunt.finding is None:
         return f"{hunt.endless[0].target.name} does not end" if hunt.endless else ""

@@ -53,8 +53,8 @@ class RaftJudge:
         self.trace.listen(self._checks)
 
     def begin_storm(self, draws: Stream) -> None:
-        """From now on judges no timers, and probes the durable states that `draws` chooses."""
-        self.timers.judges, self._entries_saved.is_thorough = False, True
+        """From now on probes the durable states that `draws` chooses."""
+        self._entries_saved.is_thorough = True
         self.trace.listen([*self._checks, self.convergence, Recoverable(self._raft, self.applied, draws)])
 
     def close(self) -> None:

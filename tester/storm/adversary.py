@@ -15,7 +15,7 @@ from tester.cluster import Cluster, Task
 from tester.run import Run
 from tester.storm import calm
 from tester.storm.draws import Draws
-from tester.storm.faults import FAULTS, Blow, Lasting
+from tester.storm.faults import FAULTS, UPSET_TIMERS, Blow, Lasting, race
 from tester.storm.mix import ACTS, Act, Job, Mix
 from tester.storm.moments import Moment, Moments
 from tester.storm.small_scenario import SmallDraws, SmallScenario, is_small
@@ -84,6 +84,7 @@ class Storm:
         self._lasting, self._moments = Lasting(cluster), Moments(cluster.journal)
         for judge in cluster.rafts:
             judge.begin_storm(self._streams.sub("storm").stream(f"probes {judge.group}"))
+            judge.timers.judges = not self._is_small
         cluster.coordinator.calls_wait_until_ns = 1 << 62
         cluster.events.are_certain = cluster.network.events.are_certain = True
         if self._is_small:
@@ -119,6 +120,24 @@ class Storm:
         self.wait_for()
         if handlers_return:
             calm.demand_answers(cluster, messages)
+
+    def without_a_minority(self, work: Callable[[], object]) -> None:
+        """In half of all storms, cuts off a minority of the calm servers, mostly with the leader, for `work`.
+
+        Without this every fault would end, and code that only waits for that would seem to make progress.
+        """
+        cluster, random = self._cluster, Draws(self._streams.sub("storm").stream("minority"))
+        first = [] if random.one_in(4) else [self._moments.busiest("")]
+        order = dict.fromkeys(filter(None, (*first, *random.shuffled(cluster.names))))
+        away = sorted(list(order)[: (len(order) - 1) // 2])
+        sentence = f"the test cuts off {listed(map(host_title, away))} until the others have done some work"
+        if random.one_in(2) or not away or not self._streams.event("event/storm/minority", 0, sentence):
+            return
+        for server in away:
+            cluster.network.disconnect(server)
+        work()
+        for server in away:
+            cluster.network.connect(server)
 
     # -------------------------------------------------------------- steps
 
@@ -172,8 +191,11 @@ class Storm:
         hosts, others = self._victims(act, random, moment)
         if name == "stall":
             self._stalled = hosts
-        sentence, begin = FAULTS[name](Blow(self._cluster, self._lasting, random, hosts, others, act.seconds))
+        fault = race if act.is_race else FAULTS[name]
+        sentence, begin = fault(Blow(self._cluster, self._lasting, random, hosts, others, act.seconds))
         if hosts and self._happens(name, number, when + sentence):
+            for judge in self._cluster.rafts if name in UPSET_TIMERS else ():
+                judge.timers.judges = False
             begin()
             if act.is_outage:
                 self._end = self._cluster.now + act.seconds

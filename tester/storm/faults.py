@@ -17,7 +17,7 @@ from tester.cluster import Cluster
 from tester.storm.draws import Draws
 from tester.text import listed, span
 
-__all__ = ["FAULTS", "Blow", "Lasting"]
+__all__ = ["FAULTS", "UPSET_TIMERS", "Blow", "Lasting", "race"]
 
 Action = Callable[[], object]
 
@@ -184,6 +184,14 @@ def _stall(blow: Blow) -> Fault:
     return blow.told(f"in some functions, threads of {{}} stall {span(each)} {where}"), action
 
 
+def race(blow: Blow) -> Fault:
+    """A kind of stall. One under a lock only delays; one outside may let another thread change what this one uses."""
+    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.002, 0.2)
+    begin = partial(disturb, kind="race", seconds=each, choice=blow.random.below(1000))
+    action = blow.on_each("race", begin, partial(disturb, kind="race", seconds=0))
+    return blow.told(f"at some steps, threads of {{}} stall {span(each)} while they hold no lock"), action
+
+
 def _hurry(blow: Blow) -> Fault:
     """Timers fire early, and on several hosts together."""
     seconds = blow.random.seconds(0.2, 1.6)
@@ -204,3 +212,6 @@ FAULTS: dict[str, Callable[[Blow], Fault]] = {
     "stall": _stall,
     "hurry": _hurry,
 }
+
+UPSET_TIMERS = frozenset({"pause", "slow disk", "stall", "hurry"})
+"""After one of these, an election may seem to start at any time."""

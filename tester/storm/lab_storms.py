@@ -59,6 +59,9 @@ def raft_storm(
         work[keep_the_service_busy] = servers
     storm.rage(cluster, work, faults=FAULTS.keys() - (() if crashes else {"crash", "slow disk"}))
     storm.settle(lambda: cluster.one(0, size) if commands else cluster.next_leader(range(size)))
+    if snapshots:
+        cluster.demand_compacted()
+    storm.without_a_minority(lambda: cluster.one(1, size // 2 + 1) if commands else cluster.one_leader())
     demand_rest(cluster)
 
 
@@ -91,6 +94,7 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
     storm.rage(cluster, {increment: [cluster.server(index) for index in range(size)] * 2})
     storm.settle(lambda: cluster.submit("null"))
     cluster.wait_for_counter(len(results), size)
+    storm.without_a_minority(lambda: cluster.submit("null"))
 
 
 class KeyWork:
@@ -174,7 +178,9 @@ def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapsh
     cluster = build(servers=storm.random.choice(*_SIZES), max_raft_state=limit, time_limit=TIME_LIMIT)
     keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(2, 2, 3, 4))
     storm.rage(cluster, keys.work, faults=keys.faults_of_servers())
-    storm.settle(lambda: cluster.clerk().get("a"))
+    clerk = cluster.clerk()
+    storm.settle(lambda: clerk.get("a"))
+    storm.without_a_minority(lambda: clerk.get("a"))
     keys.check()
     demand_rest(cluster)
     if snapshots:
@@ -194,7 +200,7 @@ def job_storm(build: Callable[..., MapReduceCluster], run: Run, inputs: Mapping[
             workers.append(cluster.worker(map_takes=map_takes, reduce_takes=reduce_takes))
 
     def bears(host: str) -> Collection[str]:
-        return ("crash", "pause", "stall") if is_clerk(host) else ()
+        return ("crash", "pause", "stall") if is_clerk(host) else ("stall",)
 
     add_a_worker(storm.random, None)
     storm.rage(cluster, {add_a_worker: [None]}, faults=bears, pace=16, until=cluster.is_done)

@@ -40,6 +40,7 @@ class Act:
         what: a fault's name, or a job; None: only the gap.
         aim, seconds: whom a fault strikes, and for how long.
         moment, skipped, delay: if it waits, for which kind of moment, how many of them pass, and how much later it is.
+        is_race: whether it is a stall where no lock is held.
         is_outage: whether the storm lasts until this fault ends.
     """
 
@@ -50,6 +51,7 @@ class Act:
     moment: str = ""
     skipped: int = 0
     delay: float = 0.0
+    is_race: bool = False
     is_outage: bool = False
 
 
@@ -75,6 +77,7 @@ class Mix:
         self.steps = random.choice(6, 10, 16) * (2 if self._hurries else 1)
         self._outage = random.below(self.steps) if random.one_in(8) else -1
         self.first_gap = random.choice(0, 0.6, 0.6, 0.6)
+        self._races = random.one_in(2) and "stall" in faults and not self._stalls
 
     def step(self, number: int, random: Draws) -> Iterator[Act]:
         """The acts of a step."""
@@ -84,6 +87,8 @@ class Mix:
         if self._stalls:  # each time in other functions
             aim = random.choice("other", "other", "other", "leader", "all")
             yield Act("stall", aim=aim, seconds=random.seconds(0.4, 1.6) * pace)
+        if self._races:  # each time at other steps
+            yield Act("stall", aim=random.choice("all", "leader", "others"), seconds=0.5 * pace, is_race=True)
         yield self._work(random, gap=random.choice(0, random.seconds(0.0002, 0.03)) + 0.15 * self._stalls)
         if number == self._outage and self._outages:
             aim, seconds = random.choice("all", "all", "others", "leader"), random.seconds(4, 60)
