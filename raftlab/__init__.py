@@ -24,7 +24,7 @@ __all__ = ["PATH_OPTIONS", "lab_above", "main", "plugin", "use_lab"]
 PATH_OPTIONS = ("--solution", "--journal", "--shrunk")
 """Options of the lab whose value is a path, but not one of tests."""
 
-_OWN_RUNS = frozenset({"check", "export", "failures", "logs", "replay", "shrink", "timeline"})
+_OWN_RUNS = frozenset({"check", "export", "failures", "hunt", "logs", "replay", "shrink", "timeline"})
 """The commands of `tester` about a tree's own runs. All others use the installed lab: whoever grades may stand in a
 tree that was handed in, and its code must not grade itself."""
 

@@ -13,11 +13,22 @@ from typing import Any, TypeVar
 
 import msgspec
 
+from labrpc.code_rules import IS_IMPLEMENTED, NO_MISUSE, STARTS
 from labrpc.verdict import Verdict
 from tester.terminal_excerpt import clipped
 from tester.text import some
 
-__all__ = ["FailedRun", "Kind", "alike", "reported", "summary", "tell_apart", "test_of", "told_apart"]
+__all__ = [
+    "FailedRun",
+    "Kind",
+    "alike",
+    "of_the_code_itself",
+    "reported",
+    "summary",
+    "tell_apart",
+    "test_of",
+    "told_apart",
+]
 
 F = TypeVar("F")
 
@@ -91,6 +102,12 @@ def tell_apart(runs: Iterable[FailedRun]) -> dict[str, list[Kind]]:
     for run in runs:
         failures.setdefault(run.test, []).append(run)
     return {test: [Kind(same) for same in alike(runs, lambda run: run.verdict)] for test, runs in failures.items()}
+
+
+def of_the_code_itself(runs: Iterable[FailedRun]) -> list[Kind]:
+    """The kinds of failure that several tests have, and that no test causes: code is missing, or does not start."""
+    early = (run for run in runs if any(map(run.verdict.breaks, (IS_IMPLEMENTED, STARTS, NO_MISUSE))))
+    return [Kind(same) for same in alike(early, lambda run: run.verdict) if len({run.test for run in same}) > 1]
 
 
 def told_apart(kinds: Sequence[Kind]) -> str:

@@ -85,16 +85,22 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Genera
     """Has pytest report the first of the runs that fail alike; then says how many there are, and the points."""
     settings = terminalreporter.config.stash[SETTINGS]
     failed = terminalreporter.stats.get("failed", ())
-    kinds = likeness.tell_apart(likeness.reported(failed)) if settings.runs > 1 else {}
-    for kind in (kind for found in kinds.values() for kind in found):
+    runs_failed = likeness.reported(failed)
+    unwritten = likeness.of_the_code_itself(runs_failed)
+    repeated = {id(each) for kind in unwritten for each in kind.runs}
+    kinds = likeness.tell_apart(each for each in runs_failed if id(each) not in repeated) if settings.runs > 1 else {}
+    for kind in (*unwritten, *(kind for found in kinds.values() for kind in found)):
         for each in kind.runs[1:]:
             each.source._pdbshown = True  # pytest's own mark of what was shown already, and is not shown again
-    if kinds:
+    if kinds or len(repeated) == len(failed):
         terminalreporter.reportchars = terminalreporter.reportchars.replace("f", "")
     yield
     ended = (each for outcome in ("passed", "failed") for each in terminalreporter.stats.get(outcome, ()))
     runs = Counter(likeness.test_of(each) for each in ended if each.when == "call")
     for line in likeness.summary(kinds, runs) if kinds else ():
         terminalreporter.write_line(line)
+    for kind in unwritten:
+        tests = len({each.test for each in kind.runs})
+        terminalreporter.write_line(f"{tests} tests fail in the same way: {kind.runs[0].verdict.text}")
     for line in points.summary(terminalreporter.stats, settings.options.clock):
         terminalreporter.write_line(line)
