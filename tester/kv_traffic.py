@@ -184,8 +184,8 @@ def demand_short_logs(cluster: ReplicatedKVCluster, most: int) -> None:
         AssertionError: a server has more.
     """
     for server in range(cluster.n):
-        size = cluster.server(server).persist_bytes()
-        assert size is None or size <= most, (
+        size = cluster.shrunk_state(server, most)
+        assert size <= most, (
             f"server {server} has {size} bytes of raft state, {most} are allowed: {cluster.last_compaction(server)}"
         )
 

@@ -7,19 +7,23 @@ from collections.abc import Sequence
 from typing import Any
 
 from labrpc.codec import encode
-from labrpc.journal import Sent
+from labrpc.journal import Delivered, Sent
 from labrpc.verdict import Fact, Rule
 from tester.cluster import Cluster, Server
 from tester.judge.elections import MAJORITY, ONE_LEADER
+from tester.judge.graded_rules import STEPS_DOWN
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 from tester.judge.raft_judge import RaftJudge
 from tester.run import Run
 from tester.text import listed
 
-__all__ = ["ELECTION_TIMEOUT", "RaftCluster", "RaftServer"]
+__all__ = ["ELECTION_TIMEOUT", "MOST_RAFT_STATE", "RaftCluster", "RaftServer"]
 
 ELECTION_TIMEOUT = 1.0
 """Seconds within which a healthy cluster surely elects a leader. The tests measure their waiting times in it."""
+
+MOST_RAFT_STATE = 2000
+"""The bytes of Raft state that a server may keep if its service takes a snapshot about every ten entries."""
 
 
 class RaftServer(Server):
@@ -156,20 +160,80 @@ class RaftCluster(Cluster):
                 raise MAJORITY.broken(text, index, term=state[0]).error()
 
     def agreed_term(self) -> int:
-        """The term, on which all reachable servers must agree.
+        """The term on which all reachable servers agree. Waits for that for up to `ELECTION_TIMEOUT`.
 
         Raises:
-            AssertionError: they are in different terms.
+            AssertionError: they stay in different terms.
         """
         terms: dict[int, int] = {}
-        for index in self._reachable():
-            state = self.server(index).get_state()
-            if state is not None:
-                terms[index] = state[0]
-        if len(set(terms.values())) != 1:
+
+        def agree() -> bool:
+            terms.clear()
+            terms.update((index, state[0]) for index in self._reachable() if (state := self.server(index).get_state()))
+            return len(set(terms.values())) == 1
+
+        if not self.wait_until(agree, within=ELECTION_TIMEOUT):
             told = self._judge.timers.who_is_not_told(terms)
             raise SAME_TERM.broken(f"servers disagree on the term: {terms}{told and f'; {told}'}").error()
         return next(iter(terms.values()))
+
+    def wait_until_deposed(self, server: int, term: int, *, within: float = 5 * ELECTION_TIMEOUT) -> None:
+        """Waits until `server`, which hears servers of a later term, no longer leads `term`.
+
+        Raises:
+            AssertionError: it still does.
+        """
+        since = self.now
+        if self.wait_until(lambda: self.server(server).get_state() != (term, True), within=within):
+            return
+        got = Counter(method for _, method in self.received(server, since))
+        heard = listed(f"{times} messages of {method}" for method, times in got.items())
+        if not got:
+            raise SAME_TERM.failed(f"no server has sent anything to server {server} in {within:g} s", server)
+        text = f"server {server} still leads term {term}, though it has got {heard} from servers of a later term"
+        raise STEPS_DOWN.failed(f"{text} (§5.1)", server, term=term)
+
+    def received(self, server: int, since: float) -> list[tuple[float, str]]:
+        """(time, method) of the requests and replies that were sent to `server` from `since` on, and have arrived."""
+        sent = (each for each in self.journal if type(each) is Sent and each.at >= since * 1e9)
+        methods = {each.message: each.method for each in sent if each.target == str(server)}
+        delivered = (each for each in self.journal if type(each) is Delivered and each.message in methods)
+        return [(each.at / 1e9, methods[each.message]) for each in delivered]
+
+    def demand_an_election(self, server: int) -> None:
+        """Checks that `server`, which hears no leader and gives no vote, starts elections.
+
+        Raises:
+            AssertionError: it has started none for longer than any election timeout.
+        """
+        overdue, why = self._judge.timers.who_is_overdue([server], server)
+        if overdue:
+            text = f"{why}: do vote requests that it must refuse reset its election timer?"
+            raise LEADER_IN_TIME.broken(text, server, overdue=True).error()
+
+    def demand_compacted(self) -> None:
+        """Waits for up to a second until each reachable server has less than `MOST_RAFT_STATE` bytes of Raft state.
+
+        Raises:
+            AssertionError: one has more.
+        """
+        for server in range(self.n):
+            size = self.shrunk_state(server, MOST_RAFT_STATE - 1)
+            assert size < MOST_RAFT_STATE, (
+                f"server {server} has {size} bytes of raft state, {MOST_RAFT_STATE} are allowed: "
+                "is the log not compacted?"
+            )
+
+    def shrunk_state(self, server: int, most: int) -> int:
+        """The bytes of Raft state of `server`, once they are at most `most` or after a second; 0 if it is away."""
+        patience = self.now + ELECTION_TIMEOUT
+        while (size := self.server(server).persist_bytes() or 0) > most:
+            if not self.is_reachable(server):
+                return 0
+            if self.now >= patience:
+                break
+            self.sleep(0.05)
+        return size
 
     def disconnect(self, *servers: int) -> None:
         """Cuts servers off from all others."""

@@ -42,19 +42,30 @@ class _ServiceCluster(RaftCluster):
         super().__init__(run, servers, program=self.service_program, opaque_snapshots=True, config=config, **options)
         self._max_raft_state = max_raft_state
 
+    def compactions(self, server: int) -> list[Booted | Saving]:
+        """The saves, and starts, at which a snapshot has made the Raft state of `server` shorter."""
+        size, has_a_snapshot, found = 0, False, []
+        for event in self._states(server):
+            has_a_snapshot |= event.snapshot_size > 0
+            # A save without a vote, or without a few replaced entries, is a little shorter too.
+            if has_a_snapshot and event.raft_state_size < SHORTENED * size:
+                found.append(event)
+            size = event.raft_state_size
+        return found
+
+    def has_saved_a_snapshot(self, server: int) -> bool:
+        return any(event.snapshot_size > 0 for event in self._states(server))
+
+    def _states(self, server: int) -> list[Booted | Saving]:
+        return [event for event in self.journal if isinstance(event, Booted | Saving) and event.host == str(server)]
+
     def last_compaction(self, server: int) -> str:
         """For the message that a server has too much Raft state: when a snapshot last made it shorter."""
-        size = snapshots = 0
-        shortened = ""
-        for event in self.journal:
-            if isinstance(event, Booted | Saving) and event.host == str(server):
-                snapshots += event.snapshot_size > 0
-                # A save without a vote, or without a few replaced entries, is a little shorter too.
-                if snapshots and event.raft_state_size < SHORTENED * size:
-                    shortened = f"at {event.at / 1e9:.3f} s, to {event.raft_state_size} bytes"
-                size = event.raft_state_size
-        if not snapshots:
+        if not self.has_saved_a_snapshot(server):
             return "it has saved no snapshot"
+        shortened = "".join(
+            f"at {event.at / 1e9:.3f} s, to {event.raft_state_size} bytes" for event in self.compactions(server)[-1:]
+        )
         if not shortened:
             return "it has saved a snapshot, but its log has not become shorter: is the log not compacted?"
         return f"the state was last shortened {shortened}; the next snapshot was due at {self._max_raft_state} bytes"
@@ -156,7 +167,7 @@ class RSMCluster(_ServiceCluster):
     def records(self) -> dict[int, Any]:
         """server -> the `ReplicaRecord` of each reachable replica that has one."""
         answers = {index: self.server(index).ask("record") for index in range(self.n) if self.is_reachable(index)}
-        records = {index: ReplicaRecord.read(answer, self.now) for index, answer in answers.items()}
+        records = {index: ReplicaRecord.read(answer) for index, answer in answers.items()}
         return {index: record for index, record in records.items() if record is not None}
 
 

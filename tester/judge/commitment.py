@@ -110,6 +110,16 @@ class Commitment(Check):
             servers = sorted(reached | following)
             if following and self.probe.has_saved_any() and self._commits(servers, int(first), term):
                 return True
+        return self._is_everywhere(index)
+
+    def _is_everywhere(self, index: int) -> bool:
+        """Whether one leader has brought `index` to every server. Then its term does not matter (§5.4.2)."""
+        for leadership in self.logs.terms.values():
+            reached = {leadership.leader, *(server for server, last in leadership.received.items() if last >= index)}
+            terms = [term for known, term in self.logs.entries if known == index] if len(reached) == self.size else []
+            if any(all(self.holds(server, index, term) for server in sorted(reached)) for term in terms):
+                self.logs.committed = max(self.logs.committed, index)
+                return True
         return False
 
     def _commits(self, servers: Sequence[str], index: int, term: int) -> bool:

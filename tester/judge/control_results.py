@@ -24,6 +24,7 @@ _SHAPES: dict[str, tuple[tuple[type, ...], ...] | tuple[type, ...]] = {
     "get": (_TEXT, _COUNT, _TEXT),
     "get_state": (_COUNT, _FLAG),
     "kept_bytes": _COUNT,
+    "largest_field": _TEXT,
     "persist_bytes": _COUNT,
     "put": _TEXT,
     "release": (type(None),),

@@ -31,6 +31,10 @@ TIMER_RESET = Rule("timer-reset", "A server resets its election timer when it he
 AT_ONCE_NS = 50_000_000
 """No election timeout is that short: heartbeats come more often, and only 30 a second are allowed."""
 
+_RACE_NS = 150_000_000
+"""The paper's shortest timeout. A thread whose timer has expired may be held up for less than that, while the leader is
+heard again. The election that it then starts is needless but safe, and only a warning."""
+
 _TWICE_NS = 20_000_000
 """Less than an election timeout, even if the first of two candidacies is seen late because a thread was stalled."""
 
@@ -49,11 +53,15 @@ class _Candidacy(Struct, gc=False):
 
 
 class _Reset(NamedTuple):
-    """The earliest time at which a server's timer may have been reset, and the request that did it."""
+    """The earliest time at which a server's timer may have been reset, and the request that did it.
+
+    Since `steady` it has been reset so often that it cannot have expired.
+    """
 
     incarnation: int
     at: int
     request: Exchange
+    steady: int
 
 
 class ElectionTimers(Check):
@@ -72,9 +80,9 @@ class ElectionTimers(Check):
         """(leader, server) -> the last term in which the leader has sent something to the server."""
         self._outdated: dict[str, tuple[str, int]] = {}
         """server -> (the leader of an older term whose message it last refused, when)."""
-        self._has_pre_votes = False
+        self._has_pre_votes = self._has_warned = False
         self.judges = True
-        """False in a storm: there, an election may seem to start at any time."""
+        """False once a storm has upset the timers: then an election may seem to start at any time."""
 
     @property
     def _is_as_in_the_paper(self) -> bool:
@@ -124,7 +132,14 @@ class ElectionTimers(Check):
             leader = other if isinstance(reset.request, Append) else None
             why = f"heard server {other}, the leader of" if leader else f"voted for server {other} in"
             hint = "does that reset its timer, and does it look at the deadline again once it has the lock?"
-            check(TIMER_RESET, reset.at, AT_ONCE_NS, f"it {why} term {term}: {hint}", leader=leader)
+            if now - reset.steady >= _RACE_NS:
+                check(TIMER_RESET, reset.at, AT_ONCE_NS, f"it {why} term {term}: {hint}", leader=leader)
+            elif now - reset.at < AT_ONCE_NS and self.judges and not self._has_warned:
+                self._has_warned = True
+                self._group.coordinator.warnings.append(
+                    f"server {name} started a needless election at {now / 1e9:.3f} s, right after it {why} term "
+                    f"{term}: {hint}"
+                )
 
     def on_append_reply(self, append: Append, reply: Message) -> None:
         if append.reply_term == append.term:
@@ -141,7 +156,8 @@ class ElectionTimers(Check):
         last, incarnation = self._resets.get(server), self.servers[server].incarnation
         for at in request.message.arrivals[:1]:
             if last is None or last.incarnation != incarnation or at > last.at:
-                self._resets[server] = _Reset(incarnation, at, request)
+                is_steady = last is not None and last.incarnation == incarnation and at - last.at < _RACE_NS
+                self._resets[server] = _Reset(incarnation, at, request, last.steady if last and is_steady else at)
 
     def who_is_overdue(self, servers: Iterable[int], best: int | None = None) -> tuple[list[int], str]:
         """For a verdict: which of `servers` should have started an election long ago, and a sentence; ([], "") if none.

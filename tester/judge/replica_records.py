@@ -30,17 +30,17 @@ class ReplicaRecord:
         last: index of the last command that it took.
         done: changes done by now.
         runs: (index, changes done when it took this command, changes for it and for each one until the next run).
-        restores: index -> (replica, time) of the `restore` before this command. The replica is another one if this one
+        restores: index -> the replica of the `restore` before this command. That is another one if this one
             has its state from there.
     """
 
     last: int
     done: int
     runs: list[tuple[int, int, int]]
-    restores: dict[int, tuple[int, float]]
+    restores: dict[int, int]
 
     @classmethod
-    def read(cls, answer: Any, now: float) -> ReplicaRecord | None:
+    def read(cls, answer: Any) -> ReplicaRecord | None:
         """Reads the result of the test's call `record`. None if it is malformed, or if the replica took no command."""
         try:
             last, done, runs, restores = answer
@@ -48,10 +48,7 @@ class ReplicaRecord:
                 _count(last),
                 _count(done),
                 [(_count(index), _count(before), _count(before + each) - before) for index, before, each in runs],
-                {
-                    _count(index): (_count(replica), now - _count(int(age * 1e9)) / 1e9)
-                    for index, replica, age in restores
-                },
+                {_count(index): _count(replica) for index, replica in restores},
             )
         except (TypeError, ValueError, OverflowError):
             return None
@@ -105,11 +102,11 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
     since = _last_change(one, other)
     for record, peer in ((one, most[0]), (other, odd)):
         if since in record.restores:
-            replica, at = record.restores[since]
+            replica = record.restores[since]
             more = record.done_before(since) > records[peer].done_before(since)
             had, question = ("fewer", "hold the effects of later") if more else ("more", "lack the effects of earlier")
             text = (
-                f"server {replica} restored a snapshot at {at:.3f} s and went on with index {since}, but server {peer} "
+                f"server {replica} restored a snapshot and went on with index {since}, but server {peer} "
                 f"had done {had} inc and dec before that index: does the snapshot {question} commands?"
             )
             return RIGHT_COUNT.broken(text, replica, peer, index=since)

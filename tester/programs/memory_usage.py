@@ -9,13 +9,13 @@ from __future__ import annotations
 import functools
 import sys
 from array import array
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Iterator
 from enum import Enum
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any
 
-__all__ = ["kept_bytes"]
+__all__ = ["kept_bytes", "largest_field"]
 
 # Bytes of an object without its content, of a number, of a reference, and of a place in a dict or a set.
 _OBJECT, _NUMBER, _REFERENCE, _TABLE_PLACE = 48, 32, 8, 32
@@ -29,13 +29,25 @@ _NO_DATA = (type, type(None), bool, BuiltinFunctionType, Enum, FunctionType, Mod
 def kept_bytes(server: object) -> int:
     """The bytes of all objects reachable from `server` and from the classes and globals of its package.
 
-    Objects of the lab do not count, nor what only they refer to.
+    Objects of the lab do not count, nor what only they refer to. Neither do the items of a deque with a `maxlen`.
     """
-    todo = [server, *_globals(type(server).__module__.partition(".")[0])]
+    return _sizes(server).total()
+
+
+def largest_field(server: object) -> str:
+    """The attribute or global that holds most of `kept_bytes`, such as `RSM.results`."""
+    return _sizes(server).most_common(1)[0][0]
+
+
+def _sizes(server: object) -> Counter[str]:
+    """The bytes by field. What a container holds, at any depth, counts for the field that holds the container."""
+    todo = [
+        (name, value, False) for name, value in (("", server), *_globals(type(server).__module__.partition(".")[0]))
+    ]
     seen: set[object] = set()
-    size = 0
+    sizes: Counter[str] = Counter()
     while todo:
-        value = todo.pop()
+        field, value, is_item = todo.pop()
         kind: Any = type(value)
         is_small = kind in (int, float) or (kind in (str, bytes) and len(value) <= _SHORT)
         identity = (kind, value) if is_small else id(value)
@@ -43,21 +55,23 @@ def kept_bytes(server: object) -> int:
             continue
         seen.add(identity)
         own, parts = _content(value)
-        size += own
-        todo += parts
+        sizes[field] += own
+        todo += [(field, part, kind is not MethodType) for part in parts]
         if not is_small and not _is_the_labs(kind):
             attributes = _attributes(value)
-            size += _REFERENCE * len(attributes)
-            todo += attributes
-    return size
+            sizes[field] += _REFERENCE * len(attributes)
+            todo += [(field if is_item else f"{kind.__name__}.{name}", each, is_item) for name, each in attributes]
+    return sizes
 
 
-def _globals(package: str) -> Iterator[Any]:
+def _globals(package: str) -> Iterator[tuple[str, Any]]:
     """What the modules of `package` and their classes hold, except under names of Python's such as `__spec__`."""
     for module in [module for name, module in sys.modules.items() if name.partition(".")[0] == package]:
         classes = [each for each in vars(module).values() if isinstance(each, type) and not issubclass(each, Enum)]
-        for owner in (module, *(each for each in classes if each.__module__ == module.__name__)):
-            yield from [value for name, value in vars(owner).items() if not name.endswith("__")]
+        owners: list[Any] = [module, *(each for each in classes if each.__module__ == module.__name__)]
+        for owner in owners:
+            own = [(name, value) for name, value in vars(owner).items() if not name.endswith("__")]
+            yield from ((f"{owner.__name__}.{name}", value) for name, value in own)
 
 
 def _content(value: Any) -> tuple[int, list[Any]]:
@@ -70,6 +84,8 @@ def _content(value: Any) -> tuple[int, list[Any]]:
         return _OBJECT + _TABLE_PLACE * len(value), [*dict.keys(value), *dict.values(value)]
     if isinstance(value, (set, frozenset)):
         return _OBJECT + _TABLE_PLACE * len(value), list(value)
+    if isinstance(value, deque) and value.maxlen is not None:
+        return _OBJECT, []
     if isinstance(value, (list, tuple, deque)):
         return _OBJECT + _REFERENCE * len(value), list(value)
     if isinstance(value, functools.partial):
@@ -77,12 +93,12 @@ def _content(value: Any) -> tuple[int, list[Any]]:
     return _OBJECT, [value.__self__] if isinstance(value, MethodType) else []
 
 
-def _attributes(value: Any) -> list[Any]:
+def _attributes(value: Any) -> list[tuple[str, Any]]:
     kind: Any = type(value)
-    found = list(vars(value).values()) if kind.__dictoffset__ else []
+    found = list(vars(value).items()) if kind.__dictoffset__ else []
     for slot in _slots(kind):
         try:
-            found.append(slot.__get__(value))
+            found.append((slot.__name__, slot.__get__(value)))
         except AttributeError:  # it is empty
             continue
     return found

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kvraft import ReplicatedKVServer
 from labrpc.host_program import ProgramHost
-from tester.programs.memory_usage import kept_bytes
+from tester.programs.memory_usage import kept_bytes, largest_field
 from tester.programs.raft_controls import RaftControls
 from tester.programs.raft_tap import RaftTap
 
@@ -24,6 +24,9 @@ class Controls(RaftControls):
 
     def kept_bytes(self) -> int:
         return kept_bytes(self._server)
+
+    def largest_field(self) -> str:
+        return largest_field(self._server)
 
 
 def boot(host: ProgramHost) -> Controls:

@@ -45,7 +45,7 @@ class State:
     incs: int
     decs: int
     runs: list[tuple[int, int, int]]
-    restores: list[tuple[int, int, float]]
+    restores: list[tuple[int, int]]
 
 
 REQUESTS = {"inc": Inc(), "dec": Dec(), "null": Null()}
@@ -69,12 +69,12 @@ class Counter:
         self.incs = self.decs = 0
         self.runs: list[tuple[int, int, int]] = []
         """(index, changes done when the service took this command, changes for it and for each one of the same run)."""
-        self.restores: list[tuple[int, int, float]] = []
-        """(index of the next command, replica, time) of each `restore` that led to this state."""
+        self.restores: list[tuple[int, int]] = []
+        """(index of the next command, replica) of each `restore` that led to this state."""
         self.last = 0
         """The index of the last command that the service took; 0 if it has taken none since the start."""
-        self._restored_at: float | None = None
-        """The time of a `restore` since which no command has come."""
+        self._is_restored = False
+        """Whether no command has come since a `restore`."""
 
     @property
     def value(self) -> int:
@@ -94,16 +94,16 @@ class Counter:
         state = decode(data)
         self.incs, self.decs = state.incs, state.decs
         self.runs, self.restores = list(state.runs), list(state.restores)
-        self._restored_at = time.monotonic()
+        self._is_restored = True
 
     def on_taken(self, message: Any) -> None:
         """Takes note of a command that the service takes out of `apply_ch`."""
         if not getattr(message, "command_valid", False):
             return
         self.last = index = message.command_index
-        if self._restored_at is not None:
-            self.restores = [*self.restores[1 - MOST_RESTORES :], (index, self.me, self._restored_at)]
-            self._restored_at = None
+        if self._is_restored:
+            self.restores = [*self.restores[1 - MOST_RESTORES :], (index, self.me)]
+            self._is_restored = False
         runs, done = self.runs, self.incs + self.decs
         while runs and runs[-1][0] >= index:  # the snapshot was taken later than at its index
             runs = runs[:-1]
@@ -136,14 +136,10 @@ class Controls(RaftControls):
         """How many "dec" this replica has done."""
         return self._counter.decs
 
-    def record(self) -> tuple[int, int, list[tuple[int, int, int]], list[tuple[int, int, float]]]:
-        """(index of the last command that the service took, changes done, `runs`, `restores`).
-
-        The times in `restores` are given in seconds before now.
-        """
-        counter, now = self._counter, time.monotonic()
-        restores = [(index, replica, now - at) for index, replica, at in counter.restores]
-        return counter.last, counter.incs + counter.decs, counter.runs, restores
+    def record(self) -> tuple[int, int, list[tuple[int, int, int]], list[tuple[int, int]]]:
+        """(index of the last command that the service took, changes done, `runs`, `restores`)."""
+        counter = self._counter
+        return counter.last, counter.incs + counter.decs, counter.runs, counter.restores
 
 
 def boot(host: ProgramHost) -> Controls:

@@ -64,15 +64,21 @@ def test_re_election(raft_cluster):
 def demand_random_timeouts(cluster, alone: int) -> None:
     """A server that is cut off stands for election again and again, each time after a different timeout."""
     stood, term = [], 0
-    end = cluster.now + 6 * ELECTION_TIMEOUT
-    while cluster.now < end:
+    began = cluster.now
+
+    def are_alike() -> bool:
+        waits = [later - earlier for earlier, later in itertools.pairwise(stood[1:])]
+        return len(waits) >= 5 and max(waits) - min(waits) <= ALIKE
+
+    # Timeouts that are drawn in coarse steps may be alike a few times in a row, but not twenty times.
+    while cluster.now < began + 6 * ELECTION_TIMEOUT or (are_alike() and len(stood) < 22 and cluster.now < began + 50):
         current, _ = cluster.server(alone).get_state()
         if current != term:
             stood.append(cluster.now)
             term = current
         cluster.sleep(0.004)
     waits = [later - earlier for earlier, later in itertools.pairwise(stood[1:])]
-    assert len(waits) < 5 or max(waits) - min(waits) > ALIKE, (
+    assert not are_alike(), (
         f"server {alone} stood {len(waits)} times for election, each time {min(waits):.3f} to {max(waits):.3f} s after "
         "the last: a timeout that is drawn only once may split the vote for ever (§5.2)"
     )

@@ -113,8 +113,11 @@ def test_fail_no_agree(raft_cluster):
     assert cluster.applied_by(2) == 0, "a command was applied without a majority"
 
     cluster.connect(*away)
-    index, _, is_leader = cluster.server(cluster.one_leader()).start(30)
-    assert is_leader, "the leader rejected a command"
+    for _ in range(5):  # a leader may be deposed before the command reaches it
+        index, _, is_leader = cluster.server(cluster.one_leader()).start(30)
+        if is_leader:
+            break
+    assert is_leader, "five times in a row, a server said that it leads and then rejected a command"
     assert index in (2, 3), f"after one doomed command the next got index {index}, not 2 or 3"
     cluster.one(1000, 5, retry=True)
 
@@ -258,10 +261,10 @@ def test_rpc_count(raft_cluster):
     cluster = raft_cluster(servers=3)
     leader = cluster.one_leader()
     elected = cluster.rpc_count()
-    if not 1 <= elected <= 30:
+    if not 1 <= elected <= 30 + heartbeats(cluster.now):
         raise FEW_RPCS.failed(
-            f"{elected} RPCs were sent in the first {cluster.now:.1f} s, for one election, not 1 to 30: "
-            f"{cluster.most_sent()}"
+            f"{elected} RPCs were sent in the first {cluster.now:.1f} s, not 1 to {30 + heartbeats(cluster.now)} for "
+            f"one election and the heartbeats: {cluster.most_sent()}"
         )
 
     for attempt in range(5):
@@ -283,8 +286,10 @@ def test_rpc_count(raft_cluster):
         assert applied == commands, "other commands were applied than were started"
         used = cluster.rpc_count() - before
         # For each command and follower: a request, and perhaps an acknowledgement in a message of its own.
-        if used > (12 + 1 + 1) * 6:
-            raise FEW_RPCS.failed(f"agreeing on 12 commands took {used} RPCs, more than 84: {cluster.most_sent(began)}")
+        if used > (allowed := (12 + 1 + 1) * 6 + heartbeats(cluster.now - began)):
+            raise FEW_RPCS.failed(
+                f"agreeing on 12 commands took {used} RPCs, more than {allowed}: {cluster.most_sent(began)}"
+            )
         break
     else:
         raise STEADY_TERM.failed("the term changed in each of 5 tries, though nothing failed")
@@ -292,13 +297,18 @@ def test_rpc_count(raft_cluster):
     before, began = cluster.rpc_count(), cluster.now
     cluster.sleep(ELECTION_TIMEOUT)
     idle = cluster.rpc_count() - before
-    if idle > 60:
-        raise FEW_RPCS.failed(f"one idle second took {idle} RPCs, more than 60: {cluster.most_sent(began)}")
+    if idle > (allowed := heartbeats(ELECTION_TIMEOUT)):
+        raise FEW_RPCS.failed(f"one idle second took {idle} RPCs, more than {allowed}: {cluster.most_sent(began)}")
+
+
+def heartbeats(seconds: float) -> int:
+    """The most heartbeats that two followers may get in this time, counting one at its start and one at its end."""
+    return 2 * (1 + int(IDLE_RPCS * seconds))
 
 
 @part("2B", points=5)
 def test_only_one_can_lead(raft_cluster):
-    """Four of seven servers are left, and only one has the last entry. It soon leads, although the others stand too."""
+    """Four of seven servers are left, and only one has the last entry. It stands for election until it leads."""
     cluster = raft_cluster(servers=7)
     for _ in range(3):
         cluster.one(cluster.command(), 7, retry=True)
@@ -309,11 +319,11 @@ def test_only_one_can_lead(raft_cluster):
 
         cluster.disconnect(*ring[:3])
         cluster.connect(*ring[4:])
-        patience = cluster.now + 3 * ELECTION_TIMEOUT
+        patience = cluster.now + 20 * ELECTION_TIMEOUT  # it loses rounds in which another has stood first
         while not leads(cluster, ring[3]):
+            cluster.demand_an_election(ring[3])
             assert cluster.now < patience, (
-                f"server {ring[3]} does not lead within {3 * ELECTION_TIMEOUT:g} s, though only it can: "
-                "do vote requests that it must refuse reset its election timer?"
+                f"server {ring[3]} does not lead within {20 * ELECTION_TIMEOUT:g} s, though only it can"
             )
             cluster.sleep(0.02)
         cluster.connect(*ring[:3])

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from tester.judge.graded_rules import STEPS_DOWN
 from tester.parts import part
 from tester.storm.lab_storms import raft_storm
 
 SNAPSHOT_INTERVAL = 10
-MOST_RAFT_STATE = 2000
 CONFIG = {"snapshot_intervals": dict.fromkeys(range(3), SNAPSHOT_INTERVAL)}
 UNLIKE = {"snapshot_intervals": {0: SNAPSHOT_INTERVAL - 3, 1: SNAPSHOT_INTERVAL, 2: SNAPSHOT_INTERVAL + 3}}
 """Different intervals: a server may receive entries that it has already compacted."""
@@ -35,7 +33,7 @@ def thirty_rounds(cluster, *, away: str = "") -> None:
         for _ in some_commands(cluster):
             cluster.server(sender).start(cluster.command())
         cluster.one(cluster.command(), 2 if away else 3, retry=True)
-        demand_short_logs(cluster)
+        cluster.demand_compacted()
         if away:
             if away == "cut":
                 cluster.connect(victim)
@@ -43,16 +41,6 @@ def thirty_rounds(cluster, *, away: str = "") -> None:
                 cluster.start(victim)
             cluster.one(cluster.command(), 3, retry=True)
             leader = cluster.one_leader()
-
-
-def demand_short_logs(cluster) -> None:
-    for server in range(3):
-        size = cluster.server(server).persist_bytes()
-        if size is not None and cluster.is_reachable(server):
-            assert size < MOST_RAFT_STATE, (
-                f"server {server} has {size} bytes of raft state, {MOST_RAFT_STATE} are allowed: "
-                "is the log not compacted?"
-            )
 
 
 @part("2D", points=10)
@@ -81,7 +69,7 @@ def test_snapshot_install(raft_cluster):
         cluster.one(cluster.command(), 3, retry=True)
 
     for _ in range(3):  # a snapshot reaches a deposed leader that can hear the others but cannot reach them
-        old = cluster.one_leader()
+        old, term = cluster.leader_and_term()
         cluster.disconnect(old)
         for _ in range(4 * SNAPSHOT_INTERVAL):
             cluster.server(old).start(cluster.command())
@@ -92,13 +80,7 @@ def test_snapshot_install(raft_cluster):
             cluster.network.cut(old, other)
         cluster.connect(old)
         cluster.sleep(0.5)
-        term, leads = cluster.server(old).get_state()
-        if leads:
-            raise STEPS_DOWN.failed(
-                f"server {old} leads term {term}, though the leader of a newer one has sent it a snapshot",
-                old,
-                term=term,
-            )
+        cluster.wait_until_deposed(old, term)
         for other in others:
             cluster.network.mend(old, other)
         cluster.one(cluster.command(), 3, retry=True)

@@ -73,7 +73,7 @@ def test_rsm_leader_failure(rsm_cluster):
 
 @part("3B", points=10)
 def test_rsm_leader_partition(rsm_cluster):
-    """Requests at a leader without a majority take no effect. Their submits return soon after it is connected again."""
+    """Requests at a leader without a majority take no effect. Their submits return soon after it is deposed."""
     cluster = rsm_cluster(servers=3)
     leader, _ = cluster.submit("inc")
     cluster.wait_for_counter(1, 3)
@@ -88,11 +88,12 @@ def test_rsm_leader_partition(rsm_cluster):
     cluster.connect(leader)
     cluster.network.heal()
 
-    deadline = cluster.now + 1
+    healed = cluster.now
     for task in doomed:
         task.join()
-    assert cluster.now <= deadline, (
-        f"a submit returned {cluster.now - deadline + 1:.3f} s after its server was connected again; 1 s is allowed"
+    heard = next((at for at, _ in cluster.received(leader, healed)), cluster.now)
+    assert cluster.now <= heard + 1, (
+        f"a submit returned {cluster.now - heard:.3f} s after its server heard of a later term; 1 s is allowed"
     )
     demand_none_done(cluster, leader, "dec", doomed)
     cluster.wait_for_counter(2, 3)
@@ -153,8 +154,8 @@ def test_rsm_restart_replay(rsm_cluster):
     cluster = rsm_cluster(servers=3)
     for _ in range(100):
         cluster.submit("inc")
-    size = cluster.server(cluster.one_leader()).persist_bytes()
-    assert size >= MAX_RAFT_STATE / 2, f"100 requests left {size} bytes of raft state: no snapshot may be taken here"
+    leader = cluster.one_leader()
+    assert not cluster.compactions(leader), f"server {leader} has taken a snapshot, though max_raft_state is -1"
     restart_all(cluster)
     _, value = cluster.submit("inc")
     cluster.assert_count(value, 101)
@@ -207,10 +208,9 @@ def test_rsm_restart_submit(rsm_cluster):
 
 def demand_short_logs(cluster, most: int) -> None:
     """Checks that no server has more Raft state than `most` times the limit at which it must take a snapshot."""
-    cluster.sleep(0.1)  # snapshots may still be on their way to the disk
     for server in range(cluster.n):
-        size = cluster.server(server).persist_bytes()
         allowed = most * MAX_RAFT_STATE
+        size = cluster.shrunk_state(server, allowed)
         assert size <= allowed, (
             f"server {server} has {size} bytes of raft state, {allowed} are allowed: {cluster.last_compaction(server)}"
         )
@@ -269,6 +269,7 @@ def test_rsm_led_again(rsm_cluster):
     for _ in range(6):
         leader, _ = cluster.submit("null")
         others = [server for server in range(3) if server != leader]
+        term, _ = cluster.server(leader).get_state()
         cluster.network.partition([leader], others)
         doomed = []
         for _ in range(12):  # one of them may look at any moment whether its server still leads
@@ -280,6 +281,7 @@ def test_rsm_led_again(rsm_cluster):
         cluster.sleep(0.15)  # it hears of its successor, which cuts its log
         cluster.disconnect(successor)
         cluster.next_leader([server for server in range(3) if server != successor])
+        cluster.wait_until_deposed(leader, term)
         cluster.sleep(2)
         waiting = [task for task in doomed if not task.done]
         assert not waiting, (

@@ -11,6 +11,7 @@ MOST_RAFT_STATE = MOST_RAFT_STATES * MAX_RAFT_STATE
 MOST_SNAPSHOT = 500
 MOST_KEPT = 20
 """Bytes of memory: less than the smallest Python object."""
+MOST_ROUNDS = 6
 
 
 def build(replicated_kv_cluster, *, servers: int = 5, reliable: bool = True):
@@ -96,13 +97,12 @@ def test_snapshot_size(replicated_kv_cluster):
         put(clerk, "x", str(number % 10) * MAX_RAFT_STATE)
     cluster.sleep(1)
     demand_short_logs(cluster, MOST_RAFT_STATE)
-    longest = 0
+    before = len(cluster.compactions(0))
     for number in range(40):
         put(clerk, "y", str(number))
-        longest = max(longest, cluster.server(0).persist_bytes())
-    assert longest >= MAX_RAFT_STATE / 2, (
-        f"server 0 takes a snapshot at {longest} bytes of raft state, long before the limit of {MAX_RAFT_STATE}: "
-        "it writes the whole store for every request"
+    taken = len(cluster.compactions(0)) - before
+    assert taken <= 60, (
+        f"server 0 has taken {taken} snapshots in 80 short requests: does it count the snapshot towards max_raft_state?"
     )
     cluster.assert_linearizable()
 
@@ -123,14 +123,18 @@ def test_snapshot_memory(replicated_kv_cluster):
         return [min(sizes) for sizes in zip(*samples, strict=True)]
 
     kept_after_work()
-    before = kept_after_work()
-    kept_after_work()
     after = kept_after_work()
-    for server in range(3):
-        grown = (after[server] - before[server]) / 400
-        assert grown < MOST_KEPT, (
-            f"server {server} keeps {grown:.0f} bytes more for each request that it has done; {MOST_KEPT} are allowed"
-        )
+    for _ in range(MOST_ROUNDS):  # a buffer with a bound stops growing when it is full
+        before = after
+        kept_after_work()
+        after = kept_after_work()
+        grown, server = max(((after[each] - before[each]) / 400, each) for each in range(3))
+        if grown < MOST_KEPT:
+            return
+    raise AssertionError(
+        f"after {400 * (MOST_ROUNDS + 1)} requests, server {server} still keeps {grown:.0f} bytes more for each one, "
+        f"and {MOST_KEPT} are allowed; most of its memory is in {cluster.server(server).call('largest_field')}"
+    )
 
 
 @part("4B", points=5)

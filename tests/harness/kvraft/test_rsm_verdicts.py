@@ -76,14 +76,14 @@ def test_records_are_compared(records, odd, index):
 @pytest.mark.parametrize("restored", [[7, 8, 9], [3, 4, 5]], ids=["too-new", "too-old"])
 def test_a_difference_that_begins_with_a_restore_is_told_so(restored):
     others = record([0, 1, 2, 3, 4, 5, 6, 7])
-    one = record(restored, first=6, restores={6: (1, 2.5)})
+    one = record(restored, first=6, restores={6: 1})
     found = difference({0: others, 1: one, 2: others})
     assert_breaks(found, RIGHT_COUNT, 1, 0, index=6)
     golden(found.text)
 
 
 def test_a_restored_state_without_changes_is_no_missing_one():
-    assert unrestored({0: record([0, 0], first=4, restores={4: (0, 1.0)})}) is None
+    assert unrestored({0: record([0, 0], first=4, restores={4: 0})}) is None
     assert_breaks(unrestored({0: record([0, 0], first=4)}), RIGHT_COUNT, 0, index=4)
 
 
@@ -100,13 +100,13 @@ def test_a_restored_state_without_changes_is_no_missing_one():
         (1, 1, [(2, 0, 1)], []),
         (1, 1, [(1, 0, "1")], []),
         (1, 1, [(1, 0)], []),
-        (1, 1, [(1, 0, 1)], [(1, 0, float("nan"))]),
-        (1, 1, [(1, 0, 1)], [(1, 0, float("inf"))]),
+        (1, 1, [(1, 0, 1)], [(1, float("nan"))]),
+        (1, 1, [(1, 0, 1)], [(1, 0, 2.5)]),
         (5000, 1, [(index, 0, 1) for index in range(1, 5000)], []),
     ],
 )
 def test_a_process_that_answers_anything_has_no_record(answer):
-    assert ReplicaRecord.read(answer, 9.0) is None
+    assert ReplicaRecord.read(answer) is None
 
 
 @pytest.mark.slow

@@ -114,7 +114,7 @@ def test_it_passes_on_the_real_clock(run_pytest, servers):
 def test_a_solution_of_parts_2_to_4_is_not_asked_for_more(run_pytest, tmp_path):
     solution = plant_mutant("double-vote", tmp_path)
     result = run_pytest("-m", "1A or 5B", "--solution", str(solution), tests=str(ROOT / "tests" / "labs"))
-    result.assert_outcomes(skipped=13)
+    result.assert_outcomes(skipped=15)
     assert list(load_course(None).parts) == ["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"]
     assert list(load_course(None, parts=["5A", "1A"]).parts) == ["1A", "5A"]
 

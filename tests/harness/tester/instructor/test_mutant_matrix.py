@@ -152,7 +152,7 @@ def test_a_mutant_is_caught_in_a_worker_process():
     assert result.exit_code == 0, result.output
     page = Path("page.md").read_text()
     assert "- **Command:** `tester mutants leader-silent-at-first --runs 1`" in page
-    assert "at commit 5fdf2e1, of 28 mistakes from students' git histories the tests caught 19" in page
+    assert "at commit 30b7fed, 20 new mistakes from students' git histories" in page
     assert "part 2A: 1 of 1 caught (100 %)" in result.output
 
 

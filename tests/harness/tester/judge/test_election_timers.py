@@ -49,18 +49,22 @@ class Wire(RaftWire):
 
 def test_who_stands_at_once_after_it_heard_its_leader_is_named():
     wire = Wire()
-    wire.hear(1, 0, 5)
-    wire.wait(3)
+    for pause in (100, 100, 3):
+        wire.hear(1, 0, 5)
+        wire.wait(pause)
     with breaks(TIMER_RESET, 1, term=6):
         wire.ask_vote(1, 2, 6)
 
 
-def test_who_stands_at_once_after_it_voted_is_named():
+@pytest.mark.parametrize("reset", [Wire.hear, Wire.vote])
+def test_a_timer_that_may_have_expired_before_its_reset_is_a_warning(reset):
     wire = Wire()
-    wire.vote(1, 0, 5)
+    reset(wire, 1, 0, 5)
     wire.wait(20)
-    with breaks(TIMER_RESET, 1, term=6):
-        wire.ask_vote(1, 2, 6)
+    warnings = wire.rules._group.coordinator.warnings
+    before = len(warnings)
+    wire.ask_vote(1, 2, 6)
+    assert len(warnings) == before + 1
 
 
 def test_a_candidate_that_stands_again_at_once_is_named():

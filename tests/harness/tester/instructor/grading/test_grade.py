@@ -53,7 +53,7 @@ def folder(tmp_path, monkeypatch) -> Path:
 
 @pytest.fixture
 def three_tests(folder, monkeypatch) -> None:
-    """Part 2A has three graded tests instead, which are worth 30 points."""
+    """Part 2A has three graded tests instead, which are worth 25 points."""
     short_parts.choose(monkeypatch, short_parts.THREE)
 
 
@@ -86,9 +86,9 @@ def test_a_class_gets_its_points_and_one_and_two_workers_find_the_same(folder, t
     assert result.exit_code == 0, result.output
     said = json.loads(result.stdout)
     points = {name: each["score"] for name, each in said["submissions"].items()}
-    assert points["student-000"] == 30
+    assert points["student-000"] == 25
     assert points["student-002"] <= 20, "no leader at first: test_initial_election fails under any seed"
-    assert points["student-001"] == points["student-003"] < 30, "one mistake, as zip and as repository"
+    assert points["student-001"] == points["student-003"] < 25, "one mistake, as zip and as repository"
     assert "[4/4]" not in result.stderr
     assert "student-001, student-003: 3 runs," in result.stderr
     assert "/3] student-000: 3 runs, all passed" in result.stderr, "whichever worker ends first"
@@ -119,7 +119,7 @@ def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
     ("code", "runs", "why"),
     [
         ("def f(:", 3, "SyntaxError"),
-        ("import numpy", 3, "may not import numpy"),
+        ("import numpy; numpy.array", 3, "may not import numpy"),
         ("Raft.__init__ = lambda *_: 1 / 0", 9, "ZeroDivisionError"),
         ("Raft.__init__ = lambda *_: time.sleep(100)", 9, "its constructor has not returned"),
     ],
@@ -173,7 +173,7 @@ def test_the_courses_rules_count(folder, three_tests, students):
     assert said["course"] == "Raft :x: 2026"
     [result] = said["submissions"].values()
     facts = result["extra_data"]["raftlab"]
-    assert (facts["earned"], facts["late"], result["score"]) == (90, {"days": 0.5, "deduction": 45}, 45)
+    assert (facts["earned"], facts["late"], result["score"]) == (85, {"days": 0.5, "deduction": 42.5}, 42.5)
     assert said == json.loads((folder / "out" / "class.json").read_text())
 
 
@@ -505,7 +505,7 @@ def test_a_part_of_which_nothing_is_written_is_told_in_one_line(folder, three_te
     )
     result = command_line("check", ".", "--parts", "2A", "--runs", 1, "-n", 1)
     assert result.exit_code == 1
-    assert result.stdout.splitlines()[0] == "part 2A, leader election: 0 of 30 points"
+    assert result.stdout.splitlines()[0] == "part 2A, leader election: 0 of 25 points"
     assert result.stdout.splitlines()[1].startswith(
         "  every test fails in the same way: Raft.__init__ is not implemented yet; 2A: begin"
     )

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote
 
+import msgspec
 import openpyxl
 import pytest
 from hypothesis import given
@@ -340,7 +341,7 @@ def test_the_same_outcomes_give_the_same_bytes(tmp_path: Path) -> None:
     for digest, known in again.known.items():
         again.known[digest] = known[::-1]
     for digest, known in other_times.known.items():
-        other_times.known[digest] = [replace(run, cpu_s=run.cpu_s * 3, attempts=2) for run in known]
+        other_times.known[digest] = [msgspec.structs.replace(run, cpu_s=run.cpu_s * 3, attempts=2) for run in known]
     for store, folder in ((first, "a"), (again, "b"), (other_times, "c"), (first, "a")):
         write(store, COURSE, tmp_path / folder)
     written = _written(tmp_path / "a")

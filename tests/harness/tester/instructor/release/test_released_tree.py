@@ -230,7 +230,7 @@ def test_the_command_has_the_students_commands_only(lab, helps):
     text = run(lab, "-m", "tester", "--help")
     listed = re.findall(r"^│ ([a-z][\w-]+) ", text, re.MULTILINE)
     assert set(listed) == {
-        "check", "check-history", "shrink", "replay", "failures", "timeline", "export", "logs", "update",
+        "check", "check-history", "hunt", "shrink", "replay", "failures", "timeline", "export", "logs", "update",
     }  # fmt: skip
     assert set(helps) == set(listed)
 
@@ -408,9 +408,9 @@ def test_every_option_and_file_in_the_readme_exists(lab, helps):
     for option in sorted(set(re.findall(r"(?<![\w-])--[a-z][a-z-]+", ours)) - {"--help"}):
         assert option in helped, option
     for path in re.findall(r"\]\(([^):]+)\)", text):
-        assert (lab / path).exists(), path
+        assert (lab / path.partition("#")[0]).exists(), path
     for path in re.findall(r"`(kvraft/[\w./]+|raft/[\w./]*)`", text):
-        assert (lab / path).exists(), path
+        assert (lab / path.partition("#")[0]).exists(), path
 
 
 @pytest.mark.slow
