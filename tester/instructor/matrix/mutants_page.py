@@ -35,9 +35,11 @@ Add `--out FILE` to the command to write this page for your code. Each mutant is
 ## Mistakes that the tests had not seen
 
 The tests were improved until they caught the mutants above, so that rate overstates what they catch in new code. In a
-separate measurement at commit 5fdf2e1, of 28 mistakes from students' git histories the tests caught 19, and 9 of the 17
-that were unlike any mutant of ours. These are the results of the first try. The mistakes come from public solutions to
-MIT's labs, and were recreated in this project's solutions. Language models collected and labelled them.
+separate measurement at commit 30b7fed, 20 new mistakes from students' git histories were planted in designs other than
+the reference. A hunt of 60 CPU seconds in the mistake's part found 19 of them, half within about 2 s, and three seeds
+of the graded tests found the other. These are the results of the first try. The mistakes come from public solutions to
+MIT's labs, and were recreated in this project's solutions. Language models collected and labelled them, without a look
+at the tests.
 {reported}"""
 
 _REPORTED = """
