@@ -25,17 +25,17 @@ exec wine "\$@"
 END
     chmod +x "$dir/wine"
     "$dir/wine" winecfg -v win10
-    "$dir/wine" "$dir/python/python.exe" -m venv "$dir/venv" </dev/null | cat
+    "$dir/wine" "$dir/python/python.exe" -m venv "$dir/venv" </dev/null 2>&1 | cat
     # Later versions of typer import a library that Wine 8 cannot load.
     grep -iv '^\(typer\|click\)==' constraints.txt >"$dir/constraints.txt"
     .venv/bin/python -m pip download -q --disable-pip-version-check -d "$dir/wheels" -c "$dir/constraints.txt" \
         --platform win_amd64 --python-version 3.12 --only-binary :all: \
         greenlet msgspec pytest pytest-timeout pytest-xdist rich colorama setuptools typer==0.20.0 click==8.1.8
-    "$dir/wine" python -m pip --isolated install -q --no-index --no-deps --no-compile "$dir"/wheels/*.whl </dev/null | cat
+    "$dir/wine" python -m pip --isolated install -q --no-index --no-deps --no-compile "$dir"/wheels/*.whl </dev/null 2>&1 | cat
     test -e "$dir/venv/Scripts/pytest.exe" && touch "$dir/ready"
 fi
 
 rm -rf "$dir/lab" "$packages"/raftlab-*
 .venv/bin/python -m pip wheel -q --disable-pip-version-check --no-deps -w "$dir/lab" .
-"$dir/wine" python -m pip --isolated install -q --no-index --no-deps --no-compile "$dir"/lab/*.whl </dev/null | cat
+"$dir/wine" python -m pip --isolated install -q --no-index --no-deps --no-compile "$dir"/lab/*.whl </dev/null 2>&1 | cat
 test -d "$packages"/raftlab-*

@@ -112,6 +112,7 @@ def test_probes_change_no_run_and_leave_out_the_judges_servers():
         )
         host.end()
         assert bool(options.coverage().take()) == counts
+    coordinator.close()
 
 
 def test_misuse():
