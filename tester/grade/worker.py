@@ -37,7 +37,7 @@ from tester.failures.later_symptoms import later_symptoms
 from tester.grade import grading_options, process_usage
 from tester.grade.jobs_and_outcomes import Job
 from tester.grade.submission_names import is_name
-from tester.grade.worker_messages import Beat, Task, decode_task, encode
+from tester.grade.worker_messages import TOKEN, Beat, Task, decode_task, encode
 from tester.run import Run
 
 __all__ = ["answer_of", "main", "replay_command", "run_worker"]
@@ -247,7 +247,7 @@ def run_worker(arguments: Sequence[str], answer_to: Callable[[Task, Path], Resul
     """Runs this process as a worker of `tester.grade.worker_pool`.
 
     Args:
-        arguments: the number of the socket's file descriptor, and the worker's folder.
+        arguments: the number of the socket's file descriptor (on Windows, of the pool's port), and the worker's folder.
         answer_to: does the job that is asked for on the solution in the given folder.
     """
     descriptor, folder = arguments
@@ -255,7 +255,12 @@ def run_worker(arguments: Sequence[str], answer_to: Callable[[Task, Path], Resul
     held = process_usage.take_cpu()
     if held is not None:
         os.environ["PYTEST_XDIST_WORKER"] = f"gw{held[0]}"  # which CPU a run takes, is asked there
-    main(socket.socket(fileno=int(descriptor)), Path(folder), answer_to)
+    if TOKEN in os.environ:
+        connection = socket.create_connection(("127.0.0.1", int(descriptor)))
+        connection.sendall(os.environ[TOKEN].encode())
+    else:
+        connection = socket.socket(fileno=int(descriptor))
+    main(connection, Path(folder), answer_to)
 
 
 def _answer(task: Task, solution: Path) -> Result:

@@ -14,7 +14,10 @@ from tester.attempts.result import Result
 from tester.grade.jobs_and_outcomes import Job
 from tester.run import Options
 
-__all__ = ["Beat", "Task", "decode_answer", "decode_task", "encode"]
+__all__ = ["TOKEN", "Beat", "Task", "decode_answer", "decode_task", "encode"]
+
+TOKEN = "RAFTLAB_WORKER_TOKEN"
+"""On Windows: the environment variable with what a worker says first, when it has connected to its pool."""
 
 
 class Task(msgspec.Struct, frozen=True):

@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import itertools
 import os
+import secrets
 import shutil
 import socket
 import subprocess
@@ -29,13 +30,11 @@ from msgspec.structs import replace
 import tester
 from labrpc.fork_server import describe_status
 from labrpc.socket_messages import Splitter, send
+from labrpc.systems import CAN_FORK
 from tester.attempts.result import Result
 from tester.course_parts import VARIABLE as COURSE_VARIABLE
 from tester.grade.jobs_and_outcomes import Job
-from tester.grade.worker_messages import Beat, Task, decode_answer, encode
-
-if sys.platform == "win32":
-    import _winapi
+from tester.grade.worker_messages import TOKEN, Beat, Task, decode_answer, encode
 
 __all__ = ["Limits", "LocalPool", "Lost", "Pool", "Task", "Worker"]
 
@@ -175,25 +174,41 @@ class Worker:
         ours, theirs = socket.socketpair()
         root = Path(tester.__file__).parent.parent
         environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
+        address = theirs.fileno()
+        if not CAN_FORK:  # on Windows a child inherits no socket, so it connects
+            theirs.close()
+            theirs = socket.create_server(("127.0.0.1", 0))
+            address, environment[TOKEN] = theirs.getsockname()[1], secrets.token_hex(16)
         path = os.pathsep.join([str(root), *filter(None, [os.environ.get("PYTHONPATH")])])
         self._said = tempfile.TemporaryFile(prefix="raftlab-worker-")  # noqa: SIM115  # closed in end()
         with self._mu:
             if self._is_over:
                 raise _Loss("the grading was stopped")
             self._process = subprocess.Popen(
-                [sys.executable, "-P", "-m", self._program, str(theirs.fileno()), str(self._folder)],
+                [sys.executable, "-P", "-m", self._program, str(address), str(self._folder)],
                 env={**environment, "PYTHONPATH": path},
                 stdin=subprocess.DEVNULL,
                 stdout=self._said,
                 stderr=self._said,
                 **_child_with(theirs),
             )
-        if sys.platform == "win32":  # closing it as a socket would end the connection for the child too
-            _winapi.CloseHandle(theirs.detach())
+        if not CAN_FORK:
+            with theirs:
+                ours.close()
+                ours = self._accept(theirs, environment[TOKEN])
         theirs.close()
         ours.settimeout(self._limits.silence_s)
         self._connection = ours
         self._splitter = Splitter()
+
+    def _accept(self, listener: socket.socket, token: str) -> socket.socket:
+        listener.settimeout(self._limits.silence_s)
+        connection, _ = listener.accept()
+        connection.settimeout(self._limits.silence_s)
+        if connection.recv(len(token)) != token.encode():
+            connection.close()
+            raise _Loss("another program has connected in its place")
+        return connection
 
     def _ask(self, task: Task) -> Result:
         assert self._connection is not None
@@ -237,11 +252,9 @@ class Worker:
 
 
 def _child_with(connection: socket.socket) -> dict[str, Any]:
-    """The arguments of `Popen` for a child that inherits `connection`, and that Ctrl-C does not reach."""
+    """The arguments of `Popen` for a child that inherits `connection` where it can, and that Ctrl-C does not reach."""
     if sys.platform == "win32":
-        connection.set_inheritable(True)
-        info = subprocess.STARTUPINFO(lpAttributeList={"handle_list": [connection.fileno()]})
-        return {"startupinfo": info, "creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
+        return {"creationflags": subprocess.CREATE_NEW_PROCESS_GROUP}
     return {"pass_fds": [connection.fileno()], "start_new_session": True}
 
 
