@@ -40,6 +40,12 @@ async def health(address: str, service: str = "kvraft.KV") -> str:
     return str(health_pb2.HealthCheckResponse.ServingStatus.Name(answer.status))
 
 
+async def break_streams_to(cluster, number: int) -> None:
+    """A real stream never loses a frame and goes on, so a leader would wait for the lost request's reply for good."""
+    for node, _ in cluster.running.values():
+        node.transport.reset(number)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
 def test_watches_leave_a_node_that_is_not_up_to_date(local, monkeypatch, fault):
@@ -60,6 +66,7 @@ def test_watches_leave_a_node_that_is_not_up_to_date(local, monkeypatch, fault):
             assert next(watch).value == "new"
             assert on_loop(health(address)) == "NOT_SERVING"
             assert f"node {number} does not serve" in kvraft("status", "--nodes", address).stderr
+        on_loop(break_streams_to(cluster, number))
         eventually(lambda: on_loop(health(address)) == "SERVING")
         watch.close()
 
