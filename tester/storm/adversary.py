@@ -224,7 +224,7 @@ class Storm:
             "client": client or rest[:1],
             "same": self._stalled,
         }[act.aim if servers else "client"]
-        if moment is not None and (whom := random.below(6)):
+        if moment is not None and not act.is_elsewhere and (whom := random.below(6)):
             hosts = [moment.peer if whom == 1 and moment.peer else moment.host]
         hosts = sorted(host for host in hosts if host in able and is_up(host))
         peers = cluster.names if not hosts or is_clerk(hosts[0]) else cluster.peers_of(hosts[0])

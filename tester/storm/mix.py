@@ -11,7 +11,7 @@ fault, and most faults and gaps outlast an election timeout.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from tester.storm.draws import Draws
@@ -41,6 +41,7 @@ class Act:
         aim, seconds: whom a fault strikes, and for how long.
         moment, skipped, delay: if it waits, for which kind of moment, how many of them pass, and how much later it is.
         is_race: whether it is a stall where no lock is held.
+        is_elsewhere: whether it strikes whom `aim` says, and not the host of its moment.
         is_outage: whether the storm lasts until this fault ends.
     """
 
@@ -52,6 +53,7 @@ class Act:
     skipped: int = 0
     delay: float = 0.0
     is_race: bool = False
+    is_elsewhere: bool = False
     is_outage: bool = False
 
 
@@ -78,6 +80,11 @@ class Mix:
         self._outage = random.below(self.steps) if random.one_in(8) else -1
         self.first_gap = random.choice(0, 0.6, 0.6, 0.6)
         self._races = random.one_in(2) and "stall" in faults and not self._stalls
+        self._churns = random.one_in(4) and "hurry" in faults and bool(jobs)
+        """Whether leaders only follow each other quickly, each in the middle of some work, and no link fails."""
+        if self._churns:
+            self.steps, self._jobs[jobs[0]], self._work_in_ten, self._outage = 14, 9, 10, -1
+            self._lasting, self._stalls = [name for name in self._lasting if name != "lose"], False
 
     def step(self, number: int, random: Draws) -> Iterator[Act]:
         """The acts of a step."""
@@ -90,6 +97,14 @@ class Mix:
         if self._races:  # each time at other steps
             yield Act("stall", aim=random.choice("all", "leader", "others"), seconds=0.5 * pace, is_race=True)
         yield self._work(random, gap=random.choice(0, random.seconds(0.0002, 0.03)) + 0.15 * self._stalls)
+        if self._churns:
+            moment, skipped = random.choice("apply", "apply", "apply", "request", "save"), random.below(8)
+            hurry = Act("hurry", aim="other", moment=moment, skipped=skipped, is_elsewhere=True)
+            yield replace(hurry, delay=random.seconds(0.0005, 0.01))
+            yield replace(hurry, delay=random.seconds(0.015, 0.04)) if random.one_in(2) else Act(None)
+            yield self._fault(random, pace / 4) if random.below(20) < self._lesser_in_ten else Act(None)
+            yield Act(None, random.seconds(0.05, 0.4) * self._pace)
+            return
         if number == self._outage and self._outages:
             aim, seconds = random.choice("all", "all", "others", "leader"), random.seconds(4, 60)
             yield Act(random.choice(*self._outages), aim=aim, seconds=seconds, is_outage=True)
