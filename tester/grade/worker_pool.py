@@ -171,12 +171,12 @@ class Worker:
     def _start(self) -> None:
         shutil.rmtree(self._folder, ignore_errors=True)
         self._folder.mkdir(parents=True)
-        ours, theirs = socket.socketpair()
         root = Path(tester.__file__).parent.parent
         environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
-        address = theirs.fileno()
-        if not CAN_FORK:  # on Windows a child inherits no socket, so it connects
-            theirs.close()
+        if CAN_FORK:
+            ours, theirs = socket.socketpair()
+            address = theirs.fileno()
+        else:  # on Windows a child inherits no socket, so it connects to this one
             theirs = socket.create_server(("127.0.0.1", 0))
             address, environment[TOKEN] = theirs.getsockname()[1], secrets.token_hex(16)
         path = os.pathsep.join([str(root), *filter(None, [os.environ.get("PYTHONPATH")])])
@@ -192,11 +192,9 @@ class Worker:
                 stderr=self._said,
                 **_child_with(theirs),
             )
-        if not CAN_FORK:
-            with theirs:
-                ours.close()
+        with theirs:
+            if not CAN_FORK:
                 ours = self._accept(theirs, environment[TOKEN])
-        theirs.close()
         ours.settimeout(self._limits.silence_s)
         self._connection = ours
         self._splitter = Splitter()

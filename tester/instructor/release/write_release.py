@@ -175,4 +175,4 @@ def _tell(console: Console, tree: Tree, out: Path, commit: str) -> None:
         say(console, commit)
     say(console, "next:")
     say(console, f"  cd {out} && make setup   as a student would")
-    say(console, "  make 2A                    fails, and says what to write first")
+    say(console, "  make help                  lists the parts; each fails, and says what to write first")

@@ -44,6 +44,14 @@ def test_only_the_students_files_are_taken_whatever_they_come_in(tmp_path):
     assert [submission(path).name for path in paths] == ["folder", "a", "b", "c", "d", "e", "f"]
 
 
+@pytest.mark.parametrize("make", [make_folder, make_zip])
+def test_modules_beside_the_packages_are_taken_if_they_are_imported(tmp_path, make):
+    helpers = {"util.py": b"from tools import logs\n", "tools/__init__.py": b"", "tools/logs.py": b""}
+    files = {**GOOD, "raft/more.py": b"import util, json, labrpc\n", **helpers}
+    others = {"unused.py": b"", "json.py": b"", "labrpc/__init__.py": b""}
+    assert submission(make(tmp_path / ("a.zip" if make is make_zip else "a"), files | others)).files == files
+
+
 def test_a_lone_file_is_refused_wherever_it_lies(tmp_path):
     make_folder(tmp_path / "class" / "ann", GOOD)
     alone = make_folder(tmp_path / "class", {"zoe.py": b"class Raft: ..."}) / "zoe.py"
