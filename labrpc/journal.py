@@ -217,9 +217,9 @@ class Journal:
     """
 
     def __init__(self, *, spill_bytes: int = _SPILL_BYTES) -> None:
-        self.listeners: list[Callable[[Any], None]] = []
+        self.listeners: list[Callable[[Any], object]] = []
         """Called with each event as it is appended."""
-        self._subscribers: dict[type, list[Callable[[Any], None]]] = {kind: [] for kind in get_args(Event)}
+        self._subscribers: dict[type, list[Callable[[Any], object]]] = {kind: [] for kind in get_args(Event)}
         self._spill_bytes = spill_bytes
         self._chunks: list[bytes] = []
         self._chunk_bytes = 0
@@ -235,10 +235,18 @@ class Journal:
     def __len__(self) -> int:
         return self._count
 
-    def subscribe(self, listener: Callable[[Any], None], kinds: Iterable[type]) -> None:
-        """Has `listener` called with each event of these `kinds` as it is appended, before the `listeners`."""
+    @property
+    def kinds(self) -> list[type]:
+        """All kinds of events."""
+        return list(self._subscribers)
+
+    def subscribe(self, listener: Callable[[Any], None], kinds: Iterable[type], *, first: bool = False) -> None:
+        """Has `listener` called with each event of these `kinds` as it is appended, before the `listeners`.
+
+        With `first` it comes before earlier subscribers too, so it also gets an event at which they end the run.
+        """
         for kind in kinds:
-            self._subscribers[kind].append(listener)
+            self._subscribers[kind].insert(0 if first else len(self._subscribers[kind]), listener)
 
     def append(self, event: Any) -> None:
         kind = type(event)

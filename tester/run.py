@@ -10,7 +10,8 @@ from __future__ import annotations
 import contextlib
 import math
 import os
-from collections.abc import Iterator
+import sys
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -25,6 +26,7 @@ from labrpc.random_streams import Overrides, Streams
 from labrpc.real.clock import RealClock
 from labrpc.real.processes import RealProcessMachines
 from labrpc.real.thread_machines import RealMachines, ThreadMachines
+from labrpc.recording.host import Recorder
 from labrpc.verdict import Verdict
 from labrpc.virtual.clock import VirtualClock
 from labrpc.virtual.in_process_machines import InProcessMachines
@@ -39,14 +41,28 @@ __all__ = [
     "CLOCKS",
     "PROGRAMS",
     "SERVERS",
+    "Enough",
     "Options",
     "Plan",
     "Run",
+    "Stretch",
     "World",
     "parse_seed",
     "protections",
     "reference_root",
 ]
+
+
+class Enough(AssertionError):
+    """Ends a run that has shown all that was wanted of it. It is no verdict."""
+
+
+class Stretch(NamedTuple):
+    """The part of a run's cluster number `cluster` from `begin` ns until its journal has `most_events`."""
+
+    cluster: int = 0
+    begin: int = 0
+    most_events: int = sys.maxsize
 
 
 @dataclass(frozen=True)
@@ -60,6 +76,8 @@ class Plan:
         recorded: whether to keep `Run.decisions`.
         longest_s: seconds of its own clock after which a cluster's run fails, unless its own limit is lower.
         carries_on: whether a broken invariant is added to `Coordinator.tolerated` instead of ending the run.
+        most_events: the length of a journal at which its run ends with `Enough`; 0: there is none.
+        records_code: what `Run.code_recorder` records of the code under test; None: there is no recorder.
     """
 
     overrides: Overrides = field(default_factory=dict)
@@ -67,6 +85,8 @@ class Plan:
     recorded: bool = False
     longest_s: float = math.inf
     carries_on: bool = False
+    most_events: int = 0
+    records_code: Stretch | None = None
 
 
 class World(NamedTuple):
@@ -102,6 +122,10 @@ class Run:
         self.placements: list[tuple[str, int]] = []
         """The decisions that would add one more fault to its small scenario; see `tester.storm.small_scenario`."""
         self.clusters: list[Cluster] = []
+        self.code_recorder: Recorder | None = None
+        """Of the cluster that `Plan.records_code` names, once that is built."""
+        self.on_simulator: Callable[[Coordinator], None] | None = None
+        """Is called with the coordinator of each cluster, before its first host starts."""
         self._ledgers: list[Ledger] = []
 
     def restart(self, plan: Plan, options: Options | None = None) -> None:
@@ -113,20 +137,20 @@ class Run:
         self.clusters.clear()
         self._ledgers.clear()
         self.is_stormy = False
-        self.placements = []
+        self.placements, self.code_recorder = [], None
         self.plan = plan
         self.options = options or self.options
 
     @contextlib.contextmanager
     def aside(self, plan: Plan) -> Iterator[None]:
         """Temporarily runs another plan, then restores this run with its clusters."""
-        kept = self.plan, self.clusters, self._ledgers
-        self.plan, self.clusters, self._ledgers = plan, [], []
+        kept = self.plan, self.clusters, self._ledgers, self.code_recorder
+        self.plan, self.clusters, self._ledgers, self.code_recorder = plan, [], [], None
         try:
             yield
         finally:
             self.discard()
-            self.plan, self.clusters, self._ledgers = kept
+            self.plan, self.clusters, self._ledgers, self.code_recorder = kept
 
     # -------------------------------------------------------------- a cluster's simulator
 
@@ -153,13 +177,29 @@ class Run:
             disturbance.stall(stalls)
         latency_ns = None if latency is None else round(latency * 1e9)
         network = Network(streams, latency_ns=latency_ns, climate=disturbance.climate)
-        machines = self.machines(ledger)
+        stretch = self.plan.records_code
+        if stretch is not None and stretch.cluster == len(self.clusters):
+            self.code_recorder = Recorder(
+                options.bundle(), ledger, begin=stretch.begin, most_events=stretch.most_events
+            )
+            machines: StepMachines = self.code_recorder
+        else:
+            machines = self.machines(ledger)
         clock: Clock = RealClock(self.real_machines()) if options.is_real else VirtualClock(machines)
         limit_ns = round(min(time_limit, self.plan.longest_s) * 1e9)
         coordinator = Coordinator(streams, clock, disturbance=disturbance, network=network, limit_ns=limit_ns)
         coordinator.breaches_fail = options.breaches_fail
+        if isinstance(machines, Recorder):
+            machines.listen_to(coordinator)
+        if most := self.plan.most_events:
+            enough = Enough(f"the run has {most} events")
+            coordinator.journal.listeners.append(
+                lambda _: len(coordinator.journal) == most and coordinator.interrupt(enough)
+            )
         if self.plan.carries_on:
             coordinator.tolerated = []
+        if self.on_simulator is not None:
+            self.on_simulator(coordinator)
         return World(coordinator, machines)
 
     def machines(self, ledger: Ledger | None = None) -> StepMachines:

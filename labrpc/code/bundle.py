@@ -8,6 +8,7 @@
 from __future__ import annotations
 
 import ast
+import copy
 import functools
 import importlib.util
 import linecache
@@ -24,6 +25,7 @@ from labrpc.code.instrument import instrument, order_sets
 from labrpc.code.looks import Vocabulary, vocabulary_of
 from labrpc.code.outline import Outline, helpers_of, outline_of
 from labrpc.code.project import Project, is_within, modules_in
+from labrpc.code.recorded_lines import record_lines
 from labrpc.code.watched_names import watch_assignments
 from labrpc.errors import UsageError
 
@@ -34,15 +36,18 @@ class ModuleCode(NamedTuple):
     """One module's code, or the compile error as (message, line).
 
     In a child process the code stays in `marshal` form until it is executed, since a child executes only a few modules.
+    For the same reason code with recorded lines is a function that compiles it.
     """
 
     path: str
     is_package: bool
     is_server: bool
-    code: CodeType | bytes | None
+    code: CodeType | bytes | Callable[[], CodeType] | None
     error: tuple[str, int] | None
 
     def unpacked(self) -> CodeType | None:
+        if callable(self.code):
+            return self.code()
         return marshal.loads(self.code) if isinstance(self.code, bytes) else self.code
 
 
@@ -80,6 +85,17 @@ class CodeBundle:
         """The probes in the server packages, if they have any. Only hosts in this process can run such code."""
         self.dataclasses: dict[Any, Any] = {}
         """What the `dataclass` decorator added to earlier hosts' classes; see `labrpc.code.dataclasses`."""
+        self._recompile: dict[str, Callable[[], CodeType]] = {}
+
+    @functools.cached_property
+    def with_recorded_lines(self) -> CodeBundle:
+        """The same code for hosts that record; see `labrpc.code.recorded_lines`. Only for hosts in this process."""
+        bundle = copy.copy(self)
+        bundle.modules, bundle.coverage, bundle.dataclasses = dict(self.modules), None, {}
+        for name, make in self._recompile.items():
+            if self.modules[name].code is not None:
+                bundle.modules[name] = self.modules[name]._replace(code=functools.cache(make))
+        return bundle
 
     @classmethod
     def build(
@@ -135,6 +151,7 @@ class CodeBundle:
         modules: dict[str, ModuleCode] = {}
         files: dict[str, str] = {}
         sources: dict[str, str] = {}
+        recompile: dict[str, Callable[[], CodeType]] = {}
         coverage = Coverage() if covers and instrumented else None
         paths = dict(found)
         texts = {name: path.read_bytes() for name, path in paths.items()}
@@ -146,11 +163,12 @@ class CodeBundle:
             words = Vocabulary(*(each & outlines[name].names for each in vocabularies[name.partition(".")[0]]))
             make = functools.partial(_instrumented, file=files[str(path)], coverage=coverage, vocabulary=words)
             modules[name] = _compile(path, is_package, make if instrumented else _code_of, is_server=True)
+            recompile[name] = functools.partial(make, texts[name], path, coverage=None, records=True)
             sources[str(path)] = texts[name].decode("utf-8", "replace")
         for name, path in programs.items():
             modules[name] = _compile(path, False, _shared_code_of)
         bundle = cls(modules, files, sources, project, under_test)
-        bundle.coverage = coverage
+        bundle.coverage, bundle._recompile = coverage, recompile
         for name, outline in outlines.items():
             foreign = (each for each in outline.imports if not each.level and not is_within(each.module, under_test))
             bundle.imports[str(paths[name])] = [(e.module, e.line, e.is_used, e.is_nested) for e in foreign]
@@ -160,7 +178,9 @@ class CodeBundle:
 
     def to_bytes(self) -> bytes:
         """Encodes the bundle for `from_bytes` in a child process of the same interpreter."""
-        modules = {name: tuple(each._replace(code=marshal.dumps(each.code))) for name, each in self.modules.items()}
+        modules = {
+            name: tuple(each._replace(code=marshal.dumps(each.unpacked()))) for name, each in self.modules.items()
+        }
         project: Any = self.project and tuple(self.project)
         return marshal.dumps((self.files, modules, self.sources, project, self.under_test, self.imports, self.twins))
 
@@ -215,18 +235,19 @@ _shared_code_of = functools.lru_cache(maxsize=128)(_code_of)
 
 
 def _instrumented(
-    source: bytes, path: Path, *, file: str, coverage: Coverage | None, vocabulary: Vocabulary
+    source: bytes, path: Path, *, file: str, coverage: Coverage | None, vocabulary: Vocabulary, records: bool = False
 ) -> CodeType:
     """The code of a server's module for virtual hosts. With `coverage` it has probes, which are added to that."""
 
     def make() -> bytes:
         tree = watch_assignments(instrument(ast.parse(source, str(path)), vocabulary))
+        tree = record_lines(tree, file) if records else tree
         probes = None if coverage is None else add_probes(tree, len(coverage))
         return marshal.dumps((compile(tree, str(path), "exec", dont_inherit=True), probes))
 
     first_probe = b"" if coverage is None else b"%d" % len(coverage)
     words = repr([sorted(each) for each in vocabulary]).encode()
-    code, probes = marshal.loads(cached(make, source, _instrumenter(), first_probe, words))
+    code, probes = marshal.loads(cached(make, source, _instrumenter(), first_probe, words, file.encode() * records))
     if coverage is not None:
         coverage.add(file, probes)
     return _placed(code, str(path))
@@ -241,7 +262,7 @@ def _placed(code: CodeType, path: str) -> CodeType:
 @functools.cache
 def _instrumenter() -> bytes:
     """The source of what changes the code under test."""
-    names = "instrument.py", "looks.py", "watched_names.py", "coverage.py"
+    names = "instrument.py", "looks.py", "watched_names.py", "recorded_lines.py", "coverage.py"
     return b"".join(Path(__file__).with_name(name).read_bytes() for name in names)
 
 

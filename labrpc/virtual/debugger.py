@@ -319,7 +319,8 @@ class _DebuggedHost(Host):
         super().__init__(settings, bundle, ledger)
         self._debugger = debugger
         debugger.attach(self)
-        self.loader.set_step_functions(*self._step_functions())
+        step, stepped = self._step_functions()
+        self.loader.add_builtins({"__step__": step, "__stepped__": stepped})
 
     def _step_functions(self) -> tuple[Callable[[], bool], Callable[[Any], Any]]:
         look = self._debugger.look

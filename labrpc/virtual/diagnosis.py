@@ -29,6 +29,7 @@ __all__ = [
     "held_locks",
     "lock_name",
     "overdue_acquire",
+    "server_frames",
     "thread_name",
     "thread_states",
     "warn_of_foreign_release",
@@ -98,7 +99,7 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
 def _where_forgotten(host: Kernel, lock: Any) -> str:
     """Where `lock` was taken, if the function that took it has ended without a release; else ""."""
     code, offset = lock.taken_at or (None, 0)
-    if code is None or any(frame.f_code is code for frame in _server_frames(host, lock.owner)):
+    if code is None or any(frame.f_code is code for frame in server_frames(host, lock.owner)):
         return ""
     line = next((line for start, end, line in code.co_lines() if start <= offset < end), None)
     return f"in {code.co_name} ({host.short_path(code.co_filename)}:{line}) and did not release it"
@@ -128,7 +129,7 @@ def thread_states(host: Kernel) -> list[ThreadState]:
     """The threads that are alive, in the order of their start."""
     states = []
     for thread in host.threads.values():
-        stack = [Line.of(frame, _site(host, frame)) for frame in _server_frames(host, thread)]
+        stack = [Line.of(frame, _site(host, frame)) for frame in server_frames(host, thread)]
         held = held_locks(host, thread)
         states.append(ThreadState(thread_name(thread), _state(host, thread) + (held and f"; it holds {held}"), stack))
     return states
@@ -141,7 +142,7 @@ def describe_objects(host: Kernel) -> str:
     """
     owners: dict[int, Any] = {}
     for thread in host.threads.values():
-        for frame in _server_frames(host, thread):
+        for frame in server_frames(host, thread):
             owner = frame.f_locals.get("self")
             if owner is not None:
                 owners.setdefault(id(owner), owner)
@@ -176,13 +177,13 @@ def where(host: Kernel, thread: GreenThread | None) -> str:
     """The innermost line of the code under test on `thread`'s stack, as file:line; "" if there is none."""
     if thread is None:
         return ""
-    stack = _server_frames(host, thread)
+    stack = server_frames(host, thread)
     return _site(host, stack[-1]) if stack else ""
 
 
 def functions(host: Kernel, thread: GreenThread) -> list[str]:
     """The names of the functions under test on `thread`'s stack."""
-    return [frame.f_code.co_name for frame in _server_frames(host, thread)]
+    return [frame.f_code.co_name for frame in server_frames(host, thread)]
 
 
 def lock_name(host: Kernel, lock: Any) -> str:
@@ -216,7 +217,7 @@ def held_locks(host: Kernel, thread: GreenThread, *, own: int = 0) -> str:
 def _named_values(host: Kernel) -> Iterator[tuple[str, Any]]:
     """All names and values that the code under test can see on its stacks: attributes of `self`, variables, globals."""
     for thread in host.threads.values():
-        for frame in _server_frames(host, thread):
+        for frame in server_frames(host, thread):
             variables = frame.f_locals
             owner = variables.get("self")
             for name, value in _attributes(owner).items():
@@ -260,7 +261,7 @@ def _top_frame(thread: GreenThread) -> FrameType | None:
     return frame
 
 
-def _server_frames(host: Kernel, thread: GreenThread) -> list[FrameType]:
+def server_frames(host: Kernel, thread: GreenThread) -> list[FrameType]:
     """The frames of the code under test on `thread`'s stack, outermost first."""
     found = []
     frame = _top_frame(thread)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from types import ModuleType
 from typing import Any
 
@@ -51,9 +51,9 @@ class VirtualLoader(Loader):
             is_judges = host.settings.incarnation == 0  # what the judge's throwaway servers run does not count
             self._server_builtins["__hits__"] = bundle.coverage.hits.copy() if is_judges else bundle.coverage.hits
 
-    def set_step_functions(self, step: Callable[[], bool], stepped: Callable[[Any], Any]) -> None:
-        """Replaces the functions that preemption points call. Must come before the first import."""
-        self._server_builtins.update(__step__=step, __stepped__=stepped)
+    def add_builtins(self, functions: Mapping[str, Callable[..., Any]]) -> None:
+        """Adds or replaces functions that instrumented code calls. Must come before the first import."""
+        self._server_builtins.update(functions)
 
     def clear(self) -> None:
         super().clear()

@@ -1,0 +1,127 @@
+"""Reads and shows values of the code under test without running any of it: no property, no `__repr__`, no `__eq__`."""
+
+from __future__ import annotations
+
+import enum
+from collections import deque
+from collections.abc import Collection, Iterable
+from itertools import islice
+from types import MemberDescriptorType
+from typing import Any
+
+__all__ = ["MAPPING", "OBJECT", "PLAIN", "SEQUENCE", "SET", "TOOL", "PlainValues"]
+
+PLAIN, SEQUENCE, MAPPING, SET, OBJECT, TOOL = range(6)
+"""Kinds of values. A tool is no data: a lock, a thread, a queue, a function."""
+
+_SCALARS = (bool, int, float, str, bytes, bytearray, type(None))
+_MOST_ITEMS = 8
+_LONGEST_STRING = 60
+
+
+class PlainValues:
+    """The values of one host. `modules` are the names of the modules under test."""
+
+    def __init__(self, modules: Collection[str]) -> None:
+        self._modules = modules
+        self._classes: dict[type, tuple[int, Any]] = {}
+        """Class -> (kind, the builtin class whose methods read it, or the slots of an object)."""
+
+    def kind(self, value: object) -> int:
+        return (self._classes.get(type(value)) or self._learn(type(value)))[0]
+
+    def _learn(self, cls: type) -> tuple[int, Any]:
+        base = next((each for each in cls.__mro__ if each in _KINDS), None)
+        is_record = "__dataclass_fields__" in vars(cls) or (base is tuple and hasattr(cls, "_fields"))
+        if issubclass(cls, enum.Enum):
+            known: tuple[int, Any] = PLAIN, enum.Enum
+        elif is_record or (base is None and (cls.__module__ in self._modules or cls.__name__ == "SimpleNamespace")):
+            members = (each for parent in cls.__mro__ for each in vars(parent).values())
+            known = OBJECT, [each for each in members if type(each) is MemberDescriptorType]
+        else:
+            known = (TOOL, None) if base is None else (_KINDS[base], base)
+        self._classes[cls] = known
+        return known
+
+    def contents(self, value: Any) -> Any:
+        """A shallow copy: a list of a sequence, else a dict. A set's members are the keys."""
+        kind, base = self._classes.get(type(value)) or self._learn(type(value))
+        if kind == SEQUENCE:
+            return list(base.__iter__(value))
+        if kind == MAPPING:
+            return dict(dict.items(value)) if type(value) is not dict else value.copy()
+        if kind == SET:
+            return dict.fromkeys(base.__iter__(value))
+        if issubclass(type(value), tuple):
+            return dict(zip(type(value)._fields, tuple.__iter__(value), strict=False))
+        try:
+            attributes = object.__getattribute__(value, "__dict__").copy()
+        except AttributeError:
+            attributes = {}
+        for slot in base:
+            try:
+                if not slot.__name__.startswith("__"):
+                    attributes[slot.__name__] = slot.__get__(value)
+            except AttributeError:
+                continue
+        return attributes
+
+    def text(self, value: Any, room: int = 200) -> str:
+        """`value` as Python would write it, in about `room` characters. Of a long list the end is shown."""
+        kind, base = self._classes.get(type(value)) or self._learn(type(value))
+        if kind == PLAIN:
+            return _scalar(value, base)
+        name = type(value).__name__
+        if kind == TOOL:
+            return f"<{name}>"
+        if room < 12:
+            return f"{name}(…)" if kind == OBJECT else "…"
+        if kind == OBJECT:
+            data = [item for item in self.contents(value).items() if self.kind(item[1]) != TOOL]
+            parts = (f"{key}={self.text(each, room // 2)}" for key, each in data)
+            return f"{name}({', '.join(_within(parts, len(data), room))})"
+        count = base.__len__(value)
+        if kind == MAPPING:
+            parts = (f"{self.text(key, room // 2)}: {self.text(each, room // 2)}" for key, each in dict.items(value))
+            return f"{{{', '.join(_within(parts, count, room))}}}"
+        if kind == SET:
+            members = sorted(self.text(each, room // 2) for each in islice(base.__iter__(value), 100))
+            return f"{{{', '.join(_within(members, count, room))}}}" if count else "set()"
+        if base is tuple:
+            parts = (self.text(each, room // 2) for each in tuple.__iter__(value))
+            return f"({', '.join(_within(parts, count, room))})"
+        parts = (self.text(each, room // 2) for each in base.__reversed__(value))
+        return f"[{', '.join(reversed(_within(parts, count, room)))}]"
+
+
+_KINDS: dict[type, int] = {
+    **dict.fromkeys(_SCALARS, PLAIN),
+    **dict.fromkeys((list, tuple, deque), SEQUENCE),
+    **dict.fromkeys((set, frozenset), SET),
+    dict: MAPPING,
+}
+
+
+def _within(parts: Iterable[str], count: int, room: int) -> list[str]:
+    """The first of `count` parts, as many as fit, and how many more there are."""
+    shown = []
+    for part in islice(parts, _MOST_ITEMS):
+        shown.append(part)
+        room -= len(part) + 2
+        if room < 0:
+            break
+    return shown if len(shown) == count else [*shown, f"… {count - len(shown)} more"]
+
+
+def _scalar(value: Any, base: Any) -> str:
+    if base is enum.Enum:
+        return str(value._name_)
+    if base is float:
+        return float.__repr__(float.__round__(value, 6))
+    if base is int and int.bit_length(value) > 256:
+        return f"<a number of {int.bit_length(value)} bits>"
+    if base in (bytes, bytearray) and base.__len__(value) > 16:
+        return f"<{base.__len__(value)} bytes>"
+    if base is str and str.__len__(value) > _LONGEST_STRING:
+        return repr(f"{str.__getitem__(value, slice(40))}…{str.__getitem__(value, slice(-16, None))}")
+    return str(base.__repr__(value))
