@@ -248,6 +248,16 @@ class Coordinator(EventLoop):
             self._disturbed.setdefault(name, {})[kind] = item
         self.clock.at(self.clock.now, self.clock.deliver, node, item)
 
+    def skip_to_timer(self, name: str) -> bool:
+        """As the fault "hurry", up to the host's next timer, and without an event. Returns whether it has a timer."""
+        node = self._nodes[name]
+        if node.wake is None:
+            return False
+        ns = max(node.wake - self.clock.now, 1)
+        node.ahead_ns += ns
+        self.clock.at(self.clock.now, self.clock.deliver, node, frames.Disturb("hurry", ns))
+        return True
+
     def shutdown(self, name: str) -> Shutdown:
         """Cuts host `name` off, detaches its disk and calls its program's `kill`. It runs on for `SHUTDOWN_NS`."""
         self._check_usable()
@@ -428,7 +438,7 @@ class Coordinator(EventLoop):
         fate = self.send(node.name, effect.target, len(effect.payload))
         rpc.link_number = fate.number
         if fate.reason:
-            self._drop(rpc, message, fate.reason)
+            self.drop(rpc, message, fate.reason)
         rpc.copies = len(fate.delays)
         for delay in fate.delays:
             self.clock.at(self.clock.now + delay, self._arrive, rpc)
@@ -444,7 +454,7 @@ class Coordinator(EventLoop):
             node.answering[delivery] = rpc
             self.clock.deliver(node, frames.Request(delivery, rpc.method, rpc.payload))
         elif not rpc.copies and not rpc.arrived:  # a request is lost when its last copy is lost
-            self._drop(rpc, rpc.message, "server is down" if is_open else "cut while in flight")
+            self.drop(rpc, rpc.message, "server is down" if is_open else "cut while in flight")
 
     def _on_answer(self, node: Node[Any], effect: frames.Answer) -> None:
         rpc = node.answering.pop(effect.call, None)
@@ -464,15 +474,15 @@ class Coordinator(EventLoop):
         )
         fate = self.send(node.name, source, len(effect.payload), is_reply=True)
         if fate.reason:
-            self._drop(rpc, message, fate.reason)
+            self.drop(rpc, message, fate.reason)
         for delay in fate.delays:
             self.clock.at(self.clock.now + delay, self._reply_arrives, rpc, node, message, effect.payload)
 
     def _reply_arrives(self, rpc: Rpc, node: Node[Any], message: int, payload: bytes) -> None:
         if not node.alive or node.detached:
-            self._drop(rpc, message, "its server is gone")
+            self.drop(rpc, message, "its server is gone")
         elif not self.network.is_open(node.name, rpc.source.name):
-            self._drop(rpc, message, "cut while in flight")
+            self.drop(rpc, message, "cut while in flight")
         elif not rpc.source.alive or rpc.source.detached:
             self.journal.append(Dropped(self.clock.now, message, "its caller is gone"))
         elif rpc.done:
@@ -481,7 +491,12 @@ class Coordinator(EventLoop):
             self.journal.append(Delivered(self.clock.now, message))
             self._finish(rpc, frames.Reply(rpc.call, payload))
 
-    def _drop(self, rpc: Rpc, message: int, reason: str) -> None:
+    def message_of(self, action: Callable[..., None], args: tuple[Any, ...]) -> int:
+        """The number of the message that arrives by this event of the clock; 0: none. `args[0]` is its `Rpc`."""
+        return int(args[0].message if action == self._arrive else args[2] if action == self._reply_arrives else 0)
+
+    def drop(self, rpc: Rpc, message: int, reason: str) -> None:
+        """Loses `message`, which is `rpc` or its reply."""
         self.journal.append(Dropped(self.clock.now, message, reason))
         self._lose(rpc, closed=reason != "lost")
 

@@ -50,6 +50,7 @@ class EventLoop:
         self._limit_ns = limit_ns
         self._tasks: dict[HarnessTask, None] = {}
         """Spawned tasks that have not ended."""
+        self._stopped: set[HarnessTask] = set()
         self._closed = False
         self._failure: BaseException | None = None
         self._main = HarnessTask()
@@ -71,6 +72,22 @@ class EventLoop:
         task, wait = self._begin_wait()
         self.clock.at(self.clock.now + ns, self._resume, task, wait)
         self._wait()
+        self._stay_if_stopped(task)
+
+    def admit(self, guest: greenlet) -> None:
+        """Makes a task of `guest`, a greenlet that waits for the test's. It runs when the test first waits."""
+        task = HarnessTask()
+        task.greenlet = guest
+        self.clock.at(self.clock.now, self._resume, task, 0)
+
+    def stop_other_tasks(self) -> None:
+        """All tasks but the running one do nothing more, except that a call to a host still returns to its task."""
+        self._stopped.update({self._main, *self._tasks} - {self._task})
+
+    def _stay_if_stopped(self, task: HarnessTask) -> None:
+        if task in self._stopped:
+            task.waiting += 1
+            self._wait()
 
     def spawn(self, function: Callable[[], Any]) -> HarnessTask:
         """Runs `function` as a harness task of its own, from now on. What it raises fails the test."""
@@ -93,10 +110,12 @@ class EventLoop:
             me, _ = self._begin_wait()
             task.joiners.append(me)
             self._wait()
+            self._stay_if_stopped(me)
         return task.value
 
     def _run_task(self, task: HarnessTask, function: Callable[[], Any]) -> None:
         try:
+            self._stay_if_stopped(task)
             task.value = function()
         except GreenletExit:
             return
@@ -112,6 +131,7 @@ class EventLoop:
     def _begin_wait(self) -> tuple[HarnessTask, int]:
         self._check_usable()
         task = self._task
+        self._stay_if_stopped(task)
         task.waiting += 1
         return task, task.waiting
 
@@ -207,6 +227,7 @@ class EventLoop:
     def _end_tasks(self) -> None:
         """Ends the clock's greenlet and all tasks."""
         if self._hub:
+            self._hub.parent = getcurrent()  # the test's greenlet may still wait, if a guest closes the run
             self._hub.throw(GreenletExit)
         for task in self._tasks:
             if task.greenlet:

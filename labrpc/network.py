@@ -261,6 +261,10 @@ class Network:
         self._group = assigned
         self._changed("partition", sides)
 
+    def side_of(self, host: int | str) -> int:
+        """The number of the group of the partition that `host` is in; 0 if it is in none."""
+        return self._group.get(self.name_of(host), 0)
+
     def heal(self) -> None:
         """Ends all partitions, cuts and disconnections. Deleted servers stay deleted."""
         self._isolated.clear()

@@ -48,8 +48,8 @@ class VirtualClock:
         self.now = 0
         self.events = 0
         self.stall = self.lost = Stall(0, 0)
-        self._queue: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
-        """(due, sequence, action, args) of each event to come."""
+        self.queue: list[tuple[int, int, Callable[..., None], tuple[Any, ...]]] = []
+        """(due, sequence, action, args) of each event to come, as a heap."""
         self._sequence = 0
         self._due: list[Node[StepMachine]] = []
         """Hosts to step before the next event."""
@@ -62,10 +62,20 @@ class VirtualClock:
 
     def at(self, due: int, action: Callable[..., None], *args: Any) -> None:
         self._sequence = sequence = self._sequence + 1
-        heapq.heappush(self._queue, (due, sequence, action, args))
+        heapq.heappush(self.queue, (due, sequence, action, args))
+
+    def next_sequence(self) -> int:
+        """A number that no event has."""
+        self._sequence += 1
+        return self._sequence
+
+    def cancel(self, sequence: int) -> None:
+        """Takes the event with this number out of the queue, if it is there."""
+        self.queue[:] = (each for each in self.queue if each[1] != sequence)
+        heapq.heapify(self.queue)
 
     def run(self, limit_ns: int) -> NoReturn:
-        queue, due_nodes = self._queue, self._due
+        queue, due_nodes = self.queue, self._due
         pop = heapq.heappop
         # Hosts are stepped from here only, so their threads always start at the same depth of the stack.
         recursion_limit.allow(_LEVELS_TO_STEP)
@@ -103,7 +113,7 @@ class VirtualClock:
         node.wake = wake
         if wake is not None:
             self.at(max(wake, self.now), self._on_wake, node, wake)
-        queue, happen = self._queue, self.happen
+        queue, happen = self.queue, self.happen
         for effect in effects:
             if queue and queue[0][0] <= effect.at:
                 self.at(effect.at, happen, node, effect)
@@ -176,7 +186,7 @@ class VirtualClock:
         return next((report.detail for report in reports), "")
 
     def close(self) -> list[str]:
-        self._queue.clear()
+        self.queue.clear()
         self.machines.close()
         interpreter_state.leave()
         return []

@@ -1,0 +1,75 @@
+"""The messages in flight in a run on the virtual clock, for deciding their fates by hand."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from labrpc.coordinator import Coordinator
+from labrpc.run_state import Rpc
+from labrpc.virtual.clock import VirtualClock
+
+__all__ = ["Flight", "InFlight"]
+
+
+class Flight(NamedTuple):
+    """One copy of message number `message`, which is `rpc` or its reply. `action(*args)` makes it arrive."""
+
+    message: int
+    sequence: int
+    rpc: Rpc
+    action: Callable[..., None]
+    args: tuple[Any, ...]
+
+    @property
+    def is_reply(self) -> bool:
+        return self.message != self.rpc.message
+
+    @property
+    def ends(self) -> tuple[str, str]:
+        """(source, target)"""
+        caller, callee = self.rpc.source.name, self.rpc.target
+        return (callee, caller) if self.is_reply else (caller, callee)
+
+
+class InFlight:
+    """Takes messages out of the clock's queue, and puts them back. A closed link still loses what is delivered."""
+
+    def __init__(self, coordinator: Coordinator) -> None:
+        assert isinstance(coordinator.clock, VirtualClock)
+        self._coordinator, self._clock = coordinator, coordinator.clock
+        self.held: list[Flight] = []
+
+    def all(self) -> list[Flight]:
+        """Those that are held, too; the oldest message first."""
+        flights = [*self.held]
+        for _, sequence, action, args in self._clock.queue:
+            if message := self._coordinator.message_of(action, args):
+                flights.append(Flight(message, sequence, args[0], action, args))
+        return sorted(flights, key=lambda each: each[:2])
+
+    def hold(self, flight: Flight) -> None:
+        """It does not arrive until it is delivered."""
+        self._take(flight)
+        self.held.append(flight)
+
+    def deliver(self, flight: Flight) -> None:
+        """It arrives now."""
+        self._take(flight)
+        self._clock.at(self._clock.now, flight.action, *flight.args)
+
+    def drop(self, flight: Flight) -> None:
+        """It is lost."""
+        self._take(flight)
+        flight.rpc.copies -= not flight.is_reply
+        if all(each.message != flight.message for each in self.all()) and (flight.is_reply or not flight.rpc.arrived):
+            self._coordinator.drop(flight.rpc, flight.message, "lost")
+
+    def double(self, flight: Flight) -> None:
+        """Makes a copy, which is held."""
+        flight.rpc.copies += not flight.is_reply
+        self.held.append(flight._replace(sequence=self._clock.next_sequence()))
+
+    def _take(self, flight: Flight) -> None:
+        self.held = [each for each in self.held if each.sequence != flight.sequence]
+        self._clock.cancel(flight.sequence)

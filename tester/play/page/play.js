@@ -1,0 +1,184 @@
+// Sends the reader's steps to the server, and shows each answer with the timeline's `showRun`.
+
+const SIDES = ["A", "B", "C"];
+const PLACES_IN_VIEW = 50;
+
+let now = null; // the latest view
+let isRunning = false;
+let turn = Promise.resolve(); // requests are sent one after the other
+let waiting = 0;
+
+function ask(order) {
+  document.body.setAttribute("aria-busy", String(++waiting > 0));
+  turn = turn.then(() => send(order)).finally(() => document.body.setAttribute("aria-busy", String(--waiting > 0)));
+  return turn;
+}
+
+async function send(order) {
+  let answer;
+  try {
+    const response = await fetch(location.pathname, { method: "POST", body: JSON.stringify(order) });
+    answer = await response.json();
+  } catch {
+    answer = { error: "tester play does not answer; start it again, and open the address that it prints" };
+  }
+  element("said").textContent = answer.error ?? answer.said ?? "";
+  element("said").className = answer.error ? "bad" : "";
+  if (answer.view) showView(answer.view, order.do);
+  return answer;
+}
+
+const act = (name, args = [], options = {}) => ask({ do: "act", step: { name, args, options } });
+
+// -------------------------------------------------------------- showing
+
+function showView(next, done) {
+  const [from, to] = placesInView();
+  const isNew = !now || done === "scene";
+  const isAll = view.from <= view.span[0] + 1 && view.to >= view.span[1] - 1;
+  now = next;
+  Object.assign(state, { cursor: next.now, event: -1, kept: null, hovered: null, byEvents: state.byEvents ?? true });
+  hideTip();
+  showRun(next.run);
+  const end = placeOfTime(view.span[1]);
+  showPlaces(end - (view.knots && (isNew || isAll) ? Math.max(PLACES_IN_VIEW, isNew ? 0 : to - from) : to - from), end);
+  document.querySelector("h1").textContent = document.title = next.title;
+  element("verdict").textContent = next.verdict;
+  element("clues").replaceChildren(...next.clues.map((clue) => node("p", clue)));
+  element("caption").textContent = next.caption;
+  element("narration").hidden = !next.caption;
+  element("next").hidden = !next.ahead || Boolean(next.verdict);
+  element("instant").value = seconds(next.now, 1e5);
+  element("steps").textContent = next.steps.join("\n");
+  element("slow").setAttribute("aria-pressed", String(next.has_slow_timers));
+  for (const id of ["key", "put", "get"]) element(id).hidden = next.work !== "store";
+  element("command").hidden = !next.work;
+  for (const id of ["run", "step", "leap"]) element(id).disabled = Boolean(next.verdict);
+  if (isNew && next.caption) setLarge(true);
+  refill(element("servers"), next.servers, serverRow);
+  refill(element("flights"), next.flights, flightItem);
+}
+
+/** Gives `parent` a child for each row. Unchanged children stay, so that a click on one is not lost. */
+function refill(parent, rows, make) {
+  const keys = rows.map((row) => JSON.stringify([row, now.work]));
+  const stays = new Map([...parent.children].map((child) => [child.dataset.key, child]));
+  const children = rows.map((row, nth) => stays.get(keys[nth]) ?? make(row));
+  children.forEach((child, nth) => { child.dataset.key = keys[nth]; });
+  for (const child of [...parent.children]) if (!children.includes(child)) child.remove();
+  children.forEach((child, nth) => parent.children[nth] === child || parent.insertBefore(child, parent.children[nth]));
+}
+
+const button = (text, onclick, more = {}) => Object.assign(node("button", text), { type: "button", onclick, ...more });
+
+function serverRow({ name, title, role, term, is_up: isUp, is_paused: isPaused, side }) {
+  const idle = { disabled: !isUp || isPaused };
+  const sides = around("select", ...SIDES.map((letter, number) => new Option(letter, number, false, number === side)));
+  Object.assign(sides, { title: "its side of a partition", onchange: partition });
+  const buttons = [
+    button("timer", () => act("fire_timer", [name]), { ...idle, title: "its next timer fires now" }),
+    ...(now.work === "raft" ? [button("submit", () => act("submit", [name, nextCommand()]), idle)] : []),
+    button(isUp ? "crash" : "restart", () => act(isUp ? "crash" : "restart", [name])),
+    button(isPaused ? "resume" : "pause", () => act(isPaused ? "resume" : "pause", [name]), { disabled: !isUp }),
+  ];
+  const chip = node("span", isUp ? (role ? `${role}${term}` : "up") : "-", `chip chip-${isUp ? role : "down"}`);
+  const row = around("tr", node("td", title), around("td", chip), around("td", ...buttons, sides));
+  row.dataset.server = name;
+  return row;
+}
+
+function partition() {
+  const chosen = [...document.querySelectorAll("#servers select")].map((select) => Number(select.value));
+  const sides = SIDES.map((_, side) => now.servers.filter((_, nth) => chosen[nth] === side).map(({ name }) => name));
+  element("servers").replaceChildren();
+  const taken = sides.filter((side) => side.length);
+  return taken.length > 1 ? act("partition", taken) : act("heal");
+}
+
+/** The command in its field, which then counts on: a, b, c, … */
+function nextCommand() {
+  const { value } = element("command");
+  if (/^[a-y]$/.test(value)) element("command").value = String.fromCharCode(value.charCodeAt(0) + 1);
+  return value;
+}
+
+function flightItem({ kind, source, to, nth, label, is_held: isHeld, may_double: mayDouble }) {
+  const does = (name, disabled = false) =>
+    button(name, () => act(name, [kind, source], nth ? { to, nth } : { to }), { disabled });
+  const text = Object.assign(node("span", `${source} → ${to}  ${label}`), { title: `${kind}: ${label}` });
+  const item = around("li", text, does("hold", isHeld), does("deliver"), does("drop"), does("double", !mayDouble));
+  item.classList.toggle("held", isHeld);
+  return item;
+}
+
+function setLarge(isLarge) {
+  document.body.classList.toggle("large", isLarge);
+  element("large").setAttribute("aria-pressed", String(isLarge));
+}
+
+// -------------------------------------------------------------- time
+
+function setRunning(goes) {
+  isRunning = goes;
+  element("run").textContent = goes ? "Pause" : "▶ Run";
+}
+
+async function run() {
+  setRunning(!isRunning);
+  const FRAME = 80; // ms
+  while (isRunning && !run.isBusy) {
+    run.isBusy = true;
+    const frame = new Promise((resolve) => setTimeout(resolve, FRAME));
+    if (!(await ask({ do: "advance", seconds: (FRAME / 1000) * element("speed").value })).goes_on) setRunning(false);
+    await frame;
+    run.isBusy = false;
+  }
+}
+
+const paused = (order) => () => {
+  setRunning(false);
+  ask(typeof order === "function" ? order() : order);
+};
+
+const CLICKS = {
+  run,
+  step: paused({ do: "event" }),
+  leap: paused({ do: "advance", seconds: 0.05 }),
+  next: paused({ do: "caption" }),
+  reload: paused({ do: "reload" }),
+  large: () => setLarge(!document.body.classList.contains("large")) || ask({ do: "look" }),
+  put: () => act("put", [element("key").value, nextCommand()]),
+  get: () => act("get", [element("key").value]),
+  heal: () => act("heal"),
+  slow: () => act("slow_timers", now.has_slow_timers ? [false] : []),
+};
+for (const [id, action] of Object.entries(CLICKS)) element(id).addEventListener("click", action);
+
+const FORMS = {
+  past: paused(() => ({ do: "back", seconds: Number(element("instant").value) })),
+  saving: paused(() => ({ do: "save", name: element("test-name").value })),
+  work: () => {},
+};
+for (const [id, action] of Object.entries(FORMS)) {
+  element(id).addEventListener("submit", (event) => {
+    event.preventDefault();
+    action();
+  });
+}
+
+element("scene").addEventListener("change", ({ target }) => {
+  paused({ do: "scene", name: target.value })();
+  target.value = "?";
+  target.blur();
+});
+element("chart").addEventListener("click", () => { element("instant").value = seconds(state.cursor, 1e5); });
+document.addEventListener("keydown", (event) => {
+  const id = { " ": "run", ".": "step", ",": "leap", Enter: "next" }[event.key];
+  if (!id || event.target.matches("input, select, summary") || document.querySelector("dialog[open]")) return;
+  if (event.target.matches("button") && (id === "run" || id === "next")) return;
+  event.preventDefault();
+  element(id).click();
+});
+
+element("panel").prepend(element("hands"));
+await ask({ do: "look" });

@@ -1,0 +1,75 @@
+"""A story's steps as values, and as the text of a pytest test."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from msgspec import Struct
+
+from labrpc.errors import UsageError
+
+__all__ = ["Step", "save_test", "step", "text_of_test"]
+
+
+class Step(Struct, frozen=True):
+    """A call of the method `name` of a story."""
+
+    name: str
+    args: tuple[Any, ...] = ()
+    options: dict[str, Any] = {}
+
+    def __str__(self) -> str:
+        return _call(self.name, self.args, self.options)
+
+
+def step(name: str, *args: Any, **options: Any) -> Step:
+    """The step `story.name(*args, **options)`."""
+    return Step(name, args, options)
+
+
+def text_of_test(name: str, opening: Mapping[str, Any], steps: Sequence[Step], verdict: str) -> str:
+    """A module with the test `name`. `opening` has the arguments of `saved_story`; `verdict` is "" if there is none."""
+    about = "When it was saved, " + (f"it failed: {verdict}" if verdict else "it passed.")
+    lines = [
+        '"""A story that was played by hand, with `tester play`. The judge checks every step."""',
+        "\n",
+        f"def {name}(play_cluster):",
+        f"    # {' '.join(about.split())}",
+        f"    story = {_call('play_cluster', (), opening)}",
+        *(f"    story.{each}" for each in (*steps, *[step("wait", 0.5)] * bool(verdict))),
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def save_test(folder: Path, title: str, opening: Mapping[str, Any], steps: Sequence[Step], verdict: str) -> Path:
+    """Writes a test into a new file in `folder`, both named after `title`. Returns the file.
+
+    Raises:
+        UsageError: the title has no letter or digit, the file exists, or it cannot be written.
+    """
+    words = "_".join(re.findall(r"[a-z0-9]+", title.lower().removeprefix("test_").removesuffix(".py")))[:60]
+    if not words:
+        raise UsageError("the test needs a name with letters or digits, such as figure 8")
+    path = folder / f"test_{words}.py"
+    try:
+        with path.open("x", encoding="utf-8", errors="backslashreplace", newline="\n") as file:
+            file.write(text_of_test(path.stem, opening, steps, verdict))
+    except FileExistsError:
+        raise UsageError(f"{path.name} exists; choose another name, or delete that file") from None
+    except OSError as error:
+        raise UsageError(f"cannot write {path}: {error.strerror or error}") from None
+    return path
+
+
+def _call(name: str, args: Sequence[Any], options: Mapping[str, Any]) -> str:
+    return f"{name}({', '.join([*map(_literal, args), *(f'{key}={_literal(each)}' for key, each in options.items())])})"
+
+
+def _literal(value: Any) -> str:
+    if isinstance(value, list | tuple):
+        return f"[{', '.join(map(_literal, value))}]"
+    return json.dumps(value, ensure_ascii=False) if isinstance(value, str) and value.isprintable() else repr(value)
