@@ -244,7 +244,7 @@ class HostBase:
         if not item.overdue:
             text = "\n".join(each.name for each in threads if not each.name.startswith("lab "))
         elif called is not None:
-            text = f"{called.name} {called.state}"
+            text = f"its thread {called.state}"
             if called.stack:
                 text, site = f"{text} at {called.stack[-1]}", called.stack[-1].site
         elif main is not None:

@@ -29,8 +29,8 @@ __all__ = ["OPTIONS", "PART", "pytest_load_initial_conftests"]
 
 OPTIONS = frozenset(
     {
-        "--check-determinism", "--clock", "--gil-switch-interval", "--journal", "--keep-no-failures", "--runs",
-        "--schedule", "--seed", "--servers", "--shrink", "--shrink-budget", "--shrunk", "--solution",
+        "--check-determinism", "--clock", "--gil-switch-interval", "--journal", "--keep-no-failures", "--no-recording",
+        "--runs", "--schedule", "--seed", "--servers", "--shrink", "--shrink-budget", "--shrunk", "--solution",
     }
 )  # fmt: skip
 """The lab's options."""

@@ -26,6 +26,7 @@ FIXTURES = frozenset(
         "lab_run",
         "mapreduce_cluster",
         "own_cluster",
+        "play_cluster",
         "raft_cluster",
         "replicated_kv_cluster",
         "rsm_cluster",

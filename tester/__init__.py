@@ -1,6 +1,6 @@
 """The tester: clusters to test on, the judge, timelines, and the pytest plugin that ties them to a seed.
 
-    plugin/, grade/, replay/, shrink/      pytest and the commands
+    plugin/, grade/, play/, replay/, …     pytest and the commands
     failures/, clues/, timeline/           what reports a run
     attempts/                              one test, one seed, one result
     cluster.py, *_cluster.py, run.py       what a test controls; the code under test runs on labrpc's hosts

@@ -281,10 +281,21 @@ class Clerks:
         if found is not None:
             story = self.story()
             more, servers, index = self._accounts(found.named, story)
+            more += self._refused_writer(found.culprit)
             is_refused = any(_ended_in(each, "VERSION") for each in found.named)
             call = None if found.culprit is None else found.culprit.input.op
             verdict = found.verdict(story.reading, more, *servers, index=index, call=call, is_refused=is_refused)
             raise verdict.error(NotLinearizable)
+
+    def _refused_writer(self, get: Operation | None) -> str:
+        """For a verdict: the put whose value `get` has read, if every put of that value was said to be refused."""
+        if get is None or get.input.op != "get" or not _ended_in(get, "OK"):
+            return ""
+        value = get.input.key, get.output.value
+        puts = [it for it in self.history if it.input.op == "put" and (it.input.key, it.input.value) == value]
+        if not puts or not all(_ended_in(each, "VERSION") or _ended_in(each, "NO_KEY") for each in puts):
+            return ""
+        return f"; {host_title(host_of(puts[0]))}'s {_ending(puts[0])}, though it has written that value"
 
     def _accounts(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
         """Where in the log each operation took effect, and who answered it: words, servers, the first index."""

@@ -23,6 +23,7 @@ from tester.failures import commands as failures_commands
 from tester.grade import check_command
 from tester.histories import check_history_command
 from tester.hunt import command as hunt_command
+from tester.play import command as play_command
 from tester.replay import command as replay_command
 from tester.shrink import command as shrink_command
 from tester.terminal_encoding import replace_what_cannot_be_shown
@@ -65,6 +66,7 @@ _IN_ORDER = (
     hunt_command,
     shrink_command,
     replay_command,
+    play_command,
     failures_commands,
     check_command,
     update_command,

@@ -9,7 +9,7 @@ from importlib.machinery import ModuleSpec
 __all__ = ["MOVED", "install"]
 
 MOVED = {
-    "tester.attempts.code_under_test": "tester.plugin.code_under_test",
+    "tester.attempts.code_under_test": "tester.attempts.nearest_code",
     "tester.attempts.determinism": "tester.plugin.determinism",
     "tester.attempts.path_options": "tester.plugin.path_options",
     "tester.attempts.points": "tester.plugin.points",
@@ -22,6 +22,7 @@ MOVED = {
     "tester.clues.operation_story": "tester.judge.operation_story",
     "tester.clues.raft_run": "tester.trace.raft_run",
     "tester.export_jsonl": "tester.failures.export_jsonl",
+    "tester.failures.later_symptoms": "tester.failures.second_run",
     "tester.failures.pytest_report": "tester.plugin.report",
     "tester.grade.text_files": "tester.stored_files",
     "tester.judge.payload_decoding": "tester.trace.payload_decoding",

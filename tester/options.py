@@ -23,7 +23,16 @@ from labrpc.systems import CAN_FORK, demand_fork
 from labrpc.virtual.untrusted_child import Bounds
 from tester.parts import PACKAGES, course_folder
 
-__all__ = ["CLOCKS", "PROGRAMS", "SERVERS", "Options", "parse_seed", "protections", "reference_root"]
+__all__ = [
+    "CLOCKS",
+    "PROGRAMS",
+    "SERVERS",
+    "Options",
+    "forget_compiled_code",
+    "parse_seed",
+    "protections",
+    "reference_root",
+]
 
 CLOCKS = ("virtual", "real")
 SERVERS = ("threads", "processes")
@@ -180,6 +189,11 @@ def _bundle(
     return CodeBundle.build(
         code.root, programs, packages=packages, instrumented=instrumented, covers=covers, left_out=left_out
     )
+
+
+def forget_compiled_code() -> None:
+    """Has later runs read the code under test from its files again."""
+    _bundle.cache_clear()
 
 
 def protections() -> dict[str, str]:

@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Iterable
 from pathlib import Path
 
-__all__ = ["command_line", "quoted", "relative"]
+__all__ = ["command_line", "folded", "quoted", "relative"]
 
 _PLAIN = re.compile(r"[\w/:=+][\w/:=+.-]*|\.[\w/.-]*|-[\w-]*(=[\w/:.-]+)?", re.ASCII)
 """Words that neither cmd nor PowerShell reads in a way of its own."""
@@ -25,6 +25,24 @@ def quoted(word: str | Path, *, is_windows: bool = os.name == "nt") -> str:
 def command_line(words: Iterable[str]) -> str:
     """The command that consists of `words`."""
     return " ".join(map(quoted, words))
+
+
+def folded(command: str, width: int, *, indent: int, is_windows: bool = os.name == "nt") -> str:
+    """`command`, which begins in column `indent`, in lines of at most `width` that the shell reads as one.
+
+    cmd and PowerShell continue a line in different ways. So there a long command only gets a line of its own.
+    """
+    if indent + len(command) <= width:
+        return command
+    if is_windows:
+        return f"\n{command}"
+    lines: list[str] = []
+    for word in map(shlex.quote, shlex.split(command)):
+        if lines and indent + len(lines[-1]) + len(word) + 3 <= width:
+            lines[-1] += f" {word}"
+        else:
+            lines.append(word)
+    return f" \\\n{' ' * indent}".join(lines)
 
 
 def relative(path: Path, start: Path | None = None) -> str:

@@ -14,6 +14,7 @@ from playwright.sync_api import sync_playwright
 from tester.attempts.attempt import attempt
 from tester.attempts.graded import graded_test
 from tester.failures.evidence import Evidence
+from tester.failures.second_run import second_run
 from tester.instructor import mutants
 from tester.run import Options, Run
 
@@ -22,7 +23,7 @@ __all__ = ["photograph", "write_page"]
 FOLDER = Path(__file__).parent
 ROOT = FOLDER.parents[1]
 TEST, SEED, MISTAKE = "test_many_elections", 2, "double-vote"
-SIZE = {"width": 1180, "height": 690}
+SIZE = {"width": 1180, "height": 960}
 
 
 def write_page(folder: Path) -> Path:
@@ -33,7 +34,7 @@ def write_page(folder: Path) -> Path:
         if not isinstance(made.error, AssertionError):
             raise SystemExit(f"{TEST} under seed {SEED} does not fail as README tells: {made.error!r}")
         title, facts = f"{MISTAKE}: {TEST}, seed {SEED}", {"test": TEST, "seed": str(SEED)}
-        Evidence(run, made.error, TEST).keep(folder, title=title, facts=facts)
+        Evidence(run, made.error, TEST, recorder=second_run(made).recorder).keep(folder, title=title, facts=facts)
     return folder / "timeline.html"
 
 

@@ -124,6 +124,14 @@ def timeline_command(
         Path | None,
         typer.Option(help="Write the whole run as an HTML page into this file instead.", show_default=False),
     ] = None,
+    watch: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NAME",
+            help="List the changes of this field of your code instead, with their lines. May be repeated.",
+            show_default=False,
+        ),
+    ] = None,
     root: Root = Path(),
 ) -> None:
     """Show what happened in a run: a column for each server, with its role and term.
@@ -136,7 +144,8 @@ def timeline_command(
     """
     from tester.failures.timeline_command import show_timeline
 
-    show_timeline(*_opened(run, seed, root), full=full, start=start, end=end, servers=server or (), html=html)
+    opened = _opened(run, seed, root)
+    show_timeline(*opened, full=full, start=start, end=end, servers=server or (), html=html, watched=watch or ())
 
 
 def export_command(

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+import msgspec
 from msgspec.structs import replace
 from rich.console import Console
 from rich.markup import escape
@@ -27,28 +28,34 @@ from labrpc.decision_ledger import Decision
 from labrpc.errors import CodeFault
 from labrpc.host_names import host_title
 from labrpc.journal import Journal
+from labrpc.recording.host import Recorder
+from labrpc.recording.recording import Recording
 from labrpc.verdict import Verdict
 from tester.attempts.interrupts import TookTooLong
 from tester.clues.clue import Clue
+from tester.clues.code_behind import Deed, code_behind
 from tester.clues.find_clues import find_clues
+from tester.clues.leading_events import leading_events
 from tester.cluster import Cluster
+from tester.failures.code_section import code_lines
 from tester.failures.last_moments import last_moments
 from tester.failures.shortened_journal import shortened
 from tester.histories.history_file import save_history
 from tester.porcupine import LinearizationInfo, Model, check_operations_verbose, visualize
 from tester.run import Run
 from tester.service_cluster import WithClerks
+from tester.shell_words import folded
 from tester.terminal_excerpt import clipped
-from tester.timeline import terminal
+from tester.timeline import terminal, terminal_logs
 from tester.timeline.decisions_in_words import tell, tell_how_many
 from tester.timeline.html_page import page_html
 from tester.trace.journal_reader import read
 from tester.trace.run_elements import Reading
 
-__all__ = ["JOURNAL", "Evidence", "section"]
+__all__ = ["JOURNAL", "RECORDING", "Evidence", "section"]
 
 _MOST_FILES = 1000
-JOURNAL = "run.journal"
+JOURNAL, RECORDING = "run.journal", "run.recording"
 """In the folder of a run that is kept."""
 
 MOST_EVENTS = 250_000
@@ -62,6 +69,7 @@ _OUTPUT_LINES = 20
 _MOST_OUTPUT = 300
 """Characters of a printed line."""
 _MOST_DECISIONS = 40
+_MOST_NAMED = 12
 
 
 @dataclass(frozen=True)
@@ -74,6 +82,7 @@ class Evidence:
         replay: the command that runs it again.
         most_events: how many events at the end of a long run are read; up to twice as many may be.
         unnamed: a path that verdicts leave out: that of a folder which its reader does not have.
+        recorder: what a second run has recorded of the code under test.
     """
 
     run: Run
@@ -82,6 +91,7 @@ class Evidence:
     replay: str = ""
     most_events: int = MOST_EVENTS
     unnamed: str = ""
+    recorder: Recorder | None = None
 
     @cached_property
     def verdict(self) -> Verdict | None:
@@ -122,9 +132,7 @@ class Evidence:
     def reading(self) -> Reading:
         """What the journal says. It ends when the test did, which may have slept after the last event."""
         cluster = self.run.clusters[-1]
-        reading = read(self.journal, last=self.most_events)
-        reading.end = max(reading.end, cluster.coordinator.now)
-        return reading
+        return read(self.journal, last=self.most_events, end=cluster.coordinator.now)
 
     @cached_property
     def clues(self) -> list[Clue]:
@@ -136,6 +144,22 @@ class Evidence:
         if type(cluster).clues is not Cluster.clues:
             return [*breach, *cluster.clues(self.reading, self.verdict.text)]
         return [*breach, *find_clues(self.reading, self.verdict, cluster.protocol)]
+
+    @cached_property
+    def recording(self) -> Recording | None:
+        """The recording, if its events have the same numbers in `journal`."""
+        if self.recorder is None or not self.run.clusters or self.journal is not self.run.clusters[-1].journal:
+            return None
+        return self.recorder.recording
+
+    @cached_property
+    def deeds(self) -> list[Deed]:
+        """The events behind the failure, with their lines of code."""
+        if self.recorder is None or self.recording is None or self.verdict is None:
+            return []
+        marked = [order for clue in self.clues for order in clue.orders]
+        marked += terminal.named_events(self.reading, self.verdict)[:_MOST_NAMED]
+        return code_behind(leading_events(self.reading, self.verdict, marked), self.recorder, self.verdict)
 
     @cached_property
     def history(self) -> tuple[Model, LinearizationInfo] | None:
@@ -155,6 +179,7 @@ class Evidence:
         place: str,
         title: str = "",
         colour: bool = False,
+        columns: int | None = None,
         notes: Sequence[tuple[str, str]] = (),
         symptoms: Sequence[str] = (),
         shrunk_from: Sequence[Decision] | None = None,
@@ -165,6 +190,8 @@ class Evidence:
             place: file:line of the test's statement that was running.
             title: what to call the test, if not by its name.
             colour: whether escape sequences for colour are wanted.
+            columns: the width of the terminal that shows it. Long lines then break between words. None: they stay
+                whole, for files and pipes.
             notes: more facts, each with its title.
             symptoms: verdicts on what follows.
             shrunk_from: the decisions of the run that this one, which is recorded, was shrunk from.
@@ -172,21 +199,18 @@ class Evidence:
         run, error, verdict = self.run, self.error, self.verdict
         assert error is not None
         assert verdict is not None
-        width = max(40, min(shutil.get_terminal_size((110, 40)).columns, 160))
+        width = max(40, min(columns or shutil.get_terminal_size((110, 40)).columns, 160))
         out = io.StringIO()
         console = Console(
             file=out, width=width, force_terminal=colour, no_color=not colour, highlight=False, legacy_windows=False
         )
-        console.print(Text(verdict.text, style="bold red"), soft_wrap=True)
-        for line in _more(error):
-            console.print(Text(line), soft_wrap=True)
-        for warning in run.warnings:
-            if all(warning != clue.text for clue in self.clues):
-                console.print(Text(f"warning: {warning}", style="yellow"), soft_wrap=True)
-        for clue in self.clues:
-            console.print(Text(f"clue: {clue.text}", style="bold"), soft_wrap=True)
-        for symptom in symptoms:
-            console.print(Text(f"later symptom: {symptom}", style="dim"), soft_wrap=True)
+        head = [Text(verdict.text, style="bold red"), *map(Text, _more(error))]
+        warnings = (each for each in run.warnings if all(each != clue.text for clue in self.clues))
+        head += (Text(f"warning: {warning}", style="yellow") for warning in warnings)
+        head += (Text(f"clue: {clue.text}", style="bold") for clue in self.clues)
+        head += (Text(f"later symptom: {symptom}", style="dim") for symptom in symptoms)
+        for line in head:
+            console.print(line, soft_wrap=columns is None)
         console.print()
         facts = [("test", f"{title or self.test} at {place}"), ("rule", Verdict.of(error).rule)]
         facts.append(("seed", _seed_text(run)))
@@ -195,7 +219,8 @@ class Evidence:
             facts.append(("journal", f"{len(run.clusters[-1].journal)} events, hash {run.journal_hash}"))
         for title, text in (*facts, *notes):
             console.print(f"[bold]{title:>12}[/]  {escape(text)}", soft_wrap=True)
-        console.print(f"[bold]{'replay':>12}[/]  ", Text(self.replay, style="bold"), sep="", soft_wrap=True)
+        replay = self.replay if columns is None else folded(self.replay, columns, indent=14)
+        console.print(f"[bold]{'replay':>12}[/]  ", Text(replay, style="bold"), sep="", soft_wrap=True)
         if isinstance(error, CodeFault) and error.detail:
             section(console, ": ".join(["where it happened", *map(host_title, verdict.hosts[:1])]))
             console.print(Text(error.detail), soft_wrap=True)
@@ -206,14 +231,12 @@ class Evidence:
             marked = [at for clue in self.clues for at in clue.orders]
             for row in terminal.lines(self.reading, width=width, verdict=verdict, marked=marked):
                 console.print(row, soft_wrap=True)
-            _print_output(console, self.reading)
+            _print_end(console, self.reading, verdict, self.deeds)
         return out.getvalue().rstrip() + "\n"
 
     def page(self, *, title: str | None = None, facts: Mapping[str, str] | None = None) -> str:
         """The timeline as an HTML page; `title` and `facts` replace those that say test, seed, time and replay."""
         facts = self.facts if facts is None else facts
-        clues = {f"clue {number}": clue.text for number, clue in enumerate(self.clues, 1)}
-        facts = {**clues, **facts}
         if not self.reading.is_whole:
             facts = {**facts, "note": self.reading.what_is_left_out}
         return page_html(
@@ -222,6 +245,10 @@ class Evidence:
             verdict=self.verdict,
             facts=facts,
             operations_verdict=self.history,
+            clues=[clue.text for clue in self.clues],
+            marked=[order for clue in self.clues for order in clue.orders],
+            recording=self.recording,
+            behind=[deed.happening.order for deed in self.deeds],
         )
 
     def keep(self, folder: Path, *, title: str | None = None, facts: Mapping[str, str] | None = None) -> None:
@@ -237,6 +264,8 @@ class Evidence:
             save_history(folder / "history.jsonl", "kv", cluster.clerks.history)
         if self.history is not None:
             visualize(*self.history, folder / "history.html", time_unit="ns")
+        if self.recording is not None:
+            (folder / RECORDING).write_bytes(msgspec.msgpack.encode(self.recording))
         _keep_files(folder / "files", cluster.coordinator.files)
         page = self.page(title=title, facts=facts)
         (folder / "timeline.html").write_text(page, encoding="utf-8", newline="\n")
@@ -284,6 +313,20 @@ def _print_story(console: Console, run: Run, before: Sequence[Decision]) -> None
         console.print(Text(f"{sentence.at / 1e9:9.4f} s  {sentence.text}"), soft_wrap=True)
     if len(sentences) > _MOST_DECISIONS:
         console.print(Text(f"             … and {len(sentences) - _MOST_DECISIONS} more"), soft_wrap=True)
+
+
+def _print_end(console: Console, reading: Reading, verdict: Verdict, deeds: Sequence[Deed]) -> None:
+    """What follows the timeline: logs, output and code."""
+    logs = [*terminal_logs.log_lines(reading, verdict, width=console.width)]
+    if logs and terminal_logs.is_about_logs(verdict):
+        section(console, "the logs")
+        for line in (*logs, Text(terminal_logs.LEGEND, style="dim")):
+            console.print(line)
+    _print_output(console, reading)
+    if deeds:
+        section(console, "the code behind it")
+        for line in code_lines(deeds, console.width):
+            console.print(line)
 
 
 def _print_output(console: Console, reading: Reading) -> None:

@@ -18,6 +18,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import BinaryIO
 
+import msgspec
 from rich.console import Console
 from rich.progress import BarColumn, DownloadColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.text import Text
@@ -25,6 +26,8 @@ from rich.text import Text
 from labrpc.errors import UsageError
 from labrpc.host_names import host_named
 from labrpc.journal import Journal
+from labrpc.recording.recording import Recording
+from tester.failures.evidence import RECORDING
 from tester.failures.folder import FOLDER, JOURNAL, Failure, failure_in, kept
 from tester.terminal_excerpt import clipped
 from tester.text import some
@@ -42,6 +45,14 @@ class KeptRun:
     @property
     def folder(self) -> Path:
         return self.journal.parent
+
+    def recording(self) -> Recording | None:
+        """What was recorded of its code; None if nothing was, or the file cannot be read."""
+        try:
+            data = (self.folder / RECORDING).read_bytes() if self.failure else b""
+            return msgspec.msgpack.decode(data, type=Recording)
+        except (OSError, msgspec.MsgspecError):
+            return None
 
     @property
     def title(self) -> str:

@@ -6,6 +6,7 @@
         report.txt        what pytest printed
         timeline.html     the run as a page
         run.journal       its events, for `labrpc.journal.Journal.read`
+        run.recording     the fields of the code under test and the lines behind the events; see `labrpc.recording`
         files/            what hosts wrote into files: server-0/2-debug.log is of server 0's second start
         disk/             on the real clock, if a disk lost what it had reported durable: its files
         history.jsonl     what clients asked and were told, for `tester check-history`; history.html draws it

@@ -33,7 +33,7 @@ from tester.attempts.graded import GradedTest, graded_test
 from tester.attempts.result import Result, storable
 from tester.course_parts import use_inherited_course
 from tester.failures.evidence import Evidence
-from tester.failures.later_symptoms import later_symptoms
+from tester.failures.second_run import later_symptoms
 from tester.grade import grading_options, process_usage
 from tester.grade.jobs_and_outcomes import Job
 from tester.grade.submission_names import is_name

@@ -71,6 +71,7 @@ def _demonstrate(console: Console, runs: int, mutant_name: str, workers: int) ->
     tests = relative(material / LABS / "test_2a_election.py", here)
     mutant = _mutant(material, mutant_name)
     broken = ["--solution", str(_plant(mutant, root, here))]
+    broken += ["--no-recording"] * (here != root)  # a kept recording has the source, which is nearly the reference
     reference = [] if here == root else ["--solution", str(root)]
     seeded = [tests, "-q", "--seed", str(_FIRST_SEED)]
 

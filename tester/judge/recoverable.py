@@ -16,15 +16,19 @@ from labrpc.random_streams import Stream
 from labrpc.verdict import Rule
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.raft_check import Check, RaftGroup
+from tester.judge.saved_first import ENTRIES_SAVED, OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED
 from tester.judge.throwaway_server import Recovery
 from tester.trace.payload_decoding import ApplyMsg
 from tester.trace.raft_exchanges import Append, Vote
 from tester.trace.run_elements import Message
 
-__all__ = ["RECOVERABLE", "Recoverable"]
+__all__ = ["OF_SAVES", "RECOVERABLE", "Recoverable"]
 
 RECOVERABLE = Rule("recoverable", "Every durable state holds all that the server has promised before.", "Fig. 2, §7")
 """Facts: `lost`, "term", "vote" or "entries"."""
+
+OF_SAVES = ENTRIES_SAVED, OWN_VOTE_SAVED, RECOVERABLE, TERM_SAVED, VOTE_SAVED
+"""All rules about what a server saves."""
 
 _ONE_IN, _SNAPSHOTS_ONE_IN = 16, 3
 """How many durable states there are for each that is probed."""

@@ -72,7 +72,7 @@ class VotesSaved(Check):
         rival = self.probe.rival_that_wins(int(server), vote.candidate, vote.message.body)
         if rival is not None:
             text = (
-                f"server {server} answered before it had saved: it granted {vote.candidate} its vote in term "
+                f"a crash would make server {server} forget its vote: it granted {vote.candidate} its vote in term "
                 f"{vote.term}, and restarted from what is durable it would vote for {rival} too {_BEFORE_RESPONDING}"
             )
             self.fail(VOTE_SAVED, text, server, term=vote.term)
@@ -122,7 +122,7 @@ class EntriesSaved(Check):
         self._terms[server] = append.term
         if is_probed and self.probe.forgets_entries(int(server), append.message.body, self.logs.compacted[server]):
             text = (
-                f"server {server} answered before it had saved all: it acknowledged entries up to index {append.last} "
-                f"in term {append.term}, and its disk lacks them {_BEFORE_RESPONDING}"
+                f"a crash would make server {server} forget entries: it acknowledged them up to index {append.last} "
+                f"in term {append.term}, and restarted from what is durable it lacks them {_BEFORE_RESPONDING}"
             )
             self.fail(ENTRIES_SAVED, text, server, term=append.term, index=append.last)

@@ -2,7 +2,8 @@
 
 /** Clears a canvas, and gives it one pixel for each of the screen's. Returns its context. */
 function context(canvas, wide = canvas.clientWidth, high = canvas.clientHeight) {
-  const ratio = window.devicePixelRatio || 1;
+  const enlarged = canvas.clientWidth ? canvas.getBoundingClientRect().width / canvas.clientWidth : 1; // by a transform
+  const ratio = (window.devicePixelRatio || 1) * (enlarged > 1.05 ? enlarged : 1);
   const pixels = [Math.round(wide * ratio), Math.round(high * ratio)];
   if (canvas.width !== pixels[0] || canvas.height !== pixels[1]) [canvas.width, canvas.height] = pixels;
   const c = canvas.getContext("2d");

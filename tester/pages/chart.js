@@ -23,6 +23,7 @@ const view = {
   from: 0, // the start and the end of the visible time
   to: 1,
   top: 0, // px that the lanes are scrolled
+  knots: null, // of an axis that is not spaced by time: { times, places }, both ascending; see `placeOfTime`
   box: null, // px, while the user draws a box to zoom to: [left, right]
 };
 
@@ -46,12 +47,14 @@ const page = {
   keys: {}, // as for `onKeys`, in addition to the chart's own
 };
 
+const resizes = new ResizeObserver(() => draw());
+
 function startChart(given) {
   Object.assign(page, given);
   layOutChart();
   listenToChart();
-  new ResizeObserver(draw).observe(chart);
-  systemIsDark.addEventListener("change", recolour);
+  resizes.observe(chart);
+  listen(systemIsDark, "change", recolour);
   document.documentElement.dataset.ready = "true";
 }
 
@@ -63,8 +66,29 @@ function layOutChart() {
 
 // -------------------------------------------------------------- places
 
-const x = (time) => gutter + ((time - view.from) / (view.to - view.from)) * (width - gutter);
-const timeAt = (px) => view.from + ((px - gutter) / (width - gutter)) * (view.to - view.from);
+/** Where a time lies along the axis. Zooming and moving are even in this measure. */
+const placeOfTime = (time) => (view.knots ? along(view.knots.times, view.knots.places, time) : time);
+const timeOfPlace = (place) => (view.knots ? along(view.knots.places, view.knots.times, place) : place);
+
+/** What corresponds in `to` to `value` in `from`, on straight lines between their members. */
+function along(from, to, value) {
+  const i = clamp(lastUpTo(from, value), 0, from.length - 2);
+  return to[i] + ((value - from[i]) / (from[i + 1] - from[i])) * (to[i + 1] - to[i]);
+}
+
+const placesInView = () => [placeOfTime(view.from), placeOfTime(view.to)];
+const showPlaces = (from, to) => show(...keptInSpan(from, to));
+
+function x(time) {
+  const [from, to] = placesInView();
+  return gutter + ((placeOfTime(time) - from) / (to - from)) * (width - gutter);
+}
+
+function timeAt(px) {
+  const [from, to] = placesInView();
+  return timeOfPlace(from + ((px - gutter) / (width - gutter)) * (to - from));
+}
+
 const isInView = (time) => time !== null && time >= view.from && time <= view.to;
 const wholeTime = () => view.span[1] - view.span[0];
 const overviewX = (time) => gutter + ((time - view.span[0]) / wholeTime()) * (width - gutter);
@@ -85,12 +109,18 @@ const laneColour = (lane) => (lane.number % 2 ? colours.page : colours.lane);
 
 // -------------------------------------------------------------- moving the view
 
-const allowedSize = (size) => clamp(size, view.least, wholeTime());
+const allowedSize = (size) =>
+  clamp(size, view.knots ? 2 : view.least, placeOfTime(view.span[1]) - placeOfTime(view.span[0]));
+
+/** The times of a view between two places that is moved into `view.span`. */
+function keptInSpan(from, to) {
+  const size = allowedSize(to - from);
+  const start = clamp(from, placeOfTime(view.span[0]), placeOfTime(view.span[1]) - size);
+  return [timeOfPlace(start), timeOfPlace(start + size)];
+}
 
 function clampView() {
-  const size = allowedSize(view.to - view.from);
-  view.from = clamp(view.from, view.span[0], view.span[1] - size);
-  view.to = view.from + size;
+  [view.from, view.to] = keptInSpan(...placesInView());
   view.top = clamp(view.top, 0, Math.max(0, AXIS + lanesHeight() - height));
 }
 
@@ -105,24 +135,26 @@ const fit = () => show(...view.span);
 
 /** Shows `factor` times as much time. The time `fixed` stays where it is. */
 function zoom(factor, fixed = isInView(page.anchor()) ? page.anchor() : (view.from + view.to) / 2) {
-  const size = allowedSize((view.to - view.from) * factor);
-  const from = fixed - ((fixed - view.from) / (view.to - view.from)) * size;
-  show(from, from + size);
+  const [[from, to], place] = [placesInView(), placeOfTime(fixed)];
+  const size = allowedSize((to - from) * factor);
+  const start = place - ((place - from) / (to - from)) * size;
+  showPlaces(start, start + size);
 }
 
 function move(px, lanesPx = 0) {
-  const by = (px / (width - gutter)) * (view.to - view.from);
+  const [from, to] = placesInView();
+  const by = (px / (width - gutter)) * (to - from);
   view.top += lanesPx;
-  show(view.from + by, view.to + by);
+  showPlaces(from + by, to + by);
 }
 
 /** Scrolls to a time and a lane, and zooms in if something that lasts for `length` would be too small to read. */
 function reveal(time, lane = null, length = 0) {
   if (lane) view.top = Math.max(Math.min(view.top, lane.top), AXIS + lane.top + lane.height - height);
-  const before = view.to - view.from;
-  const size = length > 0 && before > length * 30 ? length * 10 : before;
-  if (size === before && time >= view.from + size * 0.05 && time <= view.to - size * 0.1) show(view.from, view.to);
-  else show(time - size * 0.4, time + size * 0.6);
+  const [[from, to], place] = [placesInView(), placeOfTime(time)];
+  const size = !view.knots && length > 0 && to - from > length * 30 ? length * 10 : to - from;
+  if (size === to - from && place >= from + size * 0.05 && place <= to - size * 0.1) showPlaces(from, to);
+  else showPlaces(place - size * 0.4, place + size * 0.6);
 }
 
 // -------------------------------------------------------------- drawing
@@ -136,7 +168,7 @@ const draw = oncePerFrame(() => {
   page.draw(c, visible);
   drawMoreLanes(c);
   if (view.box) fillBox(c, colours.cursor, view.box[0], AXIS, view.box[1] - view.box[0], height - AXIS, 0.15);
-  drawOverview(context(overview), overview.clientHeight);
+  if (overview.clientHeight) drawOverview(context(overview), overview.clientHeight);
 });
 
 function recolour() {
@@ -149,19 +181,37 @@ const inLanes = (c, drawing) => within(c, gutter, AXIS, width - gutter, height -
 
 /** Draws the axis and its grid, and returns their step. `label(time, step)` is a tick's text; "": it has no tick. */
 function drawAxis(c, label, leastStep = 0) {
-  const least = Math.max(leastStep, (view.to - view.from) / Math.max(2, (width - gutter) / 115));
-  const ten = 10 ** Math.floor(Math.log10(least));
-  const step = [1, 2, 5, 10].map((n) => n * ten).find((candidate) => candidate >= least * 0.999);
+  const [ticks, step] = view.knots ? ticksAtKnots() : roundTicks(leastStep);
   fillBox(c, colours.page, 0, 0, width, AXIS);
   setText(c, colours.soft, 11, 400, "center");
-  for (let n = Math.ceil(view.from / step); n * step <= view.to; n++) {
-    const px = Math.round(x(n * step)) + 0.5;
-    const text = label(n * step, step);
+  for (const time of ticks) {
+    const px = Math.round(x(time)) + 0.5;
+    const text = label(time, step);
     if (!text || px < gutter) continue;
     drawLines(c, colours.line, 1, [[px, AXIS - 5, px, height]]);
     if (px - 30 > gutter && px + 34 < width) c.fillText(text, px, AXIS / 2 - 1);
   }
   return step;
+}
+
+const mostTicks = () => Math.max(2, (width - gutter) / 115);
+
+function roundTicks(leastStep) {
+  const least = Math.max(leastStep, (view.to - view.from) / mostTicks());
+  const ten = 10 ** Math.floor(Math.log10(least));
+  const step = [1, 2, 5, 10].map((n) => n * ten).find((candidate) => candidate >= least * 0.999);
+  const ticks = [];
+  for (let n = Math.ceil(view.from / step); n * step <= view.to; n++) ticks.push(n * step);
+  return [ticks, step];
+}
+
+function ticksAtKnots() {
+  const { times, places } = view.knots;
+  const [from, to] = placesInView();
+  const apart = 2 ** Math.ceil(Math.log2((to - from) / mostTicks()));
+  const ticks = [];
+  for (let n = Math.ceil(from / apart); n * apart <= to; n++) ticks.push(times[lowerBound(places, n * apart)]);
+  return [ticks.filter(isInView), SECOND / 1e4];
 }
 
 /** Draws the gutter below its `title`. `drawName(lane)` writes into one lane's part of it. */

@@ -1,18 +1,18 @@
 // Zooms and moves the chart: by pointer, wheel, pinch, keys, and the buttons #zoom-in, #zoom-out and #whole.
 
 function listenToChart() {
-  chart.addEventListener("pointerdown", press);
-  chart.addEventListener("pointermove", pointerMoved);
-  chart.addEventListener("pointerup", release);
-  chart.addEventListener("pointercancel", release);
-  chart.addEventListener("pointerleave", page.onLeave);
-  chart.addEventListener("wheel", wheel, { passive: false });
-  overview.addEventListener("pointerdown", (event) => {
+  listen(chart, "pointerdown", press);
+  listen(chart, "pointermove", pointerMoved);
+  listen(chart, "pointerup", release);
+  listen(chart, "pointercancel", release);
+  listen(chart, "pointerleave", page.onLeave);
+  listen(chart, "wheel", wheel, { passive: false });
+  listen(overview, "pointerdown", (event) => {
     if (event.button !== 0 || !event.isPrimary) return;
     overview.setPointerCapture(event.pointerId);
     slide(event);
   });
-  overview.addEventListener("pointermove", (event) => {
+  listen(overview, "pointermove", (event) => {
     if (event.isPrimary && overview.hasPointerCapture(event.pointerId)) slide(event);
   });
   const [zoomIn, zoomOut] = [() => zoom(1 / 1.5), () => zoom(1.5)];
@@ -81,6 +81,10 @@ function wheel(event) {
 /** Centres the view on the time under the pointer in the overview. */
 function slide(event) {
   const time = view.span[0] + ((event.offsetX - gutter) / (width - gutter)) * wholeTime();
+  if (view.knots) {
+    const [from, to] = placesInView();
+    return showPlaces(placeOfTime(time) - (to - from) / 2, placeOfTime(time) + (to - from) / 2);
+  }
   const size = page.glance && view.to - view.from > wholeTime() * 0.9 ? page.glance : view.to - view.from;
-  show(time - size / 2, time + size / 2);
+  return show(time - size / 2, time + size / 2);
 }

@@ -26,8 +26,10 @@ def static_page(title: str, body: str, *, css: Markup) -> str:
     return _document(title, body, css, _POLICY)
 
 
-def chart_page(title: str, body: str, *, css: Markup, js: Markup, data: object) -> str:
+def chart_page(title: str, body: str, *, css: Markup, js: Markup, data: object, is_served: bool = False) -> str:
     """A page whose script `js` draws with chart.js, and gets `data` from `await pageData()`.
+
+    With `is_served` the script may ask the server that the page has come from.
 
     Raises:
         ValueError: a number in `data` is infinite or not a number.
@@ -41,7 +43,8 @@ def chart_page(title: str, body: str, *, css: Markup, js: Markup, data: object) 
         tag("script", Markup(packed), id="data", type="text/plain"),
         tag("script", _kit(*_SCRIPTS), js, type="module"),
     ]
-    return _document(title, join(parts, "\n"), join([_kit("chart.css"), css]), f"{_POLICY}; script-src 'unsafe-inline'")
+    policy = f"{_POLICY}; script-src 'unsafe-inline'" + "; connect-src 'self'" * is_served
+    return _document(title, join(parts, "\n"), join([_kit("chart.css"), css]), policy)
 
 
 def _document(title: str, body: str, css: Markup, policy: str) -> str:

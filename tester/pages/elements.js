@@ -28,14 +28,27 @@ function around(name, ...children) {
 /** A description list of rows [term, text, the text's class]. */
 const list = (rows) => around("dl", ...rows.flatMap(([term, ...text]) => [node("dt", term), node("dd", ...text)]));
 
+let listening = new AbortController();
+
+/** As `addEventListener`, until `stopListening`. */
+function listen(target, type, action, options = {}) {
+  target.addEventListener(type, action, { ...options, signal: listening.signal });
+}
+
+/** For a page that builds itself anew. */
+function stopListening() {
+  listening.abort();
+  listening = new AbortController();
+}
+
 /** Takes { a button's id: what a click on it does }. */
 function onClicks(actions) {
-  for (const [id, action] of Object.entries(actions)) element(id).addEventListener("click", () => action());
+  for (const [id, action] of Object.entries(actions)) listen(element(id), "click", () => action());
 }
 
 /** Takes { key: what it does }. Keys are left to the browser in a field, in a dialog, and with Ctrl, Alt or Meta. */
 function onKeys(actions) {
-  document.addEventListener("keydown", (event) => {
+  listen(document, "keydown", (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey || !actions[event.key]) return;
     if (event.target.matches("select, input:not([type=checkbox])") || document.querySelector("dialog[open]")) return;
     event.preventDefault();

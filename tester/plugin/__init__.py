@@ -11,7 +11,7 @@ Run k (from 0) of a test has seed S + k, where S is --seed. Test ids carry the r
 editors and xdist collect the same ids each time.
 
 The hooks are in `session`, `fixtures`, `running` and `report`. `tester replay` also loads `replay`, and
-`tester hunt` loads `hunt`.
+`tester hunt` and `tester play` load `hunt` and `play`.
 """
 
 import pytest

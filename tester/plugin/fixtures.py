@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -15,6 +16,8 @@ from tester.attempts.debugged_run import DebuggedRun
 from tester.cluster_table import CLUSTERS, ClusterKind
 from tester.own.find_project import ProjectSettings
 from tester.own_cluster import OwnCluster
+from tester.play.opening import saved_story
+from tester.play.story import Story
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.options import SETTINGS
 from tester.plugin.prompt import in_lab_tests, on_terminal
@@ -73,6 +76,15 @@ def own_cluster(lab_run: Run, request: pytest.FixtureRequest) -> Any:
     )
     settings = ProjectSettings(config.rootpath, packages, imports, request.module.__name__)
     return functools.partial(OwnCluster, lab_run, settings=settings)
+
+
+@pytest.fixture
+def play_cluster(lab_run: Run) -> Iterator[Callable[..., Story]]:
+    """Begins a story that `tester play` has saved: `play_cluster(servers=3, seed=1)`; see `tester.play.story`."""
+    if lab_run.options.is_real:
+        pytest.skip("a story needs the virtual clock")
+    with contextlib.ExitStack() as stack:
+        yield lambda **opening: stack.enter_context(saved_story(lab_run, **opening))
 
 
 def _fixture(name: str, kind: ClusterKind) -> Any:

@@ -13,10 +13,10 @@ import pytest
 
 from labrpc.disturbance import SCHEDULES
 from labrpc.errors import UsageError
+from tester.attempts.nearest_code import nearest_code, own_code
 from tester.course_parts import use_nearest_course
 from tester.material import is_packed
 from tester.parts import PARTS
-from tester.plugin.code_under_test import nearest_code, own_code
 from tester.plugin.path_options import expand_home
 from tester.run import CLOCKS, SERVERS, Options, parse_seed
 from tester.shrink.delta_debugging import Budget, parse_budget
@@ -87,6 +87,7 @@ def add_options(parser: pytest.Parser, failures: Path) -> None:
         help="run each seed a second time, in another process, and name the first event that differs",
     )
     group.addoption("--journal", metavar="DIR", help="write each run's journal, and its clients' history, into DIR")
+    group.addoption("--no-recording", action="store_true", help="show no fields and lines of the code in reports")
     group.addoption(
         "--keep-no-failures", action="store_true", help=f"do not keep failing runs, with their timelines, in {failures}"
     )

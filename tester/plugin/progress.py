@@ -21,7 +21,7 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress
 from rich.text import Text
 
-from tester.plugin.code_under_test import own_code
+from tester.attempts.nearest_code import own_code
 from tester.plugin.options import Settings
 from tester.plugin.spread_runs import FEWEST_RUNS, may_stop, needs_terminal
 from tester.waiting.changing_text import ChangingText

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 import re
-import sys
+import shutil
 import traceback
-from collections.abc import Generator, Sequence
+from collections.abc import Generator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -20,6 +20,7 @@ from tester.attempts.attempt import Attempt
 from tester.attempts.result import storable
 from tester.failures import folder
 from tester.failures.evidence import Evidence
+from tester.failures.second_run import SecondRun
 from tester.material import is_packed
 from tester.plugin.collected_test import PytestTest
 from tester.shell_words import command_line, quoted, relative
@@ -40,13 +41,13 @@ class Explained:
         shrunk: what shrinking has left of it, in place of the run itself; None: it is whole.
         shrunk_file: where that is kept; or the file that the run was made from.
         not_shrunk: why shrinking has failed, "" if it has not.
-        symptoms: verdicts on what follows the failure.
+        second: what repeating it has shown.
     """
 
     shrunk: Shrunk | None = None
     shrunk_file: Path | None = None
     not_shrunk: str = ""
-    symptoms: Sequence[str] = ()
+    second: SecondRun = SecondRun()  # noqa: RUF009  # a tuple
 
 
 EXPLAINED = pytest.StashKey[Explained]()
@@ -113,14 +114,15 @@ def _explain(
     command = ["pytest", *arguments]
     if is_packed(item.path) and not run.options.is_real and not config.option.check_determinism:
         command = ["tester", "replay", test.name, *arguments[1:]]  # shorter than the path of the test
-    evidence = Evidence(run, error, test.name, command_line(command))
+    evidence = Evidence(run, error, test.name, command_line(command), recorder=known.second.recorder)
     place = _place(item, excinfo)
     text = evidence.report(
         title=item.name,
         place=place,
         colour=wants_colour(config),
+        columns=_columns(config),
         notes=_notes(test, attempt, here, known, evidence),
-        symptoms=known.symptoms,
+        symptoms=known.second.symptoms,
         shrunk_from=None if known.shrunk is None else known.shrunk.before,
     )
     if not isinstance(error, AssertionError):  # the harness's fault, or the test's own: the stack matters
@@ -137,7 +139,26 @@ def wants_colour(config: pytest.Config) -> bool:
     """Whether reports are to have colours."""
     if config.option.color != "auto":
         return bool(config.option.color == "yes")
-    return not os.environ.get("NO_COLOR") and sys.__stdout__ is not None and sys.__stdout__.isatty()
+    return not os.environ.get("NO_COLOR") and _columns(config) is not None
+
+
+def _columns(config: pytest.Config) -> int | None:
+    """The width of the terminal that shows the reports; None if there is none."""
+    if hasattr(config, "workerinput"):
+        columns: int | None = config.workerinput.get("raftlab_columns")
+        return columns
+    return _terminal_width(config)
+
+
+def _terminal_width(config: pytest.Config) -> int | None:
+    reporter = config.pluginmanager.getplugin("terminalreporter")
+    return shutil.get_terminal_size().columns if reporter is not None and reporter.isatty() else None
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_configure_node(node: Any) -> None:
+    """A worker of pytest-xdist cannot see the terminal."""
+    node.workerinput["raftlab_columns"] = _columns(node.config)
 
 
 def _notes(

@@ -16,7 +16,7 @@ from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt
 from tester.attempts.debugged_run import LeftDebugger
 from tester.attempts.slow_machine import judge_fairly
-from tester.failures.later_symptoms import later_symptoms
+from tester.failures.second_run import second_run
 from tester.histories.history_file import save_history
 from tester.plugin import determinism
 from tester.plugin.collected_test import PytestTest
@@ -81,8 +81,7 @@ def _look_at(item: pytest.Item, attempt: Attempt) -> None:
     item.stash[EXPLAINED] = known = nothing_known(item)
     if option.shrink:
         _shrink(item, attempt, known)
-    if not run.options.is_real:
-        known.symptoms = later_symptoms(attempt)
+    known.second = second_run(attempt, records=not option.no_recording)
 
 
 def _warn(item: pytest.Item, run: Run) -> None:

@@ -12,11 +12,11 @@ import pytest
 from labrpc.errors import UsageError
 from labrpc.host_base import HostBase
 from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
+from tester.attempts.nearest_code import own_code
 from tester.failures import likeness
 from tester.failures.folder import FOLDER
 from tester.parts import PARTS
 from tester.plugin import points
-from tester.plugin.code_under_test import own_code
 from tester.plugin.options import SETTINGS, add_options, settings_of
 from tester.plugin.path_options import find_settings_again
 from tester.plugin.progress import follow_runs

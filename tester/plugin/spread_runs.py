@@ -14,8 +14,8 @@ from typing import Any
 import pytest
 
 from tester.attempts.debugged_run import calls_breakpoint
+from tester.attempts.nearest_code import nearest_code
 from tester.attempts.worker_count import worker_count
-from tester.plugin.code_under_test import nearest_code
 
 __all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "spread"]
 

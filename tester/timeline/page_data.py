@@ -24,7 +24,7 @@ from tester.timeline.page_linearization import order_of
 from tester.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, words
 from tester.trace.run_elements import Band, Call, Message, Reading
 
-__all__ = ["data_of"]
+__all__ = ["Interned", "data_of"]
 
 _NOTE_KINDS: Final = ("boot", "crash", "shutdown", "save", "saved", "apply", "snapshot", "print", "annotate", "report")
 
@@ -68,6 +68,7 @@ def data_of(
         "calls": columns.calls(calls),
         "roles": columns.roles(),
         "progress": columns.progress(),
+        "logs": columns.logs(),
         "bands": [columns.band(band) for band in sorted(bands, key=lambda band: band.start)],
         "order": None if operations_verdict is None else order_of(*operations_verdict, calls, reading.end),
         "named": [n for n, call in enumerate(calls) if call.order in named or call.end_order in named],
@@ -77,7 +78,7 @@ def data_of(
     }
 
 
-class _Interned:
+class Interned:
     """Gives each distinct value a number, so that it is stored only once."""
 
     def __init__(self) -> None:
@@ -99,10 +100,10 @@ class _Columns:
         self.hosts = [*servers, *clerks]
         self.servers = len(servers)
         self._number = {host: number for number, host in enumerate(self.hosts)}
-        self.texts = _Interned()
+        self.texts = Interned()
         self.texts("")  # number 0: nothing
-        self.shapes = _Interned()
-        self.bodies = _Interned()
+        self.shapes = Interned()
+        self.bodies = Interned()
 
     def _host(self, host: str) -> int:
         return self._number.get(host, -1)
@@ -214,6 +215,11 @@ class _Columns:
             "commit_index": [progress.commit_index for progress in rows],
             "applied_index": [progress.applied_index for progress in rows],
         }
+
+    def logs(self) -> list[Any]:
+        """[time, host, first index, the terms from there to the log's end, the snapshot's last index] of each edit."""
+        edits = self._reading.log_edits
+        return [[each.at, self._host(each.lane), each.first, each.terms, each.snapshot_index] for each in edits]
 
     def band(self, band: Band) -> dict[str, Any]:
         groups = [group.split() for group in band.detail.split("|")] if band.kind == "partition" else []

@@ -27,7 +27,7 @@ from tester.timeline.terminal_row_selection import Gap, between, names, near, qu
 from tester.timeline.terminal_rows import DETAIL, Row, rows_of
 from tester.trace.run_elements import RAFT, STORE, Band, Reading, RoleSpan
 
-__all__ = ["LEGEND", "legend", "lines"]
+__all__ = ["LEGEND", "legend", "lines", "named_events"]
 
 LEGEND = "role (F follower, C candidate, L leader, - down) and term of each server"
 
@@ -57,6 +57,11 @@ _BRACKETS = 3
 def legend(reading: Reading) -> str:
     """What the lanes of this run show."""
     return LEGEND if reading.has_raft else "a lane for each server (· up, - down)"
+
+
+def named_events(reading: Reading, verdict: Verdict) -> list[int]:
+    """The numbers of the events whose rows `lines` marks for `verdict`, the latest first."""
+    return [row.order for row in reversed(rows_of(reading)) if names(verdict, row)]
 
 
 def lines(

@@ -7,7 +7,9 @@ What belongs to a protocol of the lab is added by `raft_roles` and `shard_holdin
 
 from __future__ import annotations
 
+import copy
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Any
 
 from labrpc.host_names import host_order, is_clerk
@@ -47,27 +49,30 @@ from tester.trace.run_elements import (
 )
 from tester.trace.shard_holdings import ShardHoldings
 
-__all__ = ["read"]
+__all__ = ["Reader", "read"]
 
 
-def read(events: Iterable[Any], *, last: int | None = None) -> Reading:
+def read(events: Iterable[Any], *, last: int | None = None, end: int = 0) -> Reading:
     """Reads a journal's events, which are given in order.
 
     Args:
         last: of a long run, keep at least this many events at the end, and at most twice as many; None: keep all.
+        end: when the run ended, in ns, if that was after its last event.
     """
-    reader = _Reader()
+    reader = Reader()
     for event in events:
         if last is not None and reader.unpruned >= 2 * last:
             reader.prune(last, event.at)
         reader.take(event)
-    return reader.finish()
+    return reader.finish(end)
 
 
 _LONGEST_TEXT = 10_000
 
 
-class _Reader:
+class Reader:
+    """Reads events one by one."""
+
     def __init__(self) -> None:
         self._reading = Reading()
         self._roles = RaftRoles(self._reading)
@@ -121,8 +126,18 @@ class _Reader:
         before = {each.lane: each for each in reading.progress if each.order <= first}
         reading.progress = [*before.values(), *(each for each in reading.progress if each.order > first)]
 
-    def finish(self) -> Reading:
+    def so_far(self, end: int) -> Reading:
+        """As `finish`, but more events may follow. The reading is good until they do."""
         reading = self._reading
+        own = replace(reading, roles=[*map(replace, reading.roles)], holdings=[*map(replace, reading.holdings)])
+        own.intervals = [*reading.intervals]
+        shared = self._take, self._open_bands, self._open_calls, self._roles.logs
+        return copy.deepcopy(self, {id(reading): own, **{id(each): each for each in shared}}).finish(end)
+
+    def finish(self, end: int = 0) -> Reading:
+        """The reading of a run that ends with its last event, or at `end` ns if that is later."""
+        reading = self._reading
+        reading.end = max(reading.end, end)
         reading.servers = sorted(self._roles.finish(), key=host_order)
         self._holdings.finish()
         for band in self._open_bands.values():
@@ -215,6 +230,7 @@ class _Reader:
         text = f"saves {event.raft_state_size} bytes{snapshot}"
         note = self._note(event.at, event.host, "save", text, value=event.number)
         note.state_size, note.snapshot_size = event.raft_state_size, event.snapshot_size
+        self._roles.saving(event)
 
     def _saved(self, event: Saved) -> None:
         self._note(event.at, event.host, "saved", f"save {event.number} is durable", value=event.number)
@@ -242,6 +258,9 @@ class _Reader:
         call = self._open_calls.pop(event.control, None)
         if call is not None:
             call.end, call.result, call.end_order = event.at, value_of(event.payload), self._reading.events
+            match call.name, call.result:
+                case "start", (int(index), int(term), True):
+                    self._roles.logs.started(event.at, call.host, index, term)
 
     # -------------------------------------------------------------- faults
 

@@ -211,7 +211,7 @@ def _words(value: Any, longest: int) -> str:
         return _words(each, longest)
 
     if isinstance(value, Record):
-        fields = _few(value.fields.items())
+        fields = value.fields.items()
         named = not value.fields.keys() <= {*_STORED, "err"}
         return (
             f"{value.type_name}({_joined(f'{name}={inner(each)}' if named else inner(each) for name, each in fields)})"

@@ -9,8 +9,9 @@ from __future__ import annotations
 from typing import Any
 
 from labrpc.host_names import group_of
-from labrpc.journal import Applied, Booted, Sent, Stopped
+from labrpc.journal import Applied, Booted, Saving, Sent, Stopped
 from tester.trace.raft_exchanges import Append, Vote, exchange_of, term_of
+from tester.trace.raft_logs import RaftLogs
 from tester.trace.run_elements import Message, Progress, Reading, RoleSpan
 
 __all__ = ["RaftRoles"]
@@ -48,6 +49,11 @@ class RaftRoles:
     def __init__(self, reading: Reading) -> None:
         self._reading = reading
         self._servers: dict[str, _Server] = {}
+        self.logs = RaftLogs(reading)
+
+    def saving(self, event: Saving) -> None:
+        if (server := self._servers.get(event.host)) is not None:
+            self.logs.saves_snapshot(event.at, event.host, event.snapshot_size, server.applied_index)
 
     def booted(self, event: Booted) -> None:
         old = self._servers.get(event.host)
@@ -98,6 +104,8 @@ class RaftRoles:
             return
         exchange = exchange_of(messages.get(event.reply_to), message) if event.reply_to else exchange_of(message)
         if event.reply_to:
+            if isinstance(exchange, Append) and exchange.accepted and exchange.term == server.term:
+                self.logs.has(at, name, exchange)
             if isinstance(exchange, Append) and exchange.accepted and not exchange.is_snapshot:
                 server.followed = term
                 if server.role == "C" and term == server.term:
@@ -107,6 +115,7 @@ class RaftRoles:
                 self._committed(at, name, server, min(exchange.commit, exchange.last))
         elif isinstance(exchange, Append) and term == server.term:
             self._turn(at, name, server, "L", term)
+            self.logs.has(at, name, exchange)
             if exchange.last >= server.last_index:
                 self._has_log(at, name, server, exchange.last, exchange.last_term)
             self._committed(at, name, server, 0 if exchange.is_snapshot else exchange.commit)
@@ -114,6 +123,7 @@ class RaftRoles:
         elif isinstance(exchange, Vote) and server.followed != term == server.term and server.role != "L":
             self._turn(at, name, server, "C", term)
             if exchange.offers_log:
+                self.logs.offers(at, name, exchange)
                 self._has_log(at, name, server, exchange.last_index, exchange.last_term)
 
     def _has_log(self, at: int, name: str, server: _Server, index: int, term: int) -> None:

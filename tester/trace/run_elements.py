@@ -17,6 +17,7 @@ __all__ = [
     "Call",
     "Holding",
     "Interval",
+    "LogEdit",
     "Message",
     "Note",
     "Progress",
@@ -93,6 +94,17 @@ class Progress:
     commit_index: int
     applied_index: int
     order: int = 0
+
+
+@dataclass(slots=True)
+class LogEdit:
+    """From `at` on, the log of server `lane` has entries of these `terms` from index `first` to its end."""
+
+    at: int
+    lane: str
+    first: int
+    terms: list[int]
+    snapshot_index: int
 
 
 @dataclass(slots=True)
@@ -201,6 +213,8 @@ class Reading:
     services: set[str] = field(default_factory=set)
     """The services that were called."""
     holdings: list[Holding] = field(default_factory=list)
+    log_edits: list[LogEdit] = field(default_factory=list)
+    """All of them, also those of events that are left out."""
 
     @property
     def has_raft(self) -> bool:

@@ -66,7 +66,8 @@ def test_a_failure_is_found_shrunk_replayed_and_drawn(lab):
     run = ["test_many_elections", "--seed", seed, "--solution", "so wrong"]
     assert hash_line in windows(lab, "tester", "replay", *run, code=1)
     assert "shrunk" in windows(lab, "tester", "shrink", *run, "--budget", "5s")
-    assert "request_vote" in windows(lab, "tester", "timeline", f"test_many_elections-seed-{seed}").lower()
+    assert "votes for" in windows(lab, "tester", "timeline", f"test_many_elections-seed-{seed}")
+    assert "voted_for = " in windows(lab, "tester", "timeline", "--watch", "voted_for")
 
 
 def test_check_grades_without_the_sandbox_and_says_so(lab):

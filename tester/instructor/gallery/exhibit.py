@@ -17,7 +17,7 @@ from tester.attempts.attempt import Attempt, attempt
 from tester.attempts.first import first
 from tester.attempts.graded import GradedTest, graded_test
 from tester.failures.evidence import Evidence
-from tester.failures.later_symptoms import later_symptoms
+from tester.failures.second_run import later_symptoms
 from tester.instructor.gallery.entries import Entry
 from tester.instructor.mutants import Mutant
 from tester.run import Options, Run

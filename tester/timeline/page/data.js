@@ -1,7 +1,7 @@
-// Unpacks the run's data, which page_data.py has made, into typed arrays. The page's scripts form one module with
-// those of tester/pages.
+// Unpacks the run's data, which page_data.py has made, into typed arrays. This script and those after it are the
+// body of `showRun(data)`.
 
-const data = await pageData();
+stopListening();
 const { texts, hosts } = data;
 const END = Math.max(data.end, 1);
 const SERVERS = data.servers;

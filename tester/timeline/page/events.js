@@ -49,6 +49,7 @@ const events = (() => {
   return {
     count: at.length,
     at: picked(at, sorted),
+    order: picked(order, sorted),
     type: picked(type, sorted, Uint8Array),
     row: picked(row, sorted, Int32Array),
     host: picked(host, sorted, Int32Array),
@@ -116,7 +117,7 @@ function goTo(event) {
   state.event = event;
   state.cursor = events.at[event];
   state.kept = thing;
-  state.hovered = null;
+  state.hovered = state.field = null;
   const span = { message: [messages.sent, messages.end], interval: [intervals.start, intervals.end] }[thing.type];
   const length = span ? span[1][thing.row] - span[0][thing.row] : 0;
   reveal(state.cursor, laneOf[events.host[event]], length);

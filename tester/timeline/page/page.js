@@ -11,6 +11,7 @@ function click(px, py) {
   state.kept = thingAt(px, py);
   if (state.kept && state.kept.type === "role") state.kept = null;
   if (lane && lane.host >= 0) state.lane = lane.host;
+  state.field = null;
   moveCursor(timeAt(px));
 }
 
@@ -35,7 +36,7 @@ function leave() {
 function nudge(by) {
   hideTip();
   state.kept = null;
-  moveCursor(state.cursor + (by * (view.to - view.from)) / 100);
+  moveCursor(timeAt(x(state.cursor) + (by * (width - gutter)) / 100));
   reveal(state.cursor);
 }
 
@@ -50,7 +51,7 @@ function chooseNext(by) {
 
 function letGo() {
   hideTip();
-  state.kept = state.hovered = null;
+  state.kept = state.hovered = state.field = null;
   element("lanes").open = false;
   choose(-1);
 }
@@ -59,6 +60,11 @@ function togglePanel() {
   document.querySelector("main").classList.toggle("wide");
   showPanel();
   draw();
+}
+
+function toggleInsides() {
+  document.body.classList.toggle("no-insides");
+  showPanel();
 }
 
 const KEYS = {
@@ -73,6 +79,8 @@ const KEYS = {
   p: () => step(-1),
   h: () => toggle("heartbeat"),
   s: () => togglePanel(),
+  e: () => toggleAxis(),
+  i: () => toggleInsides(),
   "/": () => element("search").focus(),
   "?": () => element("help").showModal(),
   Escape: () => letGo(),
@@ -85,9 +93,15 @@ function inSearch(event) {
   event.preventDefault();
 }
 
-element("search").addEventListener("input", (event) => find(event.target.value));
-element("search").addEventListener("keydown", inSearch);
+listen(element("search"), "input", (event) => find(event.target.value));
+listen(element("search"), "keydown", inSearch);
+listen(element("filters"), "click", ({ target }) => {
+  if (target.closest("button")) toggle(target.closest("button").dataset.filter);
+});
+listen(element("lane-list"), "change", ({ target }) => toggleLane(target));
 onClicks({
+  axis: toggleAxis,
+  "insides-toggle": toggleInsides,
   "go-verdict": showVerdict,
   "go-culprit": showCulprit,
   theme: toggleTheme,
@@ -96,7 +110,7 @@ onClicks({
 });
 element("go-culprit").hidden = !order || order.culprit === null;
 element("go-verdict").hidden = data.verdict_at === null;
-document.addEventListener("pointerdown", (event) => {
+listen(document, "pointerdown", (event) => {
   if (!element("lanes").contains(event.target)) element("lanes").open = false;
 });
 
@@ -105,11 +119,13 @@ document.addEventListener("pointerdown", (event) => {
 let written = "";
 let writing = 0;
 function writeLink() {
+  if (data.is_live) return;
   clearTimeout(writing);
   writing = setTimeout(() => {
     const parts = [`t=${tidy(seconds(state.cursor))}`];
     if (state.lane >= 0) parts.push(`server=${hosts[state.lane]}`.replace(/^server=c(?=\d+$)/, "clerk="));
-    const size = view.to - view.from;
+    if (state.byEvents) parts.push("axis=events");
+    const size = state.byEvents ? 1e4 : view.to - view.from;
     parts.push(`from=${tidy(seconds(view.from, size / 1e4))}`, `to=${tidy(seconds(view.to, size / 1e4))}`);
     written = `#${parts.join("&")}`;
     history.replaceState(null, "", written);
@@ -129,6 +145,8 @@ function followLink() {
   const host = link.has("server") ? link.get("server") : link.has("clerk") ? `c${link.get("clerk")}` : "";
   state.lane = hosts.indexOf(host);
   state.kept = null;
+  if (time !== null || from !== null) state.byEvents = link.get("axis") === "events";
+  spaceAxis();
   if (from !== null && to !== null && to > from) [view.from, view.to] = [from, to];
   else if (time !== null) [view.from, view.to] = [time - SECOND / 10, time + SECOND / 10];
   else showVerdict();
@@ -136,11 +154,12 @@ function followLink() {
   reveal((view.from + view.to) / 2, laneOf[state.lane]);
   return true;
 }
-window.addEventListener("hashchange", () => location.hash !== written && followLink());
+listen(window, "hashchange", () => location.hash !== written && followLink());
 
 // -------------------------------------------------------------- the start
 
 function buildSigns() {
+  element("signs").replaceChildren();
   for (const [sign, , text] of Object.values(SIGNS)) element("signs").append(node("dt", sign), node("dd", text));
   const lines = [["⟶", "a message; dashed: a reply; ✗ at its end: lost"],
     ["▬", "an annotation that lasts"],
@@ -152,13 +171,15 @@ function buildSigns() {
 }
 
 document.documentElement.classList.toggle("no-raft", !data.has_raft);
+if (state.byEvents === null) [state.byEvents, shown.save] = [data.verdict_at !== null, Boolean(data.is_about_saves)];
 buildFilters();
 buildLaneList();
 buildSigns();
 filterMessages();
-state.cursor = data.verdict_at ?? 0;
-view.span = [-END * 0.02, END * 1.02];
+if (!data.is_live) state.cursor = data.verdict_at ?? 0;
+view.span = data.span ?? [-END * 0.02, END * 1.02];
 view.least = 100; // ns
+spaceAxis();
 startChart({
   layOut,
   draw: drawRun,
@@ -172,5 +193,6 @@ startChart({
   onLeave: leave,
   keys: KEYS,
 });
-if (!followLink()) showVerdict();
+if (!data.is_live && !followLink()) showVerdict();
 showPanel();
+draw();

@@ -117,7 +117,12 @@ function printedItems() {
   });
 }
 
-const showPanel = oncePerFrame(fillPanel);
+const showPanel = oncePerFrame(() => {
+  fillPanel();
+  fillLogs();
+  fillFields();
+  fillCode();
+});
 
 function fillPanel() {
   if (element("panel").offsetParent === null) return;

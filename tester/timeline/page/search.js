@@ -27,6 +27,7 @@ function isInRun(filter) {
 }
 
 function buildFilters() {
+  const buttons = [];
   for (const [filter, name, colour] of FILTERS) {
     if (!isInRun(filter)) continue;
     const button = node("button", "");
@@ -40,10 +41,13 @@ function buildFilters() {
       button.append(sample);
     }
     button.append(name);
-    button.addEventListener("click", () => toggle(filter));
-    element("filters").append(button);
+    buttons.push(button);
   }
+  showOnce(element("filters"), buttons);
 }
+
+/** Fills `parent`, unless it has as many children: what the reader is about to click on must stay. */
+const showOnce = (parent, all) => parent.children.length === all.length || parent.replaceChildren(...all);
 
 function toggle(filter) {
   shown[filter] = !shown[filter];
@@ -54,6 +58,7 @@ function toggle(filter) {
 
 function filtered() {
   filterMessages();
+  spaceAxis();
   state.hovered = null;
   hideTip();
   showPanel();
@@ -61,18 +66,18 @@ function filtered() {
 }
 
 function buildLaneList() {
-  hosts.forEach((_, host) => {
+  showOnce(element("lane-list"), hosts.map((name, host) => {
     const box = node("input");
     box.type = "checkbox";
-    box.checked = true;
-    box.dataset.host = hosts[host];
-    box.addEventListener("change", () => {
-      if (box.checked) hiddenHosts.delete(host);
-      else hiddenHosts.add(host);
-      filtered();
-    });
-    element("lane-list").append(around("label", box, ` ${hostName(host)}`));
-  });
+    box.checked = !hiddenHosts.has(host);
+    box.dataset.host = name;
+    return around("label", box, ` ${hostName(host)}`);
+  }));
+}
+
+function toggleLane({ checked, dataset }) {
+  hiddenHosts[checked ? "delete" : "add"](hosts.indexOf(dataset.host));
+  filtered();
 }
 
 // -------------------------------------------------------------- search

@@ -3,27 +3,13 @@
 const ROLE = 20; // px, a server's role
 const MARKS = 16; // px, a server's notes below it
 const FAULTS = 13; // px, a server's network faults, at the bottom of its lane if it has any
-const SERVER_LEAST = 66;
+const SERVER_LEAST = 54;
 const SERVER_MOST = 150;
 const CLERK = 30;
 const BAR = 20;
 const BAND = 17; // px, a fault of the whole network
 
-const state = {
-  cursor: 0, // ns
-  event: -1, // the event at the cursor, as its number in events.js
-  lane: -1, // the selected host
-  hovered: null, // the thing under the pointer: { type, row, host }, as thingOf in events.js makes it
-  kept: null, // the thing that was clicked on, stepped to or found by a search
-};
-
 // -------------------------------------------------------------- filters
-
-const shown = {
-  vote: true, append: true, heartbeat: true, snapshot: true, client: true, other: true, reply: true, lost: true,
-  save: false, apply: true, print: true, annotate: true, call: true,
-};
-const hiddenHosts = new Set();
 
 const NOTE_FILTER = { save: "save", saved: "save", apply: "apply", print: "print", annotate: "annotate" };
 const noteShown = (note) => shown[NOTE_FILTER[NOTE_KINDS[notes.kind[note]]]] ?? true;
@@ -108,14 +94,39 @@ function edge(host, other) {
 
 // -------------------------------------------------------------- time
 
-const LEAST_AT_FIRST = 18; // messages
+const AT_FIRST = [26, 70]; // places of an axis that is spaced by events: at least, at most
 
-/** Shows the last moments before the verdict: a second, or less if that holds enough messages. */
+/** Spaces the axis as `state.byEvents` says: each instant at which a shown event happens gets about the same room. */
+function spaceAxis() {
+  view.knots = null;
+  element("axis").setAttribute("aria-pressed", String(state.byEvents));
+  if (!state.byEvents) return;
+  const [times, places] = [[view.span[0]], [0]];
+  const add = (time, room) => time > times.at(-1) && times.push(time) && places.push(places.at(-1) + room);
+  for (let event = 0; event < events.count; event++) {
+    const gap = events.at[event] - times.at(-1);
+    if (eventShown(event)) add(events.at[event], gap < SECOND / 2e4 ? 0.4 : gap > SECOND / 50 ? 2 : 1);
+  }
+  add(END, 2);
+  add(view.span[1], 4);
+  view.knots = { times, places };
+}
+
+function toggleAxis() {
+  state.byEvents = !state.byEvents;
+  spaceAxis();
+  show(view.from, view.to);
+}
+
+/** Shows what led to the verdict: from the first event that it or a clue names, if that is not too far back. */
 function showVerdict() {
   if (data.verdict_at === null) return fit();
-  let size = Math.min(SECOND, wholeTime());
-  const ends = (length) => [data.verdict_at - length * 0.9, data.verdict_at + length * 0.1];
-  const sent = (length) => ends(length).map((time) => lowerBound(messages.sent, time)).reduce((from, to) => to - from);
-  while (size > SECOND / 25 && sent(size / 2) >= LEAST_AT_FIRST) size /= 2;
-  return show(...ends(size));
+  const orders = new Set(data.cause);
+  const times = events.at.filter((time, event) => orders.has(events.order[event]) && time < data.verdict_at);
+  const end = placeOfTime(data.verdict_at);
+  const narrow = clamp((width - gutter) / 800, 0.35, 1);
+  const [least, most] = view.knots ? AT_FIRST.map((size) => size * narrow) : [SECOND / 200, SECOND];
+  const near = times.find((time) => end - placeOfTime(time) <= most);
+  const size = Math.max(least, near === undefined ? most * 0.45 : end - placeOfTime(near));
+  return showPlaces(end - size * 1.15, end + size * 0.2);
 }

@@ -87,6 +87,7 @@ def picture(page: Any) -> bytes:
 def test_a_browser_shows_the_verdict_and_opens_before_it(show):
     page = show(read(journal()), verdict=ASSERTION.broken("server 2 lost an entry"), facts={"seed": "7"})
     assert page.locator("#verdict").inner_text() == "server 2 lost an entry"
+    page.get_by_text("About this run").click()
     assert "seed" in page.locator("#facts").inner_text()
     assert page.locator("#cursor-time").inner_text() == "0.250000000 s"
     assert "messages in view" in page.locator("#in-view").inner_text()

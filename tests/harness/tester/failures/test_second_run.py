@@ -8,7 +8,7 @@ import pytest
 
 from tester.attempts.attempt import attempt
 from tester.attempts.graded import graded_test
-from tester.failures.later_symptoms import later_symptoms
+from tester.failures.second_run import later_symptoms
 from tester.run import Options, Run
 from tests.harness.solutions import plant_mutant
 
@@ -32,6 +32,11 @@ def test_the_end_of_a_shortened_run_is_no_symptom(failing):
     run = failing.run
     run.restart(dataclasses.replace(run.plan, longest_s=run.clusters[-1].now + 0.0001))
     failing.error = failing.again()
+    assert later_symptoms(failing) == []
+
+
+def test_the_end_after_enough_events_is_no_symptom(failing, monkeypatch):
+    monkeypatch.setattr("tester.failures.second_run._LATER_EVENTS", 1)
     assert later_symptoms(failing) == []
 
 

@@ -1,0 +1,93 @@
+"""What the source says about a site, `file:line` of the code under test: its function, its text, and what it reads."""
+
+from __future__ import annotations
+
+import ast
+import functools
+import re
+import warnings
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+__all__ = ["SourceLines", "Statement"]
+
+_GIVEN = ast.Name, ast.Attribute, ast.Constant, type(None)
+
+
+class Statement(NamedTuple):
+    """A statement, without the blocks inside it.
+
+    Attributes:
+        site: of its first line.
+        text: on one line.
+        reads: the names of the attributes that it reads.
+        decides: whether it is a condition, a loop's head, or returns what it has computed.
+    """
+
+    site: str
+    function: str = ""
+    text: str = ""
+    reads: frozenset[str] = frozenset()
+    decides: bool = False
+
+
+class SourceLines:
+    """The statements of `sources`, short path -> text. A file is parsed when it is first asked for."""
+
+    def __init__(self, sources: Mapping[str, str]) -> None:
+        self._sources = sources
+        self._known: dict[str, Statement] = {}
+
+    def __getitem__(self, site: str) -> Statement:
+        if site not in self._known:
+            self._known[site] = self._read(site)
+        return self._known[site]
+
+    def _read(self, site: str) -> Statement:
+        file, _, number = site.rpartition(":")
+        node, function = _by_line(self._sources.get(file, "")).get(int(number) if number.isdigit() else 0, (None, ""))
+        if node is None:
+            return Statement(site)
+        own = _own_lines(node)
+        lines = self._sources[file].replace("\r\n", "\n").split("\n")[own.start - 1 : own.stop - 1]
+        text = " ".join(each.strip() for each in lines if not each.strip().startswith("#"))
+        parts = (part for each in _expressions(node) for part in ast.walk(each) if isinstance(part, ast.Attribute))
+        reads = frozenset(part.attr for part in parts if not isinstance(part.ctx, ast.Store))
+        computes = isinstance(node, ast.Return) and not isinstance(node.value, _GIVEN)
+        decides = computes or (isinstance(node, ast.If | ast.While | ast.For | ast.Match) and text != "while True:")
+        return Statement(
+            f"{file}:{node.lineno}", function, re.sub(r"(?<=[(\[{]) |,? (?=[)\]}])", "", text), reads, decides
+        )
+
+
+@functools.lru_cache(maxsize=32)
+def _by_line(source: str) -> dict[int, tuple[ast.stmt, str]]:
+    """Line -> the statement that it is part of, and the name of its function."""
+    return {line: (node, name) for node, name in _statements(_parsed(source), "") for line in _own_lines(node)}
+
+
+def _parsed(source: str) -> ast.AST:
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            return ast.parse(source.removeprefix("\ufeff"))
+    except (SyntaxError, ValueError, RecursionError):
+        return ast.Module([], [])
+
+
+def _statements(node: ast.AST, function: str) -> Iterator[tuple[ast.stmt, str]]:
+    for child in ast.iter_child_nodes(node):
+        if isinstance(child, ast.stmt):
+            yield child, function
+        if isinstance(child, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            yield from _statements(child, f"{function}.{child.name}".lstrip("."))
+        elif not isinstance(child, ast.expr):
+            yield from _statements(child, function)
+
+
+def _expressions(node: ast.stmt) -> list[ast.expr]:
+    own = (each.context_expr if isinstance(each, ast.withitem) else each for each in ast.iter_child_nodes(node))
+    return [each for each in own if isinstance(each, ast.expr)]
+
+
+def _own_lines(node: ast.stmt) -> range:
+    return range(node.lineno, max([node.lineno, *(each.end_lineno or 0 for each in _expressions(node))]) + 1)
