@@ -211,7 +211,7 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
     place = f"{test.file}:{line}"
     with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
         text = Evidence(run, error, story.test, replay).report(place=place, notes=code)
-    lines = text.rstrip().splitlines()
+    lines = text.partition("\nthe logs ")[0].rstrip().splitlines()
     ends_in = frames[-1].filename
     in_a_client = type(error) is AssertionError and ends_in.endswith("labrpc/event_loop.py")  # 3.11 forgets where in it
     if isinstance(error, InvariantViolation) or in_a_client or ends_in.endswith(test.file):
