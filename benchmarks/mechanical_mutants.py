@@ -105,7 +105,8 @@ def drawn(design: Variant, count: int) -> list[Mutation]:
 
 def hunted(design: Variant, solution: Path, seconds: float) -> str:
     """What a hunt finds in the parts that are about the design's own package; "" if nothing."""
-    parts = [part for part in design.parts if packages_of(part) == packages_of(design.parts[0])]
+    above_raft = {part: set(packages_of(part)) - {"raft"} for part in design.parts}
+    parts = [part for part in design.parts if above_raft[part] == above_raft[design.parts[0]]]
     in_turns = chain.from_iterable(zip_longest(*map(graded_tests, parts)))
     tests = [test.name for test in in_turns if test and test.name not in design.lacks]
     hunt = hunt_graded(tests, Options(solution=solution), seconds=seconds, seed=1)
