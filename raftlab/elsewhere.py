@@ -31,6 +31,7 @@ OPTIONS = frozenset(
     {
         "--check-determinism", "--clock", "--gil-switch-interval", "--journal", "--keep-no-failures", "--no-recording",
         "--runs", "--schedule", "--seed", "--servers", "--shrink", "--shrink-budget", "--shrunk", "--solution",
+        "--watch",
     }
 )  # fmt: skip
 """The lab's options."""

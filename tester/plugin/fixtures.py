@@ -19,9 +19,11 @@ from tester.own_cluster import OwnCluster
 from tester.play.opening import saved_story
 from tester.play.story import Story
 from tester.plugin.collected_test import PytestTest
+from tester.plugin.likeliest_first import seed_of
 from tester.plugin.options import SETTINGS
 from tester.plugin.prompt import in_lab_tests, on_terminal
 from tester.plugin.report import ATTEMPT
+from tester.plugin.watch import NEXT_SEED
 from tester.run import Run
 
 __all__ = ["MAKE_RUN", "run_of"]
@@ -59,7 +61,9 @@ def lab_run(request: pytest.FixtureRequest, run_number: int) -> Iterator[Run]:
     make_run = config.stash.get(MAKE_RUN, None) or functools.partial(
         DebuggedRun, terminal=functools.partial(on_terminal, config)
     )
-    run = make_run(settings.seed + run_number, settings.options, plan=None if replayed is None else replayed.plan())
+    earlier = request.node.stash.get(NEXT_SEED, seed_of(request.node))
+    seed = settings.seed + run_number if earlier is None else earlier
+    run = make_run(seed, settings.options, plan=None if replayed is None else replayed.plan())
     request.node.stash[ATTEMPT] = Attempt(test, run)
     with interrupts.deferred(run), in_lab_tests(config):
         yield run

@@ -18,9 +18,11 @@ from tester.course_parts import use_nearest_course
 from tester.material import is_packed
 from tester.parts import PARTS
 from tester.plugin.path_options import expand_home
+from tester.plugin.spread_runs import needs_terminal
 from tester.run import CLOCKS, SERVERS, Options, parse_seed
 from tester.shrink.delta_debugging import Budget, parse_budget
 from tester.shrink.shrunk_run_file import ShrunkRun
+from tester.waiting.run_times import RUN_TIMES, RunTimes
 
 __all__ = ["SEED_VARIABLE", "SETTINGS", "Settings", "add_options", "settings_of"]
 
@@ -40,6 +42,8 @@ class Settings:
         options: the options of all runs.
         replayed: the shrunk run to have again, if one is wanted.
         budget: what shrinking may take of each run.
+        has_fresh_seed: whether nobody has chosen `seed`.
+        times: what earlier sessions of this kind have shown; None: this one is like no other, or may keep nothing.
     """
 
     seed: int
@@ -47,6 +51,8 @@ class Settings:
     options: Options
     replayed: ShrunkRun | None
     budget: Budget
+    has_fresh_seed: bool = False
+    times: RunTimes | None = None
 
 
 SETTINGS = pytest.StashKey[Settings]()
@@ -87,6 +93,7 @@ def add_options(parser: pytest.Parser, failures: Path) -> None:
         help="run each seed a second time, in another process, and name the first event that differs",
     )
     group.addoption("--journal", metavar="DIR", help="write each run's journal, and its clients' history, into DIR")
+    group.addoption("--watch", action="store_true", help="run again whenever a file of the code under test is saved")
     group.addoption("--no-recording", action="store_true", help="show no fields and lines of the code in reports")
     group.addoption(
         "--keep-no-failures", action="store_true", help=f"do not keep failing runs, with their timelines, in {failures}"
@@ -121,7 +128,8 @@ def settings_of(config: pytest.Config) -> Settings:
     if replayed is not None:
         _check_shrunk(option, replayed)
     if option.seed is None:
-        option.seed = _default_seed()  # workers of xdist are sent this value
+        option.seed = _default_seed()  # workers of xdist are sent these values
+        option.has_fresh_seed = not os.environ.get(SEED_VARIABLE, "").strip()
     options = Options(
         clock=option.clock,
         servers=option.servers,
@@ -138,9 +146,24 @@ def settings_of(config: pytest.Config) -> Settings:
         options.bundle()
     if option.journal is not None:
         Path(option.journal).mkdir(parents=True, exist_ok=True)
-    return Settings(
-        parse_seed(str(option.seed)), int(option.runs), options, replayed, parse_budget(option.shrink_budget)
-    )
+    if option.watch:
+        _check_watch(option)
+    seed, budget = parse_seed(str(option.seed)), parse_budget(option.shrink_budget)
+    is_fresh = getattr(option, "has_fresh_seed", False)
+    return Settings(seed, int(option.runs), options, replayed, budget, is_fresh, _times(config, options))
+
+
+def _times(config: pytest.Config, options: Options) -> RunTimes | None:
+    option, code = config.option, options.solution or own_code()
+    if code is None or needs_terminal(config) or option.shrink or option.check_determinism:
+        return None
+    kind = f"{options.clock} clock, servers as {options.servers}, schedule {options.schedule}"
+    return RunTimes(config.rootpath / RUN_TIMES, kind, max(1, len(getattr(option, "tx", None) or ())), code)
+
+
+def _check_watch(option: Any) -> None:
+    if str(option.runs) != "1" or option.shrunk or getattr(option, "numprocesses", None):
+        raise UsageError("--watch goes on with new seeds by itself, in one process; leave out --runs, --shrunk and -n")
 
 
 def _default_seed() -> str:

@@ -21,13 +21,13 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress
 from rich.text import Text
 
-from tester.attempts.nearest_code import own_code
+from tester.plugin.likeliest_first import test_of
 from tester.plugin.options import Settings
-from tester.plugin.spread_runs import FEWEST_RUNS, may_stop, needs_terminal
+from tester.plugin.spread_runs import FEWEST_RUNS, may_stop, needs_terminal, selection_of
 from tester.waiting.changing_text import ChangingText
 from tester.waiting.line_pace import LinePace
 from tester.waiting.long_run import LongRuns
-from tester.waiting.run_times import RUN_TIMES, RunTimes
+from tester.waiting.run_times import RunTimes
 from tester.waiting.time_left import TimeLeft, announced
 
 __all__ = ["RunsUnderPytest", "follow_runs"]
@@ -46,17 +46,12 @@ _NUMBERED = re.compile(r"\brun\d+\]$")
 def follow_runs(config: pytest.Config, settings: Settings) -> None:
     """Adds the plugin to a session that shows its runs: not to one of several workers."""
     is_shown = config.pluginmanager.has_plugin("terminal") and not hasattr(config, "workerinput")
-    if not is_shown or config.option.collectonly:
+    if not is_shown or config.option.collectonly or config.option.watch:
         return
     option, options = config.option, settings.options
-    code, workers = options.solution or own_code(), max(1, len(getattr(option, "tx", None) or ()))
-    is_disturbed = needs_terminal(config)
-    times = None
-    if code is not None and not (is_disturbed or option.shrink or option.check_determinism):
-        kind = f"{options.clock} clock, servers as {options.servers}, schedule {options.schedule}"
-        times = RunTimes(config.rootpath / RUN_TIMES, kind, workers, code)
+    workers, is_disturbed = max(1, len(getattr(option, "tx", None) or ())), needs_terminal(config)
     is_summed_up = settings.runs >= FEWEST_RUNS and option.verbose <= 0 and not is_disturbed
-    plugin = RunsUnderPytest(config, times, workers, is_summed_up=is_summed_up)
+    plugin = RunsUnderPytest(config, settings.times, workers, is_summed_up=is_summed_up)
     if not (options.is_real or may_stop(config)):
         is_replay = hasattr(option, "replay_folder")
         plugin.long_runs = LongRuns(plugin.say_meanwhile, _OF_A_REPLAY if is_replay else _OF_A_RUN)
@@ -82,6 +77,8 @@ class RunsUnderPytest:
         """The tests that have a run of the lab, by their node ids. All others may take as long as they like."""
         self._under_way: dict[str, _Run] = {}
         self._ended = self._failed = 0
+        self._has_others = False
+        """Whether a test has ended that is not the lab's. It may not bear other processes beside it."""
         self._failing: set[str] = set()
         """The tests that have had a failing run."""
         self._time_left: TimeLeft | None = None
@@ -91,12 +88,12 @@ class RunsUnderPytest:
     # -------------------------------------------------------------- before the first run
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
-        self._tests = Counter(_test_of(item.nodeid) for item in session.items)
+        self._tests = Counter(test_of(item.nodeid) for item in session.items)
         self._lab_runs = {item.nodeid for item in session.items if "lab_run" in getattr(item, "fixturenames", ())}
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_xdist_node_collection_finished(self, ids: Sequence[str]) -> None:
-        self._tests = Counter(map(_test_of, ids))
+        self._tests = Counter(map(test_of, ids))
         self._lab_runs = {node_id for node_id in ids if _NUMBERED.search(node_id)}
 
     @pytest.hookimpl(tryfirst=True)
@@ -104,7 +101,7 @@ class RunsUnderPytest:
         if self._time_left is None:
             self._begin()
         if self.long_runs is not None and nodeid in self._lab_runs:
-            self.long_runs.began(nodeid, _test_of(nodeid))
+            self.long_runs.began(nodeid, test_of(nodeid))
 
     def _begin(self) -> None:
         known, must_pass = ({}, False) if self._times is None else self._times.known(self._tests)
@@ -136,8 +133,9 @@ class RunsUnderPytest:
         run = self._under_way.setdefault(report.nodeid, _Run())
         run.seconds += report.duration
         run.has_failed |= report.failed
-        if report.failed and self._is_summed_up:
-            self._tell(_test_of(report.nodeid), dict(report.user_properties))
+        run.is_skipped |= report.skipped
+        if report.failed and (self._is_summed_up or (not self._failing and self._ended + 1 < self._tests.total())):
+            self._tell(test_of(report.nodeid), dict(report.user_properties))
         if report.when != "teardown":
             return
         del self._under_way[report.nodeid]
@@ -145,11 +143,13 @@ class RunsUnderPytest:
             self.long_runs.ended(report.nodeid)
         self._ended += 1
         self._failed += run.has_failed
-        test = _test_of(report.nodeid)
+        test = test_of(report.nodeid)
         if self._time_left is not None:
             self._time_left.ended(test, run.seconds)
-        if self._times is not None and "seed" in dict(report.user_properties):
-            self._times.add(test, run.seconds, passed=not run.has_failed)
+        seed = dict(report.user_properties).get("seed")
+        self._has_others |= seed is None and not run.is_skipped
+        if self._times is not None and seed is not None:
+            self._times.add(test, run.seconds, passed=not run.has_failed, seed=int(str(seed)))
         if self._bar is not None:
             self._bar.update(self._bar.task_ids[0], advance=1, refresh=self._workers == 1)
         if self._pace is not None and self._pace.is_due():
@@ -191,7 +191,8 @@ class RunsUnderPytest:
     def pytest_sessionfinish(self) -> None:
         self._fall_silent()
         if self._times is not None and self._config.pluginmanager.has_plugin("cacheprovider"):
-            self._times.save()  # -p no:cacheprovider: nothing is to be kept for the next session
+            # -p no:cacheprovider: nothing is to be kept for the next session
+            self._times.save("" if self._has_others else selection_of(self._config))
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_terminal_summary(self) -> Generator[None]:
@@ -221,12 +222,7 @@ class _Run:
     """A run whose reports are not complete yet."""
 
     seconds = 0.0
-    has_failed = False
-
-
-def _test_of(node_id: str) -> str:
-    """The name of a test's function, without the run's number."""
-    return node_id.partition("[")[0].rpartition("::")[2]
+    has_failed = is_skipped = False
 
 
 def _stderr() -> TextIO:

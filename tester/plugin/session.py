@@ -16,11 +16,12 @@ from tester.attempts.nearest_code import own_code
 from tester.failures import likeness
 from tester.failures.folder import FOLDER
 from tester.parts import PARTS
-from tester.plugin import points
+from tester.plugin import likeliest_first, points
 from tester.plugin.options import SETTINGS, add_options, settings_of
 from tester.plugin.path_options import find_settings_again
 from tester.plugin.progress import follow_runs
 from tester.plugin.spread_runs import FEWEST_RUNS, order_in_rounds, spread
+from tester.plugin.watch import Watch
 from tester.run import Options
 from tester.terminal_encoding import replace_what_cannot_be_shown
 
@@ -50,6 +51,8 @@ def pytest_configure(config: pytest.Config) -> None:
         config.addinivalue_line("markers", f"{name}: part {name}, {title}")
     config.addinivalue_line("markers", "points(n): what a graded test is worth")
     follow_runs(config, config.stash[SETTINGS])
+    if config.option.watch:
+        config.pluginmanager.register(Watch(config))
 
 
 def pytest_report_header(config: pytest.Config) -> list[str]:
@@ -60,8 +63,10 @@ def pytest_report_header(config: pytest.Config) -> list[str]:
     mode = f"{options.clock} clock, servers as {options.servers}{schedule}"
     if config.stash.get(HAS_OWN_SERVERS_ONLY, False):
         return [f"raftlab: --seed {settings.seed}; {times} of each test with a cluster; {mode}"]
+    has_failed = any(each.failed_seed is not None for each in likeliest_first.records_of(config).values())
     return [
         f"raftlab: --seed {settings.seed}; {times} of each graded test; {mode}",
+        *["tests that failed last time run first, under the same seeds"] * has_failed,
         f"code under test: {options.solution or own_code()}; judged by the lab in {Path(__file__).parents[2]}",
     ]
 
@@ -76,8 +81,17 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     points.mark_points(items)
+    likeliest_first.order(config, items)
     if config.stash[SETTINGS].runs >= FEWEST_RUNS:
         order_in_rounds(items)
+
+
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    """When -x stops several workers, pytest-xdist says "interrupted". One process would say "failed"."""
+    workers = session.config.pluginmanager.getplugin("dsession")
+    is_enough = workers is not None and 0 < workers.maxfail <= workers.countfailures
+    if is_enough and session.exitstatus == pytest.ExitCode.INTERRUPTED:
+        session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)

@@ -2,6 +2,7 @@
 
     pytest -m 2A --runs 100 --> a worker process of pytest-xdist for each core
 
+So is a single seed, if the same selection of the lab's tests took long last time.
 Whoever says `-n` decides; `-n 0` keeps all runs in one process. So do options and code that need the terminal, and the
 real clock, on which runs must not disturb each other.
 """
@@ -16,11 +17,14 @@ import pytest
 from tester.attempts.debugged_run import calls_breakpoint
 from tester.attempts.nearest_code import nearest_code
 from tester.attempts.worker_count import worker_count
+from tester.waiting.run_times import RUN_TIMES, seconds_of
 
-__all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "spread"]
+__all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "selection_of", "spread"]
 
 FEWEST_RUNS = 10
 """Fewer runs of a test are over before the workers have started."""
+_LEAST_S = 5.0
+"""So are runs that take less time together."""
 
 
 def spread(config: pytest.Config) -> None:
@@ -29,11 +33,20 @@ def spread(config: pytest.Config) -> None:
     if hasattr(config, "workerinput") or getattr(option, "numprocesses", 0) is not None or option.tx:
         return
     runs = str(option.runs)
-    if not runs.isdigit() or int(runs) < FEWEST_RUNS or option.clock == "real" or option.collectonly:
+    if not runs.isdigit() or option.clock == "real" or option.collectonly or option.watch:
+        return
+    if int(runs) < FEWEST_RUNS and seconds_of(config.rootpath / RUN_TIMES, selection_of(config)) < _LEAST_S:
         return
     cores = worker_count()
     if cores > 1 and option.shrunk is None and not needs_terminal(config):
         option.numprocesses = cores
+
+
+def selection_of(config: pytest.Config) -> str:
+    """Equal for sessions that make the same runs, apart from their seeds."""
+    option = config.option
+    chosen = option.markexpr.upper(), option.keyword, option.file_or_dir, option.deselect, option.solution
+    return repr((*chosen, str(option.runs), option.servers, str(config.invocation_params.dir)))
 
 
 def order_in_rounds(items: list[pytest.Item]) -> None:

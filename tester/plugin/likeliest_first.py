@@ -1,0 +1,62 @@
+"""Orders a session's tests so that a failure comes soon, from what earlier sessions on this machine have shown.
+
+    last time's failures, under their seeds --> part by part, the tests that have failed most often per second
+
+Whoever gives a seed, an order, or tests by name gets exactly that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import pytest
+
+from tester.parts import PARTS
+from tester.plugin.options import SETTINGS
+from tester.waiting.run_times import Record
+
+__all__ = ["order", "records_of", "seed_of", "test_of"]
+
+RECORDS = pytest.StashKey[Mapping[str, Record]]()
+"""In a config's stash: test -> what is known of it, if the session is the lab's to order."""
+
+_ORDERING = "lf", "failedfirst", "newfirst", "stepwise"
+
+
+def test_of(node_id: str) -> str:
+    """The name of a test's function, without the run's number."""
+    return node_id.partition("[")[0].rpartition("::")[2]
+
+
+def records_of(config: pytest.Config) -> Mapping[str, Record]:
+    """What earlier sessions tell; nothing if this one is not the lab's to order."""
+    if RECORDS not in config.stash:
+        settings = config.stash[SETTINGS]
+        is_free = settings.has_fresh_seed and not any(getattr(config.option, name, False) for name in _ORDERING)
+        config.stash[RECORDS] = settings.times.records() if is_free and settings.times is not None else {}
+    return config.stash[RECORDS]
+
+
+def order(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Sorts the lab's tests among `items`. All others keep their places."""
+    records = records_of(config)
+    is_named = config.args_source is config.ArgsSource.ARGS and len(config.args) > 1
+    places = [place for place, item in enumerate(items) if "lab_run" in getattr(item, "fixturenames", ())]
+    if not records or is_named:
+        return
+    parts = {name: number for number, name in enumerate(PARTS)}
+
+    def rank(item: pytest.Item) -> tuple[bool, int, float]:
+        record = records.get(test_of(item.nodeid))
+        part = next((parts[mark.name] for mark in item.iter_markers() if mark.name in parts), len(parts))
+        return seed_of(item) is None, part, -record.failures_per_second if record else 0.0
+
+    for place, item in zip(places, sorted((items[place] for place in places), key=rank), strict=True):
+        items[place] = item
+
+
+def seed_of(item: pytest.Item) -> int | None:
+    """The seed under which the test of `item` failed last time, if `item` is its first run."""
+    record = records_of(item.config).get(test_of(item.nodeid))
+    parameters = getattr(getattr(item, "callspec", None), "params", {})
+    return record.failed_seed if record and parameters in ({}, {"run_number": 0}) else None

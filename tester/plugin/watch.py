@@ -1,0 +1,142 @@
+"""`pytest --watch`: runs the tests again whenever a file of the code under test is saved, in the same process.
+
+    a file is saved --> the run that failed last --> the other tests --> all again, under new seeds --> …
+                                  '--- the first failure is reported, and nothing runs until the next save
+
+The tests themselves are collected once, so a change to them needs a new start.
+"""
+
+from __future__ import annotations
+
+import itertools
+import threading
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import pytest
+from _pytest.runner import runtestprotocol
+
+from labrpc.errors import UsageError
+from labrpc.verdict import Verdict
+from tester.attempts import interrupts
+from tester.options import forget_compiled_code
+from tester.plugin.likeliest_first import seed_of, test_of
+from tester.plugin.options import SETTINGS
+from tester.plugin.report import ATTEMPT
+
+__all__ = ["NEXT_SEED", "Watch"]
+
+NEXT_SEED = pytest.StashKey[int]()
+"""In an item's stash: the seed of its next run, in place of the session's."""
+
+_LOOK_EVERY_S = 0.03
+
+
+class _Saved(Exception):
+    """Ends a run whose code is out of date."""
+
+
+class Watch:
+    """The plugin. It ends with Ctrl-C only."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self._config = config
+        self._folders: set[Path] = set()
+        self._is_saved, self._is_over = threading.Event(), threading.Event()
+        self._failed: tuple[pytest.Item, int] | None = None
+        self._seeds = itertools.count(config.stash[SETTINGS].seed)
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtestloop(self, session: pytest.Session) -> bool | None:
+        items = [item for item in session.items if "lab_run" in getattr(item, "fixturenames", ())]
+        if session.testsfailed or not items or self._config.option.collectonly:
+            return None
+        self._failed = next(((item, seed) for item in items if (seed := seed_of(item)) is not None), None)
+        self._learn_folders(self._config.stash[SETTINGS].options)
+        threading.Thread(target=self._look, name="watch", daemon=True).start()
+        try:
+            while True:
+                self._is_saved.clear()
+                forget_compiled_code()
+                self._run_until_saved(items)
+                while not self._is_saved.wait(0.5):  # on Windows only a wait with a timeout sees Ctrl-C
+                    pass
+                self._reporter.write_sep("=", f"saved at {time.strftime('%H:%M:%S')}")
+        except KeyboardInterrupt:
+            pytest.exit("the watch has ended", returncode=int(self._failed is not None))
+        finally:
+            self._is_over.set()
+
+    def _run_until_saved(self, items: Sequence[pytest.Item]) -> None:
+        for rounds, item, seed in self._runs(items):
+            item.stash[NEXT_SEED] = seed
+            item.user_properties.clear()
+            del item._report_sections[:]
+            reports = runtestprotocol(item, log=False, nextitem=None)
+            if self._is_saved.is_set():
+                return
+            if failure := next((each for each in reports if each.failed), None):
+                self._failed = item, seed
+                self._say(f"{failure.longreprtext}\nwaiting for a file to be saved; Ctrl-C ends")
+                return
+            if self._failed is not None:
+                self._failed = None
+                self._say(f"{test_of(item.nodeid)} now passes under seed {seed}", green=True)
+            if item is items[-1] and rounds and not rounds & rounds - 1:  # after 1, 2, 4, … rounds
+                self._say(f"all {len(items)} tests pass under {rounds} seed{'s' * (rounds > 1)}", green=True)
+
+    def _runs(self, items: Sequence[pytest.Item]) -> Iterator[tuple[int, pytest.Item, int]]:
+        """(the number of the round, a test, its seed)"""
+        if self._failed is not None:
+            yield 0, *self._failed
+        for rounds, seed in enumerate(self._seeds, 1):
+            yield from ((rounds, item, seed) for item in items)
+
+    @pytest.hookimpl(wrapper=True, trylast=True)
+    def pytest_runtest_call(self, item: pytest.Item) -> Any:
+        """Says the verdict at once, before the run is repeated for its report."""
+        try:
+            return (yield)
+        except Exception as error:
+            if not self._is_saved.is_set():
+                line = f"{test_of(item.nodeid)} fails under seed {item.stash[NEXT_SEED]}: {Verdict.of(error)}"
+                with self._config.pluginmanager.getplugin("capturemanager").global_and_fixture_disabled():
+                    self._say(line, red=True, bold=True)
+            raise
+        finally:
+            self._learn_folders(item.stash[ATTEMPT].run.options)
+
+    def _learn_folders(self, options: Any) -> None:
+        """Only a run knows the code under test of servers of one's own."""
+        try:
+            self._folders = self._folders | {Path(file).parent for file in options.bundle().files}
+        except (UsageError, OSError):  # a file is being saved
+            return
+
+    def _look(self) -> None:
+        seen: dict[Path, object] = {}
+        while not self._is_over.wait(_LOOK_EVERY_S):
+            now = {folder: _state_of(folder) for folder in self._folders}
+            if any(seen.get(folder, state) != state for folder, state in now.items()):
+                self._is_saved.set()
+                interrupts.interrupt(_Saved())
+            seen = now
+
+    @property
+    def _reporter(self) -> Any:
+        return self._config.pluginmanager.getplugin("terminalreporter")
+
+    def _say(self, text: str, **style: bool) -> None:
+        self._reporter.write_line(text, **style)
+        self._reporter.flush()
+
+
+def _state_of(folder: Path) -> object:
+    """Changes when a Python file in `folder` is saved, made or removed. Editors' own files begin with a dot."""
+    try:
+        stats = ((file.name, file.stat()) for file in folder.glob("[!.]*.py"))
+        return {name: (stat.st_mtime_ns, stat.st_size) for name, stat in stats}
+    except OSError:
+        return None
