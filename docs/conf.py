@@ -54,7 +54,7 @@ highlight_language = "text"  # docstrings have drawings, not Python, in their li
 nitpick_ignore_regex = [
     (r"py:.*", r"(collections\.abc|os|pathlib|queue|types|typing)\..*"),
     (r"py:.*", r"collections\.abc\.Callable\[\["),
-    (r"py:class", r"labrpc\.[a-z_]+\..*|Coordinator|StepMachines|True|False"),
+    (r"py:class", r"labrpc\.[a-z_]+\..*|Coordinator|Recorder|StepMachines|True|False"),
     (r"py:class", r"tester\.(clerks|clues|own|timeline)\..*|Clue|Reading|Model|Operation"),
 ]
 

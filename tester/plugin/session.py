@@ -89,7 +89,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 def pytest_sessionfinish(session: pytest.Session) -> None:
     """When -x stops several workers, pytest-xdist says "interrupted". One process would say "failed"."""
     workers = session.config.pluginmanager.getplugin("dsession")
-    is_enough = workers is not None and 0 < workers.maxfail <= workers.countfailures
+    is_enough = workers is not None and 0 < (workers.maxfail or 0) <= workers.countfailures
     if is_enough and session.exitstatus == pytest.ExitCode.INTERRUPTED:
         session.exitstatus = pytest.ExitCode.TESTS_FAILED
 

@@ -93,8 +93,9 @@ for (let i = 0; i < calls.count; i++) {
   calls.end[i] = data.calls.took[i] === null ? Infinity : calls.start[i] + data.calls.took[i];
 }
 
+const UNENDED = data.is_live ? " …" : " … never returned";
 const callText = (call) =>
-  `${texts[calls.text[call]]}${calls.end[call] === Infinity ? " … never returned" : ` → ${texts[calls.result[call]]}`}`;
+  `${texts[calls.text[call]]}${calls.end[call] === Infinity ? UNENDED : ` → ${texts[calls.result[call]]}`}`;
 
 /** For each host, the rows of a table that are about it, in order. */
 function byHost(column) {
