@@ -33,7 +33,7 @@ def spread(config: pytest.Config) -> None:
     if hasattr(config, "workerinput") or getattr(option, "numprocesses", 0) is not None or option.tx:
         return
     runs = str(option.runs)
-    if not runs.isdigit() or option.clock == "real" or option.collectonly or option.watch:
+    if not runs.isdigit() or option.clock == "real" or option.collectonly or option.help or option.watch:
         return
     if int(runs) < FEWEST_RUNS and seconds_of(config.rootpath / RUN_TIMES, selection_of(config)) < _LEAST_S:
         return

@@ -92,6 +92,7 @@ def timeline_parts(
         history=history,
         clues=join(tag("p", clue) for clue in clues),
         facts=join(join([tag("dt", name), tag("dd", fact)]) for name, fact in facts.items()),
+        opened=Markup(" open" if "note" in facts else ""),  # it says that events are left out
         controls=controls,
     )
     run = Markup(f"function showRun(data) {{\n{source('tester.timeline', *_SCRIPTS)}\n}}\n")
