@@ -230,7 +230,8 @@ def test_the_command_has_the_students_commands_only(lab, helps):
     text = run(lab, "-m", "tester", "--help")
     listed = re.findall(r"^│ ([a-z][\w-]+) ", text, re.MULTILINE)
     assert set(listed) == {
-        "check", "check-history", "hunt", "shrink", "replay", "failures", "timeline", "export", "logs", "update",
+        "check", "check-history", "hunt", "shrink", "replay", "play", "failures", "timeline", "export", "logs",
+        "update",
     }  # fmt: skip
     assert set(helps) == set(listed)
 
