@@ -169,6 +169,6 @@ def test_a_fixture_is_used_if_it_is_asked_for_and_nobody_else_defines_it(tmp_pat
 def test_it_knows_the_options_fixtures_and_parts_of_the_lab(pytestconfig):
     options = pytestconfig._parser.getgroup("raftlab").options
     assert {name for option in options for name in option.names()} == OPTIONS
-    assert {*CLUSTERS, "lab_run", "own_cluster"} == FIXTURES
+    assert {*CLUSTERS, "lab_run", "own_cluster", "play_cluster"} == FIXTURES
     assert [part for part in PARTS if not PART.search(f"not {part.lower()}")] == []
     assert not PART.search("2EE or 42C or A2A")

@@ -113,7 +113,7 @@ def test_a_log_gets_plain_lines(monkeypatch):
     plugin.pytest_runtest_logstart(ids[0])
     for node_id, failed in zip(ids, (False, True, False), strict=True):
         for when in ("setup", "call", "teardown"):
-            report = SimpleNamespace(nodeid=node_id, when=when, duration=10.0, user_properties=[], failed=False)
+            report = SimpleNamespace(nodeid=node_id, when=when, duration=10.0, user_properties=[], skipped=False)
             report.failed = failed and when == "call"
             plugin.pytest_runtest_logreport(report)  # type: ignore[arg-type]
     assert lines == [

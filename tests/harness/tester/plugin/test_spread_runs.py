@@ -13,14 +13,15 @@ from tester.plugin import spread_runs
 
 WANTED = {
     "runs": "100", "clock": "virtual", "numprocesses": None, "tx": [], "collectonly": False, "usepdb": False,
-    "trace": False, "capture": "fd", "shrunk": None, "solution": None, "verbose": 0,
+    "trace": False, "capture": "fd", "shrunk": None, "solution": None, "verbose": 0, "help": False, "watch": False,
+    "markexpr": "", "keyword": "", "file_or_dir": [], "deselect": None, "servers": "threads",
 }  # fmt: skip
 
 
 def workers(folder: Path, **changes: object) -> object:
     """How many workers xdist would start, with these options in place of `WANTED`."""
     option = SimpleNamespace(**{**WANTED, **changes})
-    config = SimpleNamespace(option=option, invocation_params=SimpleNamespace(dir=folder))
+    config = SimpleNamespace(option=option, rootpath=folder, invocation_params=SimpleNamespace(dir=folder))
     spread_runs.spread(config)  # type: ignore[arg-type]
     return option.numprocesses
 
@@ -37,7 +38,7 @@ def test_a_hundred_runs_take_all_cores(tmp_path):
 @pytest.mark.parametrize(
     "changes",
     [{"runs": "9"}, {"runs": "many"}, {"clock": "real"}, {"collectonly": True}, {"usepdb": True}, {"trace": True},
-     {"capture": "no"}, {"shrunk": "run.json"}],
+     {"capture": "no"}, {"shrunk": "run.json"}, {"help": True}, {"watch": True}],
     ids=str,
 )  # fmt: skip
 def test_what_needs_one_process_has_one(tmp_path, changes):

@@ -267,10 +267,12 @@ def test_who_holds_a_lock_is_a_bar_that_says_when_another_does_too(show):
 def test_the_page_opens_on_the_last_moments_that_can_be_read(show):
     end = Stopped(5000 * MS, "0", 1, "crash")
     page = show(read([*journal(), end]), verdict=ASSERTION.broken("wrong"))
-    assert page.locator("#in-view").inner_text().startswith("1 s")
-    heartbeats = [sent(4000 + 2 * n, 100 + n, "0", "1", "Raft.append_entries", term=1, entries=[]) for n in range(500)]
-    page = show(read([*journal(), *heartbeats, end]), verdict=ASSERTION.broken("wrong"))
-    assert page.locator("#in-view").inner_text().startswith("62.5 ms")
+    assert page.locator("#in-view").inner_text() == "5.2 s, 8 messages in view"  # spaced by events, all of them fit
+    requests = [sent(4000 + 2 * n, 100 + n, "0", "1", "Raft.request_vote", term=1 + n) for n in range(500)]
+    page = show(read([*journal(), *requests, end]), verdict=ASSERTION.broken("wrong"))
+    span, unit = page.locator("#in-view").inner_text().split(",")[0].split()
+    assert unit == "ms"
+    assert float(span) < 250
     page.locator("#whole").click()
     settle(page)
     assert page.locator("#in-view").inner_text().startswith("5.2 s")
