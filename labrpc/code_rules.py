@@ -23,7 +23,13 @@ __all__ = [
     "RUN_LIMIT",
     "STARTS",
     "THREADS_SURVIVE",
+    "WARNINGS",
 ]
+
+WARNINGS = frozenset(
+    {"blocked-loop", "breach", "foreign-release", "never-awaited", "rpc-under-lock", "spinning-task", "wait-under-lock"}
+)
+"""The kinds of a host's reports that break no rule."""
 
 STARTS = Rule("starts", "A host's code can be imported, and its constructor raises no exception.")
 """Facts: `type`, the exception's; `is_import_error`, whether that is a `SyntaxError` or an `ImportError`."""

@@ -50,9 +50,8 @@ __all__ = ["Coordinator"]
 CONTROL_LIMIT_NS = 10_000_000_000
 """How long a call from the test may take before the test fails."""
 
-WARNINGS = frozenset(
-    {"rpc-under-lock", "wait-under-lock", "foreign-release", "never-awaited", "breach", "error", "exit"}
-)
+WARNINGS = code_rules.WARNINGS | {"error", "exit"}
+"""The last two kinds come only from servers of one's own."""
 
 _NOT_ITS_FAULT = frozenset({"disk", "lab"})
 """Kinds of report that accuse the machine or the lab, not the code under test."""

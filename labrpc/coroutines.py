@@ -14,12 +14,18 @@ import functools
 import inspect
 import warnings
 from collections.abc import Callable, Coroutine
-from types import FrameType, TracebackType
-from typing import Any
+from types import FrameType, FunctionType, MethodType, TracebackType
+from typing import Any, NamedTuple
 
 from labrpc import context
 
-__all__ = ["call_on_thread", "end_tasks", "host_loop", "run_on_loop", "waiting_tasks", "watch_for_missing_awaits"]
+__all__ = [
+    "BLOCKED_LOOP", "BlockedLoop", "blocked_loop", "call_on_thread", "end_tasks", "host_loop", "next_site",
+    "run_on_loop", "waiting_tasks", "watch_for_missing_awaits",
+]  # fmt: skip
+
+BLOCKED_LOOP = "blocked-loop"
+"""The kind of a warning."""
 
 _PATIENCE_S, _LOOK_EVERY_S = 1.0, 0.001
 """How long a handler waits for the server's own loop to run, before it takes `host_loop()`."""
@@ -164,17 +170,68 @@ def end_tasks(modules: dict[str, Any]) -> None:
 
 def waiting_tasks(host: Any) -> list[tuple[str, list[FrameType]]]:
     """The name of each task that waits on a running loop, and its frames in the code under test, outermost first."""
-    found = []
-    for task in _tasks(host.loader.modules):
-        coroutine, frames = task.get_coro(), []
-        if task.get_loop().is_running() and not getattr(coroutine, "cr_running", True):
-            while (frame := getattr(coroutine, "cr_frame", None)) is not None:
-                if host.is_server_file(frame.f_code.co_filename):
-                    frames.append(frame)
-                coroutine = coroutine.cr_await
-        if frames:
-            found.append((_name_of(task), frames))
-    return found
+    running = (task for task in _tasks(host.loader.modules) if task.get_loop().is_running())
+    return [(_name_of(task), frames) for task in running if (frames := _suspended_frames(host, task))]
+
+
+def _suspended_frames(host: Any, task: Any) -> list[FrameType]:
+    coroutine, frames = task.get_coro(), []
+    while not getattr(coroutine, "cr_running", True) and (frame := coroutine.cr_frame) is not None:
+        if host.is_server_file(frame.f_code.co_filename):
+            frames.append(frame)
+        coroutine = coroutine.cr_await
+    return frames
+
+
+def next_site(host: Any, handle: Any) -> str:
+    """The line under test at which a loop's `handle` resumes its task, or begins its callback; "" if there is none."""
+    callback = handle._callback
+    if type(callback) is MethodType and hasattr(type(callback.__self__), "get_coro"):
+        frames = _suspended_frames(host, callback.__self__)
+        return f"{host.short_path(frames[-1].f_code.co_filename)}:{frames[-1].f_lineno}" if frames else ""
+    code = getattr(callback, "__code__", None) if type(callback) in (FunctionType, MethodType) else None
+    return (
+        f"{host.short_path(code.co_filename)}:{code.co_firstlineno}"
+        if code and host.is_server_file(code.co_filename)
+        else ""
+    )
+
+
+class BlockedLoop(NamedTuple):
+    """A wait inside a task or a callback of an event loop.
+
+    Attributes:
+        culprit: such as "coroutine Raft.tick".
+        site: its line, as file:line.
+        inner: the line that waits, if that is in a function which the culprit calls; otherwise "".
+    """
+
+    culprit: str
+    site: str
+    inner: str
+
+    def text(self, wait: str) -> str:
+        """The warning, which its site will follow. `wait` is a phrase such as "sleeps"."""
+        return (
+            f"{self.culprit} blocks the event loop while it {wait}{self.inner and f' ({self.inner})'}; "
+            "await asyncio.sleep, acall or asyncio.to_thread instead of the blocking call"
+        )
+
+
+def blocked_loop(host: Any, frame: FrameType | None) -> BlockedLoop | None:
+    """Describes a wait in `frame`; None unless an event loop has called the code under test that waits there."""
+    stack = []
+    while frame is not None and frame.f_code.co_qualname != "Handle._run":
+        if host.is_server_file(frame.f_code.co_filename):
+            stack.append(frame)
+        frame = frame.f_back
+    if frame is None or not stack or host.is_server_file(frame.f_code.co_filename):
+        return None
+    coroutines = [each for each in stack if each.f_code.co_flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR)]
+    culprit = coroutines[0] if coroutines else stack[-1]
+    site, inner = (f"{host.short_path(each.f_code.co_filename)}:{each.f_lineno}" for each in (culprit, stack[0]))
+    name = culprit.f_code.co_qualname.rpartition("<locals>.")[2]
+    return BlockedLoop(f"{'coroutine' if coroutines else 'callback'} {name}", site, "" if inner == site else inner)
 
 
 def _tasks(modules: dict[str, Any]) -> list[Any]:

@@ -61,6 +61,7 @@ class HostBase:
         """Whether an exception that ends a thread is only a warning."""
         self._output_bytes = 0
         self._annotation_count = 0
+        self._warned: set[tuple[str, str]] = set()
 
     # -------------------------------------------------------------- implemented by each kind of host
 
@@ -96,6 +97,9 @@ class HostBase:
 
     def begin_task_step(self, task: object) -> None:
         """No-op: the running thread goes on with this `asyncio` task. A host that records notes that."""
+
+    def begin_loop_turn(self, ready: object) -> None:
+        """No-op: the running thread's event loop begins an iteration. A virtual host watches its loops."""
 
     def copy_of(self, message: Any) -> Any:
         """A copy of `message`, to be sent in its place."""
@@ -259,6 +263,13 @@ class HostBase:
         """Sends a diagnosis; the arguments are the fields of `frames.Report`."""
         texts = map(_sendable, (text, site, detail, thread))
         self.emit(frames.Report(self.instant(), kind, *texts, **facts))  # type: ignore[arg-type]
+
+    def warn(self, kind: str, text: Callable[[], str], site: str = "") -> None:
+        """Reports `text()` once for each line of the code under test: `site`, or that of the running thread."""
+        site = site or self.running_site()
+        if site and (kind, site) not in self._warned:
+            self._warned.add((kind, site))
+            self.report(kind, text(), site)
 
     def misuse(self, text: str) -> None:
         """Reports that server code misuses the lab. This fails the test, even if the code catches the exception."""

@@ -18,6 +18,7 @@ from labrpc import frames
 from labrpc.code.bundle import CodeBundle
 from labrpc.codec import CodecError, Registry, decode, encode
 from labrpc.context import HostEnded
+from labrpc.coroutines import BLOCKED_LOOP, blocked_loop
 from labrpc.errors import UsageError
 from labrpc.host_base import HostBase, HostEnd
 from labrpc.host_names import host_title
@@ -235,6 +236,7 @@ class RealHost(HostBase):
         except CodecError as error:
             self.misuse(f"call of {method}: {error}")
             raise
+        self._warn_if_on_loop(f"waits for the reply of {target} to {method}")
         pending = _PendingCall()
         with self._mu:
             self._call_count += 1
@@ -259,8 +261,14 @@ class RealHost(HostBase):
         """`time.sleep` as server code sees it. It ends when the host ends."""
         if not isinstance(seconds, (int, float)) or not 0 < seconds <= threading.TIMEOUT_MAX:
             time.sleep(seconds)
-        elif self._over.wait(seconds):
+            return
+        self._warn_if_on_loop("sleeps")
+        if self._over.wait(seconds):
             raise HostEnded
+
+    def _warn_if_on_loop(self, wait: str) -> None:
+        if "loops" in self.stdlib and (found := blocked_loop(self, _getframe())):
+            self.warn(BLOCKED_LOOP, lambda: found.text(wait), found.site)
 
 
 class _PendingCall:

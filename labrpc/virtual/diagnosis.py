@@ -31,8 +31,10 @@ __all__ = [
     "lock_name",
     "overdue_acquire",
     "server_frames",
+    "state",
     "thread_name",
     "thread_states",
+    "top_frame",
     "warn_of_foreign_release",
     "warn_of_put_under_lock",
     "where",
@@ -91,7 +93,7 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
     held = ""
     if owner is not None:
         forgotten = _where_forgotten(host, lock)
-        why = f"which took it {forgotten}" if forgotten else f"in {where(host, owner)}, where it {_state(host, owner)}"
+        why = f"which took it {forgotten}" if forgotten else f"in {where(host, owner)}, where it {state(host, owner)}"
         held = f", held by {thread_name(owner)} ({why})"
     text = f"thread {thread_name(me)} has waited {LOCK_WAIT_LIMIT_NS / 1e9:g} s for {lock_name(host, lock)}{held}"
     host.report(
@@ -134,7 +136,7 @@ def thread_states(host: Kernel) -> list[ThreadState]:
     for thread in host.threads.values():
         stack = [Line.of(frame, _site(host, frame)) for frame in server_frames(host, thread)]
         held = held_locks(host, thread)
-        states.append(ThreadState(thread_name(thread), _state(host, thread) + (held and f"; it holds {held}"), stack))
+        states.append(ThreadState(thread_name(thread), state(host, thread) + (held and f"; it holds {held}"), stack))
     for name, frames in waiting_tasks(host):
         states.append(ThreadState(name, "waits", [Line.of(frame, _site(host, frame)) for frame in frames]))
     return states
@@ -247,7 +249,8 @@ def _attributes(owner: object) -> dict[str, Any]:
     return attributes if type(attributes) is dict else {}
 
 
-def _state(host: Kernel, thread: GreenThread) -> str:
+def state(host: Kernel, thread: GreenThread) -> str:
+    """What `thread` does or waits for, such as "sleeps"."""
     waits_for = thread.waits_for
     if waits_for is None:
         return "is running" if thread is host.current else "is ready to run"
@@ -257,7 +260,8 @@ def _state(host: Kernel, thread: GreenThread) -> str:
     return f"waits for {lock_name(host, waits_for)}" + (f", held by {thread_name(owner)}" if owner is not None else "")
 
 
-def _top_frame(thread: GreenThread) -> FrameType | None:
+def top_frame(thread: GreenThread) -> FrameType | None:
+    """The innermost frame of `thread`; None if it has ended."""
     green = thread.greenlet
     if green is None or green.dead:
         return None
@@ -270,7 +274,7 @@ def _top_frame(thread: GreenThread) -> FrameType | None:
 def server_frames(host: Kernel, thread: GreenThread) -> list[FrameType]:
     """The frames of the code under test on `thread`'s stack, outermost first."""
     found = []
-    frame = _top_frame(thread)
+    frame = top_frame(thread)
     while frame is not None:
         if host.is_server_file(frame.f_code.co_filename):
             found.append(frame)

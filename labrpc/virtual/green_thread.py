@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-__all__ = ["GreenThread"]
+__all__ = ["FOR_THE_DISK", "STALLED", "GreenThread"]
+
+FOR_THE_DISK, STALLED = "waits for the disk", "is stalled by the scheduler"
+"""Two values of `GreenThread.waits_for`."""
 
 
 class GreenThread:
@@ -32,6 +35,7 @@ class GreenThread:
         "timer",
         "turns",
         "waits_for",
+        "wanted_lock",
         "woken",
         "work",
     )  # fmt: skip
@@ -49,6 +53,8 @@ class GreenThread:
         """The number of its live timer; 0: it has none."""
         self.waits_for: Any = None
         """What it is parked on: a lock (anything with an `owner`), or a phrase such as "sleeps"."""
+        self.wanted_lock: Any = None
+        """The lock that it waits for, with or without a timeout."""
         self.cpu_steps = 0
         """Preemption points that it has passed since it last blocked."""
         self.free_steps = 0

@@ -31,6 +31,7 @@ from labrpc.random_streams import Streams
 from labrpc.virtual import diagnosis
 from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.loader import VirtualLoader
+from labrpc.virtual.loop_monitor import SPIN_REMEDY, LoopMonitor
 from labrpc.virtual.persister import HostPersister
 from labrpc.virtual.pinned_stalls import lock_pin_of, pin_of, turn_of
 from labrpc.virtual.scheduler import CALL, STEP_NS, Scheduler, StallPlan
@@ -91,7 +92,7 @@ class Host(HostBase, Scheduler):
         self._starting = True
         """Whether the program has yet to return from `boot`."""
         self._boots = 0
-        self._warned: set[str] = set()
+        self._loops: LoopMonitor | None = None
         self._stall = self._race = frames.Disturb("stall", 0)
         self._stalled: set[str] = set()
         """The functions that `_stall` or `_race` has struck so far."""
@@ -155,6 +156,7 @@ class Host(HostBase, Scheduler):
             # The coordinator may keep this object until the run ends, so free what ran on it.
             self._controls = None
             self._handlers, self.services = {}, ()
+            self._loops = self.before_wait = None
             self._calls.clear()
             self.ends.clear()
             self.used_folder, self._stored_files = None, b""
@@ -369,12 +371,12 @@ class Host(HostBase, Scheduler):
     def running_site(self) -> str:
         return diagnosis.where(self, self.current)
 
-    def warn(self, kind: str, text: Callable[[], str]) -> None:
-        """Reports `text()` once for each line of the code under test that causes it."""
-        site = diagnosis.where(self, self.current)
-        if site and f"{kind} {site}" not in self._warned:
-            self._warned.add(f"{kind} {site}")
-            self.report(kind, text(), site)
+    def begin_loop_turn(self, ready: object) -> None:
+        if self._loops is None:
+            self._loops = LoopMonitor(self)
+            self.before_wait = self._loops.before_wait
+        if self.current is not None:
+            self._loops.begin_turn(self.current, ready)
 
     def on_death(self, thread: GreenThread | None, error: BaseException) -> None:
         self.report_death("" if thread is None else diagnosis.thread_name(thread), error)
@@ -424,6 +426,8 @@ class Host(HostBase, Scheduler):
         name = diagnosis.thread_name(thread)
         text = f"thread {name} used {seconds:.1f} s of CPU without blocking once; wait or sleep in the loop"
         site, detail = diagnosis.where(self, thread), diagnosis.describe_threads(self)
+        if self._loops is not None and (spinning := self._loops.spinning_site(thread)):
+            text, site = f"its event loop used {seconds:.1f} s of CPU without waiting once; {SPIN_REMEDY}", spinning
         self.report("spin", text, site, detail, thread=name, in_constructor=self._starting and thread.name == "main")
 
 

@@ -104,7 +104,7 @@ class Kernel(CodeHost, Protocol):
     def report(self, kind: str, text: str, site: str = "", detail: str = "") -> None:
         """Sends a diagnosis of the code under test to the supervisor."""
 
-    def warn(self, kind: str, text: Callable[[], str]) -> None:
+    def warn(self, kind: str, text: Callable[[], str], site: str = "") -> None:
         """Reports `text()` once for each line of the code under test that causes it."""
 
 

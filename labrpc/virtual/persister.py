@@ -18,7 +18,7 @@ from labrpc import frames
 from labrpc.context import HostEnded
 from labrpc.persister import Contents, LatestContents, check_save
 from labrpc.random_streams import Stream
-from labrpc.virtual.green_thread import GreenThread
+from labrpc.virtual.green_thread import FOR_THE_DISK, GreenThread
 from labrpc.virtual.kernel import Kernel
 
 __all__ = ["HostPersister", "HostSave"]
@@ -60,7 +60,7 @@ class HostPersister(LatestContents):
             self._free_at = max(self._free_at, host.clock() + self.extra_ns)
         due = self._free_at  # saves that other threads hand over while this one waits come after it
         while host.clock() < due:
-            host.park(due, "waits for the disk")
+            host.park(due, FOR_THE_DISK)
         self._complete(number)
 
     def save_async(self, raft_state: bytes, snapshot: bytes | None = None) -> HostSave:
@@ -79,7 +79,7 @@ class HostPersister(LatestContents):
         self._file_latency = self._file_latency or host.streams.weather("disk/fsync")
         due = host.clock() + SYNC_NS + self._file_latency.draw(self._longest + 1) + self.extra_ns
         while host.clock() < due:
-            host.park(due, "waits for the disk")
+            host.park(due, FOR_THE_DISK)
 
     def _begin(self, raft_state: bytes, snapshot: bytes | None) -> int:
         check_save(raft_state, snapshot)

@@ -28,7 +28,7 @@ from greenlet import getcurrent, greenlet
 from labrpc.context import HostEnded
 from labrpc.random_streams import Streams
 from labrpc.unfinished import UNFINISHED
-from labrpc.virtual.green_thread import GreenThread
+from labrpc.virtual.green_thread import STALLED, GreenThread
 from labrpc.virtual.pinned_stalls import StallPins, TurnPins
 from labrpc.virtual.priorities import Priorities
 
@@ -111,6 +111,7 @@ class Scheduler:
         "_stale_timers",
         "_timer_count",
         "_timers",
+        "before_wait",
         "current",
         "ended",
         "interrupted",
@@ -128,6 +129,8 @@ class Scheduler:
         self.ready: deque[GreenThread] = deque()
         self.threads: dict[int, GreenThread] = {}
         self.current: GreenThread | None = None
+        self.before_wait: Callable[[GreenThread], None] | None = None
+        """Is called with each thread that is about to block."""
         self.ended = False
         self.interrupted = False
         """Set by a signal handler: the code under test must stop at its next slow preemption point."""
@@ -230,7 +233,7 @@ class Scheduler:
             self._step_in_import(thread)
             return
         if self.is_racing and not thread.locks_held and (length := self.race_stall(thread)):
-            self._pause(thread, self.now + length, "is stalled by the scheduler")
+            self._pause(thread, self.now + length, STALLED)
         length = 0
         if self._pins is not None or self._gap_steps <= 0:
             length = self._draw_stall() if self._pins is None else self._pins.take(thread)
@@ -238,7 +241,7 @@ class Scheduler:
             length = GIVE_WAY_NS
         if length:
             self.on_stall(thread, length)
-            self._pause(thread, self.now + length, "is stalled by the scheduler")
+            self._pause(thread, self.now + length, STALLED)
         self._look_for_spin(thread)
         if self._quantum_steps <= 0 or self.interrupted:
             self.yield_now()
@@ -284,14 +287,14 @@ class Scheduler:
         thread.meetings += 1
         if length := self.ordered_stall(thread):
             self._settle()
-            self._pause(thread, self.now + length, "is stalled by the scheduler")
+            self._pause(thread, self.now + length, STALLED)
         if not self._stalls.locks_between_stalls:
             return
         length = self._draw_stall_at_lock(thread) if self._pins is None else self._pins.take_at_lock(thread)
         if length:
             self._settle()
             self.on_stall(thread, length, at_lock=True)
-            self._pause(thread, self.now + length, "is stalled by the scheduler")
+            self._pause(thread, self.now + length, STALLED)
 
     def _draw_stall_at_lock(self, thread: GreenThread) -> int:
         """Draws how long `thread` stalls where it is about to take a lock, in ns; 0: not at all."""
@@ -421,6 +424,9 @@ class Scheduler:
         thread.parks += 1
         thread.turns = thread.meetings = 0
         thread.spinning = False
+        if self.before_wait is not None:
+            thread.waits_for = waits_for
+            self.before_wait(thread)
         self._pause(thread, deadline, waits_for)
         return thread.woken
 

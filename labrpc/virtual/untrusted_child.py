@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from labrpc import frames
-from labrpc.code_rules import RUN_BUDGET
+from labrpc.code_rules import RUN_BUDGET, WARNINGS
 from labrpc.codec import CodecError, decode_record
 from labrpc.errors import CodeFault
 from labrpc.host_names import host_title
@@ -25,22 +25,7 @@ __all__ = ["Bounds", "BrokenClaim", "Budget", "Claims", "harmless"]
 _SLACK_NS = 1_000_000_000
 """How far a step may exceed its quantum. Reading one long message can take that much."""
 
-_REPORTS = frozenset(
-    {
-        "boot",
-        "breach",
-        "deadlock",
-        "died",
-        "foreign-release",
-        "missing",
-        "misuse",
-        "never-awaited",
-        "rpc-under-lock",
-        "spin",
-        "threads",
-        "wait-under-lock",
-    }
-)
+_REPORTS = WARNINGS | {"boot", "deadlock", "died", "missing", "misuse", "spin", "threads"}
 _MOST_NAME = 1_000
 _MOST_TEXT = 10_000
 _MOST_DETAIL = 200_000

@@ -72,8 +72,20 @@ def _note_loops(host: CodeHost, module: ModuleType) -> None:
     vars(module)["_set_running_loop"] = noting
 
 
+def _note_turns(host: Any, module: ModuleType) -> None:
+    """The host learns of each iteration of a loop."""
+    run_once = module.BaseEventLoop._run_once
+
+    def noting(loop: Any) -> None:
+        host.begin_loop_turn(loop._ready)
+        run_once(loop)
+
+    module.BaseEventLoop._run_once = noting
+
+
 AFTER_IMPORT: dict[str, Callable[[CodeHost, ModuleType], None]] = {
     "asyncio": lambda host, module: watch_for_missing_awaits(),
+    "asyncio.base_events": _note_turns,
     "asyncio.events": _note_loops,
     "asyncio.tasks": _adapt_tasks,
     "urllib.request": lambda host, module: vars(module).update(getproxies=dict),  # not those of this machine

@@ -91,6 +91,7 @@ class _OwnedLock(NumberedObject):
             self._waiters = deque()
         waiters = self._waiters
         waiters.append(thread)
+        thread.wanted_lock = self
         while self.owner is not None:
             if thread not in waiters:  # it was woken, but another thread was faster
                 waiters.appendleft(thread)
@@ -101,6 +102,7 @@ class _OwnedLock(NumberedObject):
             thread.waits_for = self
             diagnosis.overdue_acquire(host, self)
             until = None
+        thread.wanted_lock = None
         if thread in waiters:
             waiters.remove(thread)
         return self.owner is None
