@@ -22,6 +22,7 @@ from labrpc.decision_ledger import Decision, Ledger
 from labrpc.disturbance import Disturbance
 from labrpc.errors import UsageError
 from labrpc.fork_server import shared_fork_server
+from labrpc.journal import Printed
 from labrpc.network import Network
 from labrpc.random_streams import Overrides, Streams
 from labrpc.real.clock import RealClock
@@ -127,6 +128,8 @@ class Run:
         """Of the cluster that `Plan.records_code` names, once that is built."""
         self.on_simulator: Callable[[Coordinator], None] | None = None
         """Is called with the coordinator of each cluster, before its first host starts."""
+        self.on_output: Callable[[Printed], None] | None = None
+        """Is called with each line that a host prints or logs, but not when the run is repeated."""
         self._ledgers: list[Ledger] = []
 
     def restart(self, plan: Plan, options: Options | None = None) -> None:
@@ -137,7 +140,7 @@ class Run:
         self.discard()
         self.clusters.clear()
         self._ledgers.clear()
-        self.is_stormy = False
+        self.is_stormy, self.on_output = False, None
         self.placements, self.code_recorder = [], None
         self.plan = plan
         self.options = options or self.options
@@ -200,6 +203,8 @@ class Run:
             )
         if self.plan.carries_on:
             coordinator.tolerated = []
+        if self.on_output is not None:
+            coordinator.journal.subscribe(self.on_output, [Printed])
         if self.on_simulator is not None:
             self.on_simulator(coordinator)
         return World(coordinator, machines)

@@ -11,6 +11,7 @@ from tester.attempts.graded import graded_test
 from tester.play.command import serve
 from tester.play.opening import inside_a_test
 from tester.play.session import Opening, Session
+from tester.plugin.output import SILENT
 from tester.plugin.report import ATTEMPT
 from tester.run import Options, Run
 from tester.shell_words import relative
@@ -20,6 +21,10 @@ __all__: list[str] = []
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--play", help="seconds, number of the cluster, port, and whether to open a browser")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.stash[SILENT] = True
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -30,6 +30,7 @@ from tester.attempts.interrupts import lift_wall_limit
 from tester.cluster import Cluster
 from tester.failures.evidence import Evidence
 from tester.plugin import MAKE_RUN, run_of
+from tester.plugin.output import SILENT
 from tester.plugin.prompt import without_prompts
 from tester.plugin.report import wants_colour
 from tester.replay.breakpoints import parse_break
@@ -81,7 +82,7 @@ def pytest_configure(config: pytest.Config) -> None:
         world=option.replay_world,
         quiet=option.replay_quiet,
     )
-    config.stash[_wishes_key] = wishes
+    config.stash[_wishes_key], config.stash[SILENT] = wishes, True
 
     class Replayed(_ReplayedRun):
         def __init__(self, seed: int, options: Options | None = None, *, plan: Plan | None = None) -> None:
