@@ -72,7 +72,9 @@ def _opened(run: str | None, seed: str | None, root: Path) -> tuple[Console, Con
     if seed is not None and run is None:
         raise UsageError("--seed needs a test; name it first, as in: test_many_elections --seed 2")
     found = find_run(run if seed is None else f"{run}-seed-{parse_seed(seed)}", root)
-    return Console(highlight=False), Console(stderr=True, highlight=False), found
+    err = Console(stderr=True, highlight=False)
+    found.warn_of_changes(err)
+    return Console(highlight=False), err, found
 
 
 def failures_command(root: Root = Path()) -> None:
@@ -82,6 +84,7 @@ def failures_command(root: Root = Path()) -> None:
     """
     from tester.failures import folder as failures
     from tester.failures import likeness
+    from tester.failures.find_run import KeptRun
 
     console = Console(highlight=False)
     found = failures.kept(root)
@@ -99,6 +102,8 @@ def failures_command(root: Root = Path()) -> None:
             latest = kind.runs[0].source
             console.print(Text(verdict, style="red"), soft_wrap=True)
             console.print(seeds, soft_wrap=True)
+            if note := KeptRun(latest.folder / failures.JOURNAL, latest.failure).changes():
+                console.print(Text(f"      note   {note}", style="yellow"), soft_wrap=True)
             console.print(Text(f"      look   {latest.folder / 'timeline.html'}"), soft_wrap=True)
             console.print(Text(f"      replay {latest.failure.replay}"), soft_wrap=True)
     if len(found) > 1:

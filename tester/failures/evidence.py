@@ -175,6 +175,8 @@ class Evidence:
         facts = self.facts if facts is None else facts
         if not self.reading.is_whole:
             facts = {**facts, "note": self.reading.what_is_left_out}
+        if self.recording is not None:  # a file cannot notice later edits
+            facts = {**facts, "source": "as it was in this run; tester timeline names the files that you edit later"}
         return page_html(
             self.reading,
             title=title or f"{self.test}, seed {self.run.seed}",

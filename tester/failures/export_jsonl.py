@@ -44,7 +44,7 @@ def lines(journal: Journal, failure: Failure | None = None) -> Iterator[bytes]:
         "events": len(journal),
         "hash": journal.digest(),
         "cut_short": journal.cut_short,
-        "failure": failure,
+        "failure": failure and {key: value for key, value in msgspec.to_builtins(failure).items() if key != "sources"},
     }
     yield _encoder.encode(head) + b"\n"
     for event in journal:

@@ -12,6 +12,7 @@ Every command that looks at a run names it so, and reads it by `load`.
 from __future__ import annotations
 
 import contextlib
+import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
@@ -27,6 +28,7 @@ from labrpc.errors import UsageError
 from labrpc.host_names import host_named
 from labrpc.journal import Journal
 from labrpc.recording.recording import Recording
+from tester.failures.changed_sources import SourceFile, note_on_changes
 from tester.failures.evidence import RECORDING
 from tester.failures.folder import FOLDER, JOURNAL, Failure, failure_in, kept
 from tester.terminal_excerpt import clipped
@@ -53,6 +55,25 @@ class KeptRun:
             return msgspec.msgpack.decode(data, type=Recording)
         except (OSError, msgspec.MsgspecError):
             return None
+
+    def changes(self) -> str:
+        """A note that names the files under test which have changed since the run; "" if none is known to."""
+        if self.failure is None:
+            return ""
+        return note_on_changes(self.folder, self.failure.sources or self._recorded_sources(self.failure))
+
+    def _recorded_sources(self, failure: Failure) -> dict[str, SourceFile]:
+        """For a failure of version 0.2.0, which names the folder of its code only in its replay command."""
+        words = shlex.split(failure.replay)
+        solution = words[words.index("--solution") + 1] if "--solution" in words else ""
+        code = (self.folder / "../../.." / solution).resolve()
+        texts = (self.recording() or Recording()).sources.items()
+        return {name: SourceFile.of(code / name, text, self.folder) for name, text in texts if (code / name).is_file()}
+
+    def warn_of_changes(self, console: Console) -> None:
+        """Prints `changes`, if there are any."""
+        if note := self.changes():
+            console.print(Text(f"note: {note}", style="yellow"), soft_wrap=True)
 
     @property
     def title(self) -> str:

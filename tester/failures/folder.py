@@ -27,10 +27,12 @@ import msgspec
 from labrpc.errors import UsageError
 from labrpc.verdict import Verdict
 from tester.attempts.result import storable
+from tester.failures.changed_sources import SourceFile
 from tester.failures.evidence import JOURNAL, Evidence
 from tester.old_verdicts import read_old_verdict
 from tester.pages.document import static_page
 from tester.pages.markup import Markup, join, tag
+from tester.parts import PACKAGES
 from tester.stored_files import load
 
 __all__ = ["FOLDER", "JOURNAL", "MOST_KEPT", "Failure", "Kept", "failure_in", "keep", "kept"]
@@ -47,6 +49,7 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
     Attributes:
         text: the verdict's sentence.
         details: the whole verdict. Files of earlier versions have only the sentence.
+        sources: the files under test, by their short paths. Files of earlier versions have none.
     """
 
     test: str
@@ -58,6 +61,7 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
     is_shrunk: bool = False
     version: int = 1
     details: Verdict | None = None
+    sources: dict[str, SourceFile] = {}
 
     @property
     def verdict(self) -> Verdict:
@@ -108,6 +112,7 @@ def keep(
         details=verdict,
     )
     folder = root / FOLDER / failure.name
+    failure = msgspec.structs.replace(failure, sources=_sources(evidence, folder))
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     (folder / "report.txt").write_text(report, encoding="utf-8")
@@ -121,6 +126,19 @@ def keep(
         shutil.rmtree(old.folder, ignore_errors=True)
     (root / FOLDER / "index.html").write_text(_index(everything[:MOST_KEPT]), encoding="utf-8")
     return Kept(folder, failure)
+
+
+def _sources(evidence: Evidence, folder: Path) -> dict[str, SourceFile]:
+    """If the run was recorded, leaves out the packages of which it names no line."""
+    options, recording = evidence.run.options, evidence.recording
+    bundle = options.bundle(instrumented=not options.is_real)
+    sources = {bundle.files[path]: SourceFile.of(Path(path), text, folder) for path, text in bundle.sources.items()}
+    if recording is None or evidence.verdict is None:
+        return sources
+    origins = (*recording.origins.values(), *(change.origin for change in recording.changes))
+    sites = {evidence.verdict.place, *(site for origin in origins for site in origin.stack)}
+    unused = {*PACKAGES} - {site.partition("/")[0] for site in sites}
+    return {name: source for name, source in sources.items() if name.partition("/")[0] not in unused}
 
 
 def kept(root: Path) -> list[Kept]:

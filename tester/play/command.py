@@ -105,7 +105,10 @@ def _play_failure(
     from tester.attempts.pytest_command import run_pytest
     from tester.failures.find_run import find_run
 
-    failure = find_run(name if seed is None else f"{name}-seed-{parse_seed(seed)}", Path()).failure
+    found = find_run(name if seed is None else f"{name}-seed-{parse_seed(seed)}", Path())
+    failure = found.failure
+    if note := found.changes():
+        print(f"note: {note}. This plays today's code, so the run may differ", flush=True)
     if failure is None or not failure.replay:
         raise UsageError(f"{name} does not say which test it is of; name a failure that `tester failures` lists")
     if at is not None and not at <= failure.virtual_seconds:
