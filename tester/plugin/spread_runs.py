@@ -2,7 +2,7 @@
 
     pytest -m 2A --runs 100 --> a worker process of pytest-xdist for each core
 
-So is a single seed, if the same selection of the lab's tests took long last time.
+So are a few seeds, if the chosen tests are expected to take long, or did so last time.
 Whoever says `-n` decides; `-n 0` keeps all runs in one process. So do options and code that need the terminal, and the
 real clock, on which runs must not disturb each other.
 """
@@ -17,13 +17,14 @@ import pytest
 from tester.attempts.debugged_run import calls_breakpoint
 from tester.attempts.nearest_code import nearest_code
 from tester.attempts.worker_count import worker_count
+from tester.plugin.expected_time import expected_seconds
 from tester.waiting.run_times import RUN_TIMES, seconds_of
 
 __all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "selection_of", "spread"]
 
 FEWEST_RUNS = 10
 """Fewer runs of a test are over before the workers have started."""
-_LEAST_S = 5.0
+_LEAST_S = 4.0
 """So are runs that take less time together."""
 
 
@@ -35,11 +36,19 @@ def spread(config: pytest.Config) -> None:
     runs = str(option.runs)
     if not runs.isdigit() or option.clock == "real" or option.collectonly or option.help or option.watch:
         return
-    if int(runs) < FEWEST_RUNS and seconds_of(config.rootpath / RUN_TIMES, selection_of(config)) < _LEAST_S:
-        return
     cores = worker_count()
-    if cores > 1 and option.shrunk is None and not needs_terminal(config):
+    if cores > 1 and option.shrunk is None and not needs_terminal(config) and _is_worth_it(config, int(runs)):
         option.numprocesses = cores
+        if int(runs) < FEWEST_RUNS and option.maxschedchunk is None:
+            option.maxschedchunk = 1  # the tests differ so much in length that one worker would end long before another
+
+
+def _is_worth_it(config: pytest.Config, runs: int) -> bool:
+    if runs >= FEWEST_RUNS or seconds_of(config.rootpath / RUN_TIMES, selection_of(config)) >= _LEAST_S:
+        return True
+    # Workers would lack the plugins that a program has given to pytest.main, and --sw needs the tests in order.
+    needs_one = config.invocation_params.plugins or getattr(config.option, "stepwise", False)
+    return not needs_one and runs * expected_seconds(config) >= _LEAST_S
 
 
 def selection_of(config: pytest.Config) -> str:
