@@ -21,6 +21,7 @@ from tester.porcupine.model import Model, NondeterministicModel
 from tester.text import shortened
 from tester.timeline.lock_holds import holds_of
 from tester.timeline.page_linearization import order_of
+from tester.trace.faults import fault_drawn_as
 from tester.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, words
 from tester.trace.run_elements import Band, Call, Message, Reading
 
@@ -226,6 +227,7 @@ class _Columns:
         return {
             "kind": band.kind,
             "detail": band.detail,
+            "text": fault_drawn_as(band.kind).describe(band.detail),
             "start": band.start,
             "end": self._reading.end if band.end_order is None else band.end,
             "order": band.order,

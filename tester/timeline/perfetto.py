@@ -39,6 +39,7 @@ import msgspec
 
 from labrpc.host_names import host_order, host_title, is_clerk
 from labrpc.verdict import Verdict
+from tester.trace.faults import fault_drawn_as
 from tester.trace.message_text import call_text, fields_of, kind_of, label_of, words
 from tester.trace.run_elements import Message, Reading
 
@@ -288,7 +289,7 @@ class _Trace:
 
     def _faults(self) -> None:
         for band in self._reading.bands:
-            name = f"{band.kind} {band.detail}".rstrip()
+            name = fault_drawn_as(band.kind).describe(band.detail) or f"{band.kind} {band.detail}".rstrip()
             self._add(_NETWORK, "faults", band.start, band.end, name, band.kind, hosts=" ".join(band.hosts))
 
     def _counters(self, pids: dict[str, int]) -> Iterator[tuple[int, dict[str, Any]]]:

@@ -39,6 +39,8 @@ _MARKS = {
     "✕": "✕ lost",
     "┃": "┃ a fault of the network lasts",
     "…": "1… a client waits",
+    "print": "» printed",
+    "report": "! found by the lab",
 }
 """Mark -> its explanation, which stands below every timeline that has the mark."""
 
@@ -167,6 +169,7 @@ class _Drawing:
             yield "┃"
         if self._clients and self._has_lanes and self._states.waiting and not is_clerk(row.actor):
             yield "…"
+        yield row.kind
         yield from self._lane_marks
 
     def _gap(self, gap: Gap) -> Iterator[Text]:

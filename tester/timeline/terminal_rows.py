@@ -202,7 +202,7 @@ def _note(note: Note) -> Row | None:
     if note.kind == "boot" and note.value == 1:
         weight = ROUTINE
     span = _span(note.value) if note.kind == "snapshot" else None
-    kind = "print" if note.kind == "print" else ""
+    kind = note.kind if note.kind in ("print", "report") else ""
     return Row(at, order, host, text.format(note.text), weight, kind, span=span)
 
 
@@ -403,8 +403,10 @@ def _faults(reading: Reading) -> Iterator[Row]:
     for band in reading.bands:
         fault = fault_drawn_as(band.kind)
         what = f"{'{targets} ' if band.hosts else ''}{fault.split(band.detail)[1]}"
+        begin, end = f"{band.kind} {what}", f"{fault.end or f'end of {band.kind}'} {what}"
+        if shown := fault.describe(band.detail):
+            begin, end = shown, f"ended: {shown}"
         if band.order > reading.left_out:
-            yield Row(band.start, band.order, "", f"{band.kind} {what}".strip(), KEY, "fault", band.hosts)
+            yield Row(band.start, band.order, "", begin.strip(), KEY, "fault", band.hosts)
         if band.end_order is not None and band.end_order != band.order:
-            end = fault.end or f"end of {band.kind}"
-            yield Row(band.end, band.end_order, "", f"{end} {what}".strip(), KEY, "fault", band.hosts)
+            yield Row(band.end, band.end_order, "", end.strip(), KEY, "fault", band.hosts)

@@ -21,13 +21,15 @@ class Fault:
 
     Attributes:
         kind: the kind of the event that begins it.
-        sentence: tells its beginning. {0} and {1} are its hosts, {detail} is the detail, {rest} what follows the hosts.
+        sentence: tells its beginning. {0} and {1} are its hosts, and {link} is one or both. {detail} is the detail,
+            and {rest} is what follows the hosts in it.
         has_hosts: whether the detail begins with a host, or with a link such as `0->1`. If not, the fault is about the
             whole network.
         ended_by: the kinds of the events that end it: for the hosts that they name, or for all if they name none.
         off: the detail with which an event of its own kind ends it.
         band: its name on timelines, if that is not `kind`.
         end: the word for its end on the terminal's timeline, if that is not "end of …".
+        shown: what timelines say while it lasts, with the fields of `sentence`, if its name does not explain it.
     """
 
     kind: str
@@ -37,6 +39,7 @@ class Fault:
     off: str | None = None
     band: str = ""
     end: str = ""
+    shown: str = ""
 
     @property
     def name(self) -> str:
@@ -56,8 +59,16 @@ class Fault:
 
     def tell(self, detail: str) -> str:
         """The sentence for its beginning."""
+        return self._filled(self.sentence, detail)
+
+    def describe(self, detail: str) -> str:
+        """What timelines say of it; "" if its name and its detail are enough."""
+        return self._filled(self.shown, detail)
+
+    def _filled(self, text: str, detail: str) -> str:
         hosts, rest = self.split(detail)
-        return self.sentence.format(*map(host_title, hosts), kind=self.kind, detail=detail, rest=rest).rstrip()
+        titles = [*map(host_title, hosts)]
+        return text.format(*titles, link=" to ".join(titles), kind=self.kind, detail=detail, rest=rest).rstrip()
 
 
 FAULTS = (
@@ -69,22 +80,83 @@ FAULTS = (
         band="disconnected",
         end="connected",
     ),
-    Fault("cut", "the test cuts the way from {0} to {1}", has_hosts=True, ended_by=("mend", "heal")),
+    Fault(
+        "cut",
+        "the test cuts the way from {0} to {1}",
+        has_hosts=True,
+        ended_by=("mend", "heal"),
+        shown="no message gets from {0} to {1}",
+    ),
     Fault("partition", "the test parts the hosts: {detail}", ended_by=("heal",), off=""),
-    Fault("unreliable", "the network becomes unreliable", ended_by=("reliable",)),
-    Fault("long reordering", "the network begins to hold replies back", off="off"),
-    Fault("late requests", "the network begins to hold requests back", off="off"),
-    Fault("long delays", "calls over closed links begin to fail late", off="off"),
-    Fault("duplication", "the network begins to deliver {detail} of 1000 messages twice", off="0 of 1000"),
+    Fault(
+        "unreliable",
+        "the network becomes unreliable",
+        ended_by=("reliable",),
+        shown="the network is unreliable: it loses and delays messages",
+    ),
+    Fault(
+        "long reordering",
+        "the network begins to hold replies back",
+        off="off",
+        shown="the network holds some replies back",
+    ),
+    Fault(
+        "late requests",
+        "the network begins to hold requests back",
+        off="off",
+        shown="the network holds some requests back",
+    ),
+    Fault(
+        "long delays",
+        "calls over closed links begin to fail late",
+        off="off",
+        shown="calls over closed links take seconds to fail",
+    ),
+    Fault(
+        "duplication",
+        "the network begins to deliver {detail} of 1000 messages twice",
+        off="0 of 1000",
+        shown="the network delivers {detail} messages twice",
+    ),
     Fault("pause", "the test pauses {0}", has_hosts=True, ended_by=("resume",), band="paused", end="resumed"),
-    Fault("lag", "messages of {0} begin to be {rest} late", has_hosts=True, ended_by=("end of lag",)),
-    Fault("echo", "requests of {0} begin to arrive again after {rest}", has_hosts=True, ended_by=("end of echo",)),
-    Fault("race", "threads of {0} begin to stall for {rest} outside locks", has_hosts=True, ended_by=("end of race",)),
-    Fault("power loss", "{0} loses power, and {rest}", has_hosts=True),
-    Fault("slow disk", "each save of {0} begins to take {rest}", has_hosts=True, ended_by=("end of slow disk",)),
-    Fault("stall", "threads of {0} begin to stall for {rest} at locks", has_hosts=True, ended_by=("end of stall",)),
-    Fault("hurry", "time jumps {rest} ahead on {0}", has_hosts=True),
-    Fault("clock", "the test sets the clock of {detail}", has_hosts=True),
+    Fault(
+        "lag",
+        "messages from {link} begin to be {rest} late",
+        has_hosts=True,
+        ended_by=("end of lag",),
+        shown="messages from {link} are {rest} late",
+    ),
+    Fault(
+        "echo",
+        "requests of {0} begin to arrive again after {rest}",
+        has_hosts=True,
+        ended_by=("end of echo",),
+        shown="requests of {0} arrive again after {rest}",
+    ),
+    Fault(
+        "race",
+        "threads of {0} begin to stall for {rest} outside locks",
+        has_hosts=True,
+        ended_by=("end of race",),
+        shown="threads of {0} stall for {rest} outside locks",
+    ),
+    Fault("power loss", "{0} loses power, and {rest}", has_hosts=True, shown="{0} loses power, and {rest}"),
+    Fault(
+        "slow disk",
+        "each save of {0} begins to take {rest}",
+        has_hosts=True,
+        ended_by=("end of slow disk",),
+        shown="each save of {0} takes {rest} longer",
+    ),
+    Fault(
+        "stall",
+        "threads of {0} begin to stall for {rest} at locks",
+        has_hosts=True,
+        ended_by=("end of stall",),
+        shown="threads of {0} stall for {rest} before they take a lock",
+    ),
+    Fault("hurry", "time jumps {rest} ahead on {0}", has_hosts=True, shown="the clock of {0} jumps {rest} ahead"),
+    Fault("clock", "the test sets the clock of {detail}", has_hosts=True, shown="the clock of {0} is set: {rest}"),
 )
 
 NOT_DRAWN = frozenset({"delete", "add", *(kind for fault in FAULTS for kind in fault.ended_by)})

@@ -157,9 +157,7 @@ function drawIndexTexts(c, all, steps, y, top, bottom) {
 
 const FAULT_WORDS = {
   disconnected: () => "disconnected: reaches nobody",
-  cut: (band) => `cut off from ${band.hosts.slice(1).map(shortName).join(" ")}`,
   paused: () => "paused",
-  clock: (band) => `clock: ${band.detail.replace(/^\S+ /, "")}`,
 };
 
 function groupWords(host, group) {
@@ -216,6 +214,7 @@ function drawNetwork(c, lane) {
 }
 
 function bandText(band) {
+  if (band.text) return band.text;
   if (band.host >= 0) return (FAULT_WORDS[band.kind] || (() => `${band.kind} ${band.detail}`))(band);
   if (band.kind === "partition") {
     return `partition ${band.groups.map((group) => group.map(shortName).join(" ") || "nobody").join("  |  ")}`;

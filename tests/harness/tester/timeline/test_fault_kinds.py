@@ -18,7 +18,7 @@ from tester.timeline.page_data import data_of
 from tester.timeline.perfetto import trace_events
 from tester.timeline.terminal import lines
 from tester.timeline.terminal_rows import rows_of
-from tester.trace.faults import FAULTS
+from tester.trace.faults import FAULTS, fault_of
 from tester.trace.journal_reader import read
 from tester.trace.run_elements import Reading
 
@@ -31,23 +31,36 @@ def setting(name: str, value: bool) -> Act:
     return lambda network: setattr(network, name, value)
 
 
+def lasting(text: str) -> list[str]:
+    return [text, f"ended: {text}"]
+
+
 ACTS: dict[str, tuple[Act, Act | None, list[str]]] = {  # kind -> begins it, ends it, its rows
     "disconnect": (lambda n: n.disconnect(0), lambda n: n.connect(0), ["disconnected 0", "connected 0"]),
-    "cut": (lambda n: n.cut(0, 1), lambda n: n.mend(0, 1), ["cut 0, 1", "end of cut 0, 1"]),
+    "cut": (lambda n: n.cut(0, 1), lambda n: n.mend(0, 1), lasting("no message gets from server 0 to server 1")),
     "partition": (lambda n: n.partition([0], [1]), Network.heal, ["partition 0 | 1", "end of partition 0 | 1"]),
-    "unreliable": (setting("reliable", False), setting("reliable", True), ["unreliable", "end of unreliable"]),
+    "unreliable": (
+        setting("reliable", False),
+        setting("reliable", True),
+        lasting("the network is unreliable: it loses and delays messages"),
+    ),
     **{
-        kind: (setting(name, True), setting(name, False), [f"{kind} on", f"end of {kind} on"])
+        kind: (setting(name, True), setting(name, False), lasting(fault_of(kind).shown))
         for kind in ("long reordering", "late requests", "long delays")
         for name in [kind.replace(" ", "_")]
     },
     "duplication": (
         lambda n: n.duplicate(5),
         lambda n: n.duplicate(0),
-        ["duplication 5 of 1000", "end of duplication 5 of 1000"],
+        lasting("the network delivers 5 of 1000 messages twice"),
     ),
     "pause": (lambda n: n.pause(0), lambda n: n.resume(0), ["paused 0", "resumed 0"]),
-    "clock": (lambda n: n.set_clock(0, offset=2), None, ["clock 0 offset 2 s, drift 0"]),
+    "clock": (lambda n: n.set_clock(0, offset=2), None, ["the clock of server 0 is set: offset 2 s, drift 0"]),
+    "lag": (
+        lambda n: n.lag(0, 2, to=1),
+        lambda n: n.lag(0, 0, to=1),
+        lasting("messages from server 0 to server 1 are 2 s late"),
+    ),
 }
 
 
@@ -69,6 +82,15 @@ def test_a_fault_of_the_network_is_declared_and_drawn_from_its_beginning_to_its_
     begin, end, rows = ACTS[kind]
     assert kind in [fault.kind for fault in FAULTS]
     assert [row.phrase for row in rows_of(after(begin, end))] == rows
+
+
+@pytest.mark.parametrize("kind", sorted({each.kind for each in FAULTS} - {"disconnect", "partition", "pause"}))
+def test_a_fault_that_no_legend_explains_has_the_same_sentence_in_every_timeline(kind):
+    reading = read([Booted(0, "0", 1, 0, 0), Booted(0, "1", 1, 0, 0), Faulted(5_000, kind, "0->1 2 s")])
+    sentence = rows_of(reading)[-1].phrase
+    assert sentence == fault_of(kind).describe("0->1 2 s")
+    assert [band["text"] for band in data_of(reading)["bands"]] == [sentence]
+    assert sentence in [each.get("name") for each in trace_events(reading)]
 
 
 def test_an_end_that_names_hosts_ends_only_their_fault_and_healing_leaves_a_pause():
