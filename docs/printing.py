@@ -70,7 +70,7 @@ nav a::after { content: leader(". ") target-counter(attr(href), page); color: #5
 
 
 def names() -> list[str]:
-    """The handouts, in the order of the course."""
+    """The handouts in the order of the course, and then their pages for look-up."""
     return sorted(page.stem for page in HANDOUTS.glob("*.md"))
 
 

@@ -1,4 +1,4 @@
-"""Three programs that go wrong, each in a folder of its own; chapter 0 tells what the lab says of them.
+"""Three programs that go wrong, each in a folder of its own; threads.md shows what the lab says of them.
 
 pytest docs/handouts/programs/test_programs.py --solution docs/handouts/programs/race --seed 1
 """
