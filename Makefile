@@ -1,4 +1,5 @@
 # make demo    the lab at work: a correct Raft passes part 2A; a broken one is caught, explained and replayed
+# make lab     a student's lab in ../lab (DIR=…), with an environment that has no solution
 # make test    lint, the quick tests, the graded tests on the reference, and a smoke test of each command and component
 # make test-all  the same, and then the slow tests (make test-slow)
 # make help    the rest
@@ -17,7 +18,7 @@ WORKERS = $(shell $(PYTHON) -c 'import os; print(os.cpu_count() * 3 // 2)')
 # The tests start hundreds of Pythons: what one has compiled, the others take.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help setup demo demo-cluster test compile-tests test-slow test-all test-windows lint labs rounds bench gallery stories mutants false-alarms release-check dashboards proto pythons constraints clean
+.PHONY: help setup lab demo demo-cluster test compile-tests test-slow test-all test-windows lint labs rounds bench gallery stories mutants false-alarms release-check dashboards proto pythons constraints clean
 
 help:
 	@grep -E '^# make' Makefile | sed 's/^# //'
@@ -43,6 +44,10 @@ help:
 	@echo 'make clean   remove what was installed and generated here'
 
 setup: $(READY)
+
+DIR := ../lab
+lab:
+	@$(PYTHON) -m raftlab.new "$(DIR)"
 
 demo: $(READY)
 	$(BIN)/tester demo

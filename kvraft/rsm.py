@@ -43,6 +43,7 @@ class StateMachine(Protocol):
 
     def snapshot(self) -> bytes:
         """The whole state."""
+        ...
 
     def restore(self, data: bytes) -> None:
         """Replaces the state by that of a `snapshot`."""

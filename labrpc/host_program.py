@@ -12,7 +12,7 @@ from typing import Any, Protocol
 
 from labrpc.codec import Registry
 from labrpc.persister import Persister
-from labrpc.server_api import ClientEnd
+from labrpc.server_api import AsyncClientEnd
 
 __all__ = ["ProgramHost"]
 
@@ -29,7 +29,7 @@ class ProgramHost(Protocol):
     """The classes of the messages that this host can decode."""
 
     @property
-    def ends(self) -> Sequence[ClientEnd]:
+    def ends(self) -> Sequence[AsyncClientEnd]:
         """One `ClientEnd` for each host that this one may call, in order."""
 
     @property

@@ -15,9 +15,10 @@ import inspect
 import typing
 from collections.abc import Callable, Iterator
 from types import CellType, FunctionType
-from typing import Any, NamedTuple, Protocol, TypeVar, runtime_checkable
+from typing import Any, NamedTuple, TypeVar
 
 from labrpc import context
+from labrpc.client_end import AsyncClientEnd, ClientEnd
 from labrpc.errors import UsageError
 
 __all__ = [
@@ -36,29 +37,6 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 _MOST_DECORATORS = 20
 _OF_EVERY_CLASS = frozenset(dir(object))
-
-
-@runtime_checkable
-class ClientEnd(Protocol):
-    """One end of a connection to one server."""
-
-    def call(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
-        """Calls handler `method` ("Service.method") on the other server with `args`, and waits for the reply.
-
-        Returns the reply, or None if the request or the reply was lost, the server refused or died, or `timeout`
-        seconds went by. A lost message is noticed within 7 s. But a handler may take for ever, and then a call without
-        a timeout never returns. A reply that comes too late is discarded. Never make a call while holding a lock.
-
-        Raises:
-            UsageError: the server has no such method, its handler takes another type, or `args` cannot be encoded.
-        """
-
-
-class AsyncClientEnd(ClientEnd, Protocol):
-    """What the ends of a host can do besides. Other ends, such as a test's own, need not."""
-
-    async def acall(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
-        """As `call`, for a coroutine: other tasks go on while it waits."""
 
 
 class Handler(NamedTuple):

@@ -23,6 +23,7 @@ class Storage(Protocol):
         Raises:
             FileNotFoundError: there is no such file.
         """
+        ...
 
     def write(self, name: str, contents: str) -> None:
         """Makes a file, or replaces it. Until this returns others see half of it, and after a crash half remains."""
@@ -36,3 +37,4 @@ class Storage(Protocol):
 
     def list(self) -> list[str]:
         """The names of all files, sorted."""
+        ...

@@ -17,6 +17,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
+from raftlab.labs import INSTALLED, has_harness, lab_above
 from raftlab.plain_imports import import_lab_plainly
 
 __all__ = ["PATH_OPTIONS", "lab_above", "main", "plugin", "use_lab"]
@@ -38,19 +39,25 @@ plugin: Any
 def main() -> None:
     """The `tester` command."""
     command = sys.argv[1] if len(sys.argv) > 1 else "--help"
-    if command in _OWN_RUNS:
-        _use_nearest_lab([Path.cwd()])
-    elif command not in _NOT_ABOUT_A_COURSE and not command.startswith("-"):
-        _say_if_another_lab_is_here(command)
+    here = lab_above(Path.cwd())
+    if here is not None and here != INSTALLED:
+        if command in _OWN_RUNS or (command == "play" and _can_play(here)):
+            use_lab(here)
+        else:
+            _ignore_lab(here, command)
     importlib.import_module("tester.cli").main()
 
 
-def _say_if_another_lab_is_here(command: str) -> None:
-    """An instructor who has added a test to a clone would otherwise release and grade without it."""
-    installed, here = Path(__file__).resolve().parents[1], lab_above(Path.cwd())
-    if here is None or here == installed:
+def _can_play(lab: Path) -> bool:
+    return not has_harness(lab) or (lab / "tester" / "play").is_dir()
+
+
+def _ignore_lab(here: Path, command: str) -> None:
+    """Warns that `here` is not used, or an instructor who has added a test there would grade without it."""
+    sys.path[:] = [each for each in sys.path if Path(each).resolve() != here]  # `python -m` has put it there
+    if command in _NOT_ABOUT_A_COURSE or command.startswith("-"):
         return
-    told = f"tester: this uses the lab installed in {installed}, and ignores tests, handouts and code in {here}"
+    told = f"tester: this uses the lab installed in {INSTALLED}, and ignores tests, handouts and code in {here}"
     if (here / "tester" / "instructor").is_dir():
         told += f"; if that is your own clone, run there: python -m tester {command} ..."
     print(told, file=sys.stderr)
@@ -60,7 +67,7 @@ def __getattr__(name: str) -> Any:
     """Loads the plugin when pytest asks for it."""
     if name != "plugin":
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    has_lab = "labrpc" in sys.modules or _use_nearest_lab([Path.cwd(), *_tests_named_in(sys.argv[1:])])
+    has_lab = _use_nearest_lab([Path.cwd(), *_tests_named_in(sys.argv[1:])]) or "labrpc" in sys.modules
     if has_lab:
         import_lab_plainly()
     return importlib.import_module("tester.plugin" if has_lab else "raftlab.elsewhere")
@@ -75,19 +82,11 @@ def _use_nearest_lab(folders: Iterable[Path]) -> bool:
 
 
 def use_lab(root: Path) -> None:
-    """Has this process, and those that it starts, import the lab in `root`, unless it has imported another."""
-    if "labrpc" not in sys.modules and root != Path(__file__).parents[1]:
+    """Makes this process and its children use the lab in `root`, unless it has imported another harness."""
+    is_too_late = has_harness(root) and not sys.modules.keys().isdisjoint({"labrpc", "tester"})
+    if root != INSTALLED and not is_too_late:
         sys.path.insert(0, str(root))
         os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, (str(root), os.environ.get("PYTHONPATH"))))
-
-
-def lab_above(path: Path) -> Path | None:
-    """The nearest folder with a lab, from `path` upwards."""
-    return next((folder for folder in (path, *path.parents) if _has_lab(folder)), None)
-
-
-def _has_lab(folder: Path) -> bool:
-    return (folder / "tester" / "run.py").is_file() and (folder / "labrpc" / "__init__.py").is_file()
 
 
 def _tests_named_in(arguments: list[str]) -> list[Path]:

@@ -21,6 +21,7 @@ from types import ModuleType
 import pytest
 
 from raftlab import PATH_OPTIONS, lab_above, use_lab
+from raftlab.labs import INSTALLED
 from raftlab.plain_imports import import_lab_plainly
 from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
 from raftlab.used_fixtures import UsedFixtures, files_of_tests, has_other_tests
@@ -85,7 +86,7 @@ def _check_there_is_a_lab(config: pytest.Config, tests: list[Path]) -> None:
     is_asked_for = PART.search(known.markexpr) and not (known.help or known.version)
     if not is_asked_for or tests or config.inipath is not None or has_other_tests(config):
         return
-    here, installed = config.invocation_params.dir, Path(__file__).parents[1]
+    here, installed = config.invocation_params.dir, INSTALLED
     if (installed / "tester" / "instructor").is_dir() or (installed / "tester/material/release.json").is_file():
         raise pytest.UsageError(f"there is no lab in {here}; make one with: tester new DIR")
     raise pytest.UsageError(f"there is no lab in {here}; run pytest in yours: {installed}")

@@ -10,6 +10,12 @@
 A layer imports only those below it. The tester never imports the code under test: it knows only the journal.
 """
 
+import os
+
+import raftlab
 from tester.old_paths import install as _install_old_paths
 
 _install_old_paths()
+
+# An older installation may have started this tree's tester. Its `raftlab` lacks modules that the tree's has.
+raftlab.__path__[:] = dict.fromkeys([*raftlab.__path__, os.path.join(os.path.dirname(__path__[0]), "raftlab")])

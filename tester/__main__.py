@@ -1,5 +1,5 @@
 """`python -m tester`."""
 
-from tester.cli import main
+from raftlab import main
 
 main()

@@ -19,8 +19,10 @@ from rich.text import Text
 
 from labrpc.errors import HarnessError, UsageError
 from labrpc.lab_version import version_line
+from tester.attempts.nearest_code import own_code
 from tester.failures import commands as failures_commands
 from tester.grade import check_command
+from tester.harness_version import harness_warning
 from tester.histories import check_history_command
 from tester.hunt import command as hunt_command
 from tester.play import command as play_command
@@ -83,6 +85,8 @@ def main() -> None:
     replace_what_cannot_be_shown()
     sys.argv[1:] = [_HOME.sub(lambda _: os.path.expanduser("~"), argument) for argument in sys.argv[1:]]
     try:
+        if warning := harness_warning(own_code()):
+            print(f"tester: {warning}", file=sys.stderr)
         app()
     except UsageError as error:
         Console(stderr=True, highlight=False).print(Text(f"tester: {error}"), soft_wrap=True)

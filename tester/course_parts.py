@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
+from raftlab.labs import is_lab
 from tester.material import LABS, material_root
 from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, course_folder, part_of, set_course_parts
 from tester.stored_files import decoded
@@ -117,7 +118,7 @@ def _declared(path: Path, name: str, table: dict[str, Any]) -> Part:
 def _check_tests(part: Part, where: str) -> None:
     assert part.folder is not None
     files = _files_of(part, LABS)
-    if not files and not (part.folder / "tester").is_dir():  # a student's tree may get the tests later
+    if not files and not is_lab(part.folder):  # a student's tree may get the tests later
         raise UsageError(f"{where} has no tests; write them in {part.folder / LABS}/test_{part.name.lower()}_NAME.py")
     names = "|".join((*LAB_PACKAGES, *part.packages))
     for file in files.values():

@@ -31,10 +31,12 @@ import tester
 from labrpc.fork_server import describe_status
 from labrpc.socket_messages import Splitter, send
 from labrpc.systems import CAN_FORK
+from raftlab.labs import is_small_lab
 from tester.attempts.result import Result
 from tester.course_parts import VARIABLE as COURSE_VARIABLE
 from tester.grade.jobs_and_outcomes import Job
 from tester.grade.worker_messages import TOKEN, Beat, Task, decode_answer, encode
+from tester.material import material_root
 
 __all__ = ["Limits", "LocalPool", "Lost", "Pool", "Task", "Worker"]
 
@@ -171,7 +173,7 @@ class Worker:
     def _start(self) -> None:
         shutil.rmtree(self._folder, ignore_errors=True)
         self._folder.mkdir(parents=True)
-        root = Path(tester.__file__).parent.parent
+        roots = [*filter(is_small_lab, [material_root()]), Path(tester.__file__).parent.parent]
         environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
         if CAN_FORK:
             ours, theirs = socket.socketpair()
@@ -179,7 +181,7 @@ class Worker:
         else:  # on Windows a child inherits no socket, so it connects to this one
             theirs = socket.create_server(("127.0.0.1", 0))
             address, environment[TOKEN] = theirs.getsockname()[1], secrets.token_hex(16)
-        path = os.pathsep.join([str(root), *filter(None, [os.environ.get("PYTHONPATH")])])
+        path = os.pathsep.join([*map(str, roots), *filter(None, [os.environ.get("PYTHONPATH")])])
         self._said = tempfile.TemporaryFile(prefix="raftlab-worker-")  # noqa: SIM115  # closed in end()
         with self._mu:
             if self._is_over:

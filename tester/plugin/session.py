@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from collections.abc import Generator
 from pathlib import Path
@@ -15,6 +16,7 @@ from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
 from tester.attempts.nearest_code import own_code
 from tester.failures import likeness
 from tester.failures.folder import FOLDER
+from tester.harness_version import harness_warning
 from tester.parts import PARTS
 from tester.plugin import likeliest_first, points
 from tester.plugin.options import SETTINGS, add_options, settings_of
@@ -44,6 +46,8 @@ def pytest_configure(config: pytest.Config) -> None:
     replace_what_cannot_be_shown()
     HostBase.has_terminal = not hasattr(config, "workerinput")
     try:
+        if warning := harness_warning(own_code()):
+            print(f"raftlab: {warning}", file=sys.stderr)
         config.stash[SETTINGS] = settings_of(config)
     except (UsageError, OSError) as error:
         raise pytest.UsageError(str(error)) from None

@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from labrpc import Annotation, ClientEnd, annotate
+from labrpc import Annotation, AsyncClientEnd, annotate
 from mapreduce import Worker
 from tester.programs.mapreduce_jobs import JOBS
 from tester.programs.mapreduce_storage import StorageClient
@@ -27,7 +27,7 @@ class WatchedWorker:
         takes: "map" or "reduce" -> the seconds that the worker's first call of that function takes.
     """
 
-    def __init__(self, name: str, connect: Callable[[str], ClientEnd], job: str, takes: dict[str, float]) -> None:
+    def __init__(self, name: str, connect: Callable[[str], AsyncClientEnd], job: str, takes: dict[str, float]) -> None:
         self._coordinator = connect("coordinator")
         self._functions = JOBS[job]
         self._takes = takes
@@ -46,6 +46,10 @@ class WatchedWorker:
     def call(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
         self._end_task()
         return self._coordinator.call(method, args, timeout)
+
+    async def acall(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
+        self._end_task()
+        return await self._coordinator.acall(method, args, timeout)
 
     def _map(self, name: str, contents: str) -> list[tuple[str, str]]:
         self._called("map", name, repr(name))

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from labrpc import ClientEnd, UsageError
+from labrpc import AsyncClientEnd, UsageError
 from labrpc.host_program import ProgramHost
 
 __all__ = ["connector"]
 
 
-def connector(host: ProgramHost) -> Callable[[str], ClientEnd]:
-    """`connect` for a host whose configuration has the `names` of its `ClientEnd`s."""
-    ends: dict[str, ClientEnd] = dict(zip(host.config["names"], host.ends, strict=True))
+def connector(host: ProgramHost) -> Callable[[str], AsyncClientEnd]:
+    """`connect` for a host whose configuration has the `names` of its `AsyncClientEnd`s."""
+    ends: dict[str, AsyncClientEnd] = dict(zip(host.config["names"], host.ends, strict=True))
 
-    def connect(name: str) -> ClientEnd:
+    def connect(name: str) -> AsyncClientEnd:
         if name not in ends:
             raise UsageError(f"there is no server {name!r} to connect to; there are {', '.join(map(repr, ends))}")
         return ends[name]

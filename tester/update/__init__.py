@@ -7,5 +7,5 @@
 
 A file that the student has not touched since the release is replaced. What the student wrote stays, or is kept aside.
 
-`tester new` (new_command.py) writes the same release into an empty folder.
+`tester new` (new_command.py) writes the same release into an empty folder, as a small lab (small_lab.py).
 """

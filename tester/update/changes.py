@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 
 from tester.course_parts import FILE as COURSE
 from tester.parts import part_of
-from tester.update.marker import digest_of
+from tester.update.marker import MARKER, digest_of, marker_of
 from tester.update.same_code import same_code
 
 __all__ = ["BESIDE", "Changes", "Release", "decide"]
@@ -43,6 +43,10 @@ class Release:
     files: Mapping[str, bytes]
     absent: Collection[str] = ()
     is_courses_own: bool = False
+
+    def with_marker(self) -> dict[str, bytes]:
+        """Its files, and the release.json that lists them."""
+        return {**self.files, MARKER: marker_of(self.student, self.files).text()}
 
 
 @dataclass

@@ -10,8 +10,9 @@ from tester.material import place_of
 from tester.parts import PACKAGES
 from tester.update.changes import Release
 from tester.update.marker import MARKER, marker_in
+from tester.update.small_lab import small_lab
 
-__all__ = ["LAB", "current_release", "tree_to_start_from"]
+__all__ = ["LAB", "current_release", "has_solutions", "tree_to_start_from"]
 
 LAB = Path(__file__).resolve().parents[2]
 """The folder that holds this lab."""
@@ -35,18 +36,25 @@ def current_release(course: Path | None = None) -> Release:
             raise UsageError(f"--course needs the instructor's lab; the one in {LAB} is a release, so leave it out")
         files = {file: place.read_bytes() for file in marker.files if (place := place_of(LAB, file)).is_file()}
         return Release(marker.student, files, absent=marker.files.keys() - files, is_courses_own=True)
-    if not (LAB / "tester" / "instructor").is_dir():  # see tester/cli.py
+    if not has_solutions():
         raise UsageError(f"the lab in {LAB} has no {MARKER}, so nobody knows what belongs to it; take another copy")
-    tree = importlib.import_module(_RELEASES).checked_tree(LAB, course)
-    return Release(tuple(PACKAGES), {file: content for file, content in tree.items() if file != MARKER})
+    return _release_of(importlib.import_module(_RELEASES).checked_tree(LAB, course))
+
+
+def has_solutions() -> bool:
+    """Whether this is the full package or a checkout, not what students are given."""
+    return (LAB / "tester" / "instructor").is_dir()
 
 
 def tree_to_start_from(folder: Path) -> dict[str, bytes]:
-    """The files of a new tree in `folder`, with the marker: those in the students' package, or newly made ones.
+    """The files of a new small lab in `folder`, with the marker.
 
     Raises:
-        UsageError: this lab cannot make a tree, or not in that folder.
+        UsageError: this harness cannot make a lab, or not in that folder.
     """
-    if (LAB / "tester" / "instructor").is_dir():
-        return dict(importlib.import_module(_RELEASES).tree_for(folder))
-    return {**current_release().files, MARKER: place_of(LAB, MARKER).read_bytes()}
+    release = _release_of(importlib.import_module(_RELEASES).tree_for(folder)) if has_solutions() else current_release()
+    return small_lab(release).with_marker()
+
+
+def _release_of(tree: dict[str, bytes]) -> Release:
+    return Release(tuple(PACKAGES), {file: content for file, content in tree.items() if file != MARKER})

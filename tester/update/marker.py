@@ -8,10 +8,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 
-__all__ = ["MARKER", "Marker", "digest_of", "marker_in", "marker_of", "read_marker"]
+from raftlab.labs import MARKER
 
-MARKER = "release.json"
-"""The file's name."""
+__all__ = ["MARKER", "Marker", "digest_of", "marker_in", "marker_of", "read_marker"]
 
 _FORMAT = ("raftlab-release", 1)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import sys
 from pathlib import Path
 from typing import Annotated
 
@@ -28,24 +30,36 @@ def new(
 ) -> None:
     """Make a lab to work in: the tests, the handouts, and the code to complete.
 
-    The folder is ready: cd into it and run pytest -m 1A. Each test fails at
-    first, and says what to write.
+    The folder is ready: cd into it and run pytest -m 2A. Each test fails at
+    first, and says what to write. The lab runs on the installed harness.
 
     For example: tester new lab
     """
-    from tester.update.current_release import tree_to_start_from
+    from raftlab.new import ENVIRONMENT, is_free
+    from tester.update.current_release import LAB, has_solutions, tree_to_start_from
     from tester.update.write_tree import write_tree
 
     tree = tree_to_start_from(folder)
     if folder.exists() and not folder.is_dir():
         raise UsageError(f"{folder} is a file; name a folder")
-    if folder.is_dir() and any(folder.iterdir()):
+    if not is_free(folder):
         raise UsageError(f"{folder} is not empty; name a folder that is empty, or not there yet")
     write_tree(tree, folder)
-    for line in (
+    has_environment = Path(sys.prefix).resolve() == (folder / ENVIRONMENT).resolve()
+    activate = rf"{ENVIRONMENT}\Scripts\activate" if os.name == "nt" else f". {ENVIRONMENT}/bin/activate"
+    lines = [
         f"{folder} is your lab; next:",
         f"  cd {quoted(folder)}",
-        "  pytest -m 1A          fails, and says what to write first; 2A is the first part of Raft",
-        "  docs/handouts/0.md    explains the lab, and 1a.md the first part",
-    ):
+        *[f"  {activate:<22}  also in each new shell"] * has_environment,
+        "  pytest -m 2A            fails, and says what to write first",
+        "  docs/handouts/0.md      takes you to your first passing test",
+    ]
+    if has_solutions():
+        lines.append(
+            f"The lab has no solution. The full package in {LAB} has the reference solution, which `tester demo` and "
+            "`kvraft serve` need."
+        )
+        if not has_environment:
+            lines.append(f"For an environment without it, run: python -m raftlab.new {quoted(folder)}")
+    for line in lines:
         say(Console(highlight=False), line)

@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
+from raftlab.labs import HARNESS, INSTALL
+from tester.harness_version import project_in
 from tester.parts import part_of
 from tester.update.apply import kept_folder, new_marker
 from tester.update.changed_tests import changed_tests
 from tester.update.changes import BESIDE, Changes, Release
 from tester.update.marker import MARKER
 from tester.update.missing_methods import missing_methods
-from tester.update.student_tree import CODE, StudentTree, project_in
+from tester.update.student_tree import StudentTree
 
 __all__ = ["report"]
 
@@ -36,7 +38,7 @@ def report(tree: StudentTree, release: Release, changes: Changes) -> Iterator[st
         lines = [f"{name}  {todo}".rstrip() for name, todo in missing.items()]
         yield from _paragraph(f"tests may need what the release's skeletons have and your {folder}/ does not:", lines)
     if {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}:
-        yield "the lab needs more packages now: pip install -c constraints.txt -e ."
+        yield f"the lab needs more packages now: {INSTALL}"
 
 
 def _kept(tree: StudentTree, release: Release, changes: Changes) -> Iterator[str]:
@@ -60,7 +62,7 @@ def _paragraph(title: str, lines: Collection[str]) -> Iterator[str]:
 def _listed(what: str, files: Iterable[str], remarks: Mapping[str, str] | None = None) -> Iterator[str]:
     """A line for each file; one for all files of a folder with much of the lab's code."""
     files = sorted(files)
-    of_code = Counter(folder for file in files if (folder := file.partition("/")[0]) in CODE)
+    of_code = Counter(folder for file in files if (folder := file.partition("/")[0]) in HARNESS)
     for file in files:
         if of_code[file.partition("/")[0]] <= _MOST:
             yield f"{what:8} {file}{(remarks or {}).get(file, '')}"

@@ -3,19 +3,15 @@
 from __future__ import annotations
 
 import subprocess
-import tomllib
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 from labrpc.errors import UsageError
+from raftlab.labs import HARNESS, WHEELS
 from tester.update.marker import MARKER, Marker, marker_in, read_marker
 
-__all__ = ["CODE", "StudentTree", "project_in", "read_tree"]
-
-CODE = ("labrpc", "raftlab", "tester")
-"""Folders in which only the lab has files."""
+__all__ = ["StudentTree", "is_small", "read_tree"]
 
 
 @dataclass(frozen=True)
@@ -51,12 +47,13 @@ def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]
     if any((folder / "tester" / instructors).is_dir() for instructors in ("instructor", "release")):
         raise UsageError(f"{folder} is a checkout of the project, not a student's tree; update it with git")
     marker = marker_in(folder) or _marker_in_git(folder)
-    if marker is None and not all((folder / package).is_dir() for package in ("labrpc", "tester")):
+    if marker is None and not (is_small(folder) or all((folder / each).is_dir() for each in ("labrpc", "tester"))):
         raise UsageError(
             f"{folder} is no student's tree, since it has neither {MARKER} nor labrpc/ and tester/; name the folder "
             "with your raft/ and the lab"
         )
-    of_lab = [file for place in CODE for file in _files_below(folder, place, "*")]
+    of_lab = [file for place in HARNESS for file in _files_below(folder, place, "*")]
+    of_lab += _files_below(folder, WHEELS, "*.whl")
     own = [file for place in ("tests/labs", *student) for file in _files_below(folder, place, "*.py")]
     base = dict.fromkeys(of_lab, "") if marker is None else marker.files
     found = {file: _content(folder, file) for file in sorted({*of_lab, *own, *base, *released})}
@@ -64,12 +61,10 @@ def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]
     return StudentTree(folder, base, files, marker is not None, marker.student if marker else ())
 
 
-def project_in(files: Mapping[str, bytes]) -> dict[str, Any]:
-    """The table [project] of the pyproject.toml among `files`; empty if there is none, or it is damaged."""
-    try:
-        return dict(tomllib.loads(files.get("pyproject.toml", b"").decode()).get("project", {}))
-    except ValueError:
-        return {}
+def is_small(folder: Path) -> bool:
+    """Whether `folder` was made as a small lab. A whole tree stays one, even if its harness was deleted."""
+    marker = marker_in(folder)
+    return any(file.startswith(f"{WHEELS}/") for file in marker.files) if marker else (folder / WHEELS).is_dir()
 
 
 def _marker_in_git(folder: Path) -> Marker | None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -13,12 +12,14 @@ from labrpc.errors import UsageError
 from tester.course_parts import FILE as COURSE
 from tester.grade.commands import say
 from tester.grade.course_rules import load_course
+from tester.harness_version import version_in
 from tester.parts import part_of
 from tester.update.apply import apply
 from tester.update.changes import Changes, Release, decide
 from tester.update.current_release import LAB, current_release
 from tester.update.report import report
-from tester.update.student_tree import StudentTree, project_in, read_tree
+from tester.update.small_lab import small_lab, whole_tree
+from tester.update.student_tree import StudentTree, is_small, read_tree
 
 __all__ = ["update_tree"]
 
@@ -41,10 +42,12 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
             f"run: python -m tester update {LAB}"
         )
     release = current_release(course)
+    if is_small(folder):
+        release = small_lab(release)
     tree = read_tree(folder, released=release.files, student=release.student)
     release = _with_own_parts(release, tree)
     _check_version(folder, tree.files, release.files)
-    changes = decide(release, tree.base, tree.files, restore=restore)
+    changes = decide(release, tree.base, {**whole_tree(tree.files), **tree.files}, restore=restore)
     lines = [*report(tree, release, changes), *_course(folder, changes)]
     if not dry_run:
         apply(tree, release, changes)
@@ -71,15 +74,11 @@ def _with_own_parts(release: Release, tree: StudentTree) -> Release:
 
 
 def _check_version(folder: Path, present: Mapping[str, bytes], released: Mapping[str, bytes]) -> None:
-    has, gets = (str(project_in(files).get("version", "")) for files in (present, released))
-    if _numbers(has) > _numbers(gets):
+    has, gets = version_in(present), version_in(released)
+    if has > gets:
         raise UsageError(
             f"{folder} has version {has} of the lab, and the one in {LAB} is {gets}: install a newer package first"
         )
-
-
-def _numbers(version: str) -> list[int]:
-    return [int(number) for number in re.findall(r"\d+", version)[:3]]
 
 
 def _course(folder: Path, changes: Changes) -> Iterator[str]:

@@ -94,7 +94,7 @@ def test_nobody_leaves_early(mapreduce_cluster):
 def test_workers_crash_and_stall(mapreduce_cluster):
     """Workers crash or stall at drawn moments, and new ones come."""
     cluster = mapreduce_cluster(TEXTS, reduces=2)
-    random = cluster.random
+    random, worker = cluster.random, ""
     for _ in range(4):
         for _ in range(2):
             stall = random.between(TASK_TIMEOUT - 1, 2 * TASK_TIMEOUT) if random.chance(400) else 0.0
@@ -158,12 +158,12 @@ def test_worker_comes_back(mapreduce_cluster):
 
     for function in ("map", "reduce"):  # both go on at the same instant, and a third has another task meanwhile
         cluster = mapreduce_cluster({**SHORT, "again.txt": "merrily merrily\n"}, reduces=2)
-        late = [give_up(cluster, function) for _ in range(2)]
+        both = [give_up(cluster, function) for _ in range(2)]
         if cluster.random.chance(500):
             for _ in range(2):
                 cluster.worker(**{f"{function}_takes": 3})
             cluster.sleep(1)
-        for worker in late:
+        for worker in both:
             cluster.network.resume(worker)
         cluster.finish()
 

@@ -63,7 +63,7 @@ def test_re_election(raft_cluster):
 
 def demand_random_timeouts(cluster, alone: int) -> None:
     """A server that is cut off stands for election again and again, each time after a different timeout."""
-    stood, term = [], 0
+    stood, term = list[int](), 0
     began = cluster.now
 
     def are_alike() -> bool:

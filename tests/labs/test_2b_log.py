@@ -353,7 +353,7 @@ def test_any_command(raft_cluster):
     cluster.one(cluster.command(), 3, retry=True)
     away = (cluster.one_leader() + 1) % 3
     cluster.disconnect(away)
-    for command in ("a" * 100_000, 0, "b" * 100_000, "", [], "c" * 100_000):
+    for command in ("a" * 100_000, 0, "b" * 100_000, "", list[str](), "c" * 100_000):
         cluster.one(command, 2, retry=True)
     cluster.connect(away)
     cluster.one(cluster.command(), 3, retry=True)

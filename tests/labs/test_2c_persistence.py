@@ -216,7 +216,7 @@ def test_unreliable_churn(raft_cluster):
 
 def churn(cluster, *, rounds: int) -> None:
     """Three clients start commands for `rounds` × 0.7 s while random servers are cut off, crash and return."""
-    stop = []
+    stop: list[bool] = []
 
     def client(me: int) -> list[int]:
         committed = []

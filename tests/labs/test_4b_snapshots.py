@@ -123,7 +123,7 @@ def test_snapshot_memory(replicated_kv_cluster):
         return [min(sizes) for sizes in zip(*samples, strict=True)]
 
     kept_after_work()
-    after = kept_after_work()
+    after, grown, server = kept_after_work(), 0.0, 0
     for _ in range(MOST_ROUNDS):  # a buffer with a bound stops growing when it is full
         before = after
         kept_after_work()

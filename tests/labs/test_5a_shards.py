@@ -174,7 +174,12 @@ def test_shards_answer_while_others_move(shard_cluster):
     keys = Keys(cluster, SOME)
     change = cluster.spawn(lambda: cluster.change_to(cluster.moved([7, 11], 2)))
     cluster.sleep(0.3)
-    staying = cluster.spawn(lambda: (keys.put([0, 5]), keys.check([0, 5], clerk=cluster.clerk())))
+
+    def use_staying_shards():
+        keys.put([0, 5])
+        keys.check([0, 5], clerk=cluster.clerk())
+
+    staying = cluster.spawn(use_staying_shards)
     assert cluster.wait_until(lambda: staying.done, within=20), (
         "puts and gets of shards that stay in group 1 got no answer for 20 s, while other shards were moving"
     )

@@ -80,7 +80,7 @@ def test_write_skew(txn_cluster):
     for its, other in (bank.accounts, bank.accounts[::-1]):
         for commit in bank.cut_off_commits(only=its):
             rival = bank.cluster.spawn(bank.clerk.commit, commit.expected, {other: commit.rewritten[other]})
-            bank.cluster.wait_until(lambda rival=rival: rival.done, within=0.1)
+            bank.cluster.wait_until(lambda: rival.done, within=0.1)  # noqa: B023  # called within this round
             commit.returns()
             rival.join()
 

@@ -9,6 +9,9 @@ from xml.etree import ElementTree
 
 import pytest
 
+from tester.instructor.release.release_rules import load_manifest
+from tester.update.write_tree import write_tree
+
 ROOT = Path(__file__).parents[2]
 WINE = ROOT / ".venv-windows" / "wine"
 
@@ -114,3 +117,18 @@ def test_the_real_clock_works(lab):
 )
 def test_what_needs_fork_names_wsl(lab, command, code):
     assert "WSL" in windows(lab, *command.split(), code=code)
+
+
+def test_one_command_makes_a_lab_with_an_environment(tmp_path, monkeypatch):
+    clone = tmp_path / "clone"
+    write_tree({file: place.read_bytes() for file, place in load_manifest(ROOT).places.items()}, clone)
+    shutil.copy(WINE.with_name("constraints.txt"), clone)  # with versions that Wine can load
+    monkeypatch.setenv("PIP_NO_INDEX", "1")
+    monkeypatch.setenv("PIP_FIND_LINKS", f"Z:{WINE.with_name('wheels')}")
+
+    made = windows(clone, WINE.with_name("python") / "python.exe", "-m", "raftlab.new", r"..\my lab")
+
+    assert r".venv\Scripts\activate" in made
+    printed = windows(tmp_path / "my lab", r".venv\Scripts\pytest.exe", "-m", "2A", code=1)
+    assert printed.startswith("=")
+    assert "not implemented yet" in printed

@@ -12,13 +12,15 @@ The same inputs give the same bytes. The zip does not contain the reference solu
 from __future__ import annotations
 
 import io
-import re
 import tomllib
 import zipfile
 from collections.abc import Sequence
 from dataclasses import dataclass
 from importlib import resources
 from pathlib import Path
+
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
 
 from labrpc.errors import UsageError
 from tester.course_parts import course_files
@@ -37,7 +39,7 @@ MOST_MINUTES = 40
 """Gradescope's longest time limit."""
 
 _LONG_AGO = (1980, 1, 1, 0, 0, 0)
-_CODE = (("labrpc", "*"), ("tester", "*"), ("tests/labs", "*.py"))
+_CODE = (("labrpc", "*"), ("raftlab", "*.py"), ("tester", "*"), ("tests/labs", "*.py"))
 _FILES = ("LICENSE", "constraints.txt", "pyproject.toml")
 _NOT_CODE = {"__pycache__", ".raftlab", "material"}
 _PLACEHOLDER = b'"""Marks the folder of this program; the graded code is in the submission."""\n'
@@ -154,9 +156,10 @@ def _requirements(root: Path) -> bytes:
         pinned = place_of(root, "constraints.txt").read_text(encoding="utf-8")
     except OSError as error:
         raise UsageError(f"{error.filename} cannot be read: {_INCOMPLETE}") from None
+    versions = {canonicalize_name(line.partition("==")[0]) for line in pinned.splitlines()}
     for each in needed:
-        name = re.split("[ <>=!~\\[;]", each)[0]
-        if f"\n{name}==" not in pinned:
+        name = canonicalize_name(Requirement(each).name)
+        if name not in versions:
             raise UsageError(f"constraints.txt has no version of {name}; update it with: make constraints")
     return "".join(f"{each}\n" for each in needed).encode()
 

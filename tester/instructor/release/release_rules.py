@@ -45,6 +45,7 @@ class _Pyproject(_Table):
     tables: list[str]
     without: list[str]
     addopts_without: list[str]
+    tool: dict[str, Any] = {}
 
 
 class _Rules(_Table):

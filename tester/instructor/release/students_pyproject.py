@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import copy
 import importlib.metadata
-import json
 import re
 import tomllib
 from collections.abc import Mapping
 from typing import Any
 
+import tomli_w
+from packaging.requirements import InvalidRequirement, Requirement
+from packaging.utils import canonicalize_name
+
 from labrpc.errors import UsageError
 
 __all__ = ["constraints", "pyproject"]
-
-_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]*")
 
 
 def pyproject(ours: str, rules: Mapping[str, Any]) -> str:
@@ -22,8 +23,8 @@ def pyproject(ours: str, rules: Mapping[str, Any]) -> str:
 
     Args:
         ours: the text of the project's pyproject.toml.
-        rules: the `tables` to copy, the keys to leave out (`without`), and the pytest options to leave out
-            (`addopts_without`).
+        rules: the `tables` to copy, the keys to leave out (`without`), the pytest options to leave out
+            (`addopts_without`), and the settings of further tools (`tool`).
 
     Raises:
         UsageError: the rules name something that no longer exists.
@@ -43,7 +44,8 @@ def pyproject(ours: str, rules: Mapping[str, Any]) -> str:
         options["addopts"].remove(word)
     packages = made["tool"]["setuptools"]["packages"]["find"]
     packages["include"] = sorted(packages["include"])
-    return "\n".join(_tables(made, "")).lstrip("\n")
+    made["tool"] |= rules["tool"]
+    return tomli_w.dumps(made)
 
 
 def constraints(ours: str, made_pyproject: str) -> str:
@@ -70,10 +72,10 @@ def constraints(ours: str, made_pyproject: str) -> str:
 
 
 def _canonical(requirement: str) -> str:
-    found = _NAME.match(requirement)
-    if found is None:
-        raise UsageError(f"{requirement!r} is not a valid requirement")
-    return re.sub(r"[-_.]+", "-", found[0]).lower()
+    try:
+        return canonicalize_name(Requirement(requirement).name)
+    except InvalidRequirement:
+        raise UsageError(f"{requirement!r} is not a valid requirement") from None
 
 
 def _keys(name: str) -> list[str]:
@@ -95,28 +97,3 @@ def _put(data: dict[str, Any], name: str, value: Any) -> None:
     for table in tables:
         data = data.setdefault(table, {})
     data[key] = value
-
-
-def _tables(data: dict[str, Any], name: str) -> list[str]:
-    """The lines of a table and its subtables. TOML strings can be written like JSON strings."""
-    lines = []
-    plain = {key: value for key, value in data.items() if not isinstance(value, dict)}
-    if plain:
-        lines += ["", *([f"[{name}]"] if name else [])]
-        for key, value in plain.items():
-            lines += _entry(_key(key), value)
-    for key, value in data.items():
-        if isinstance(value, dict):
-            lines += _tables(value, f"{name}.{_key(key)}" if name else _key(key))
-    return [*lines, ""] if not name else lines
-
-
-def _entry(key: str, value: Any) -> list[str]:
-    text = json.dumps(value, ensure_ascii=False)
-    if isinstance(value, list) and len(text) > 90:
-        return [f"{key} = [", *(f"    {json.dumps(each, ensure_ascii=False)}," for each in value), "]"]
-    return [f"{key} = {text}"]
-
-
-def _key(key: str) -> str:
-    return key if re.fullmatch(r"[A-Za-z0-9_-]+", key) else json.dumps(key)

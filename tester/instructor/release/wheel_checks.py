@@ -11,12 +11,12 @@ from tester.course_parts import files_of_tests
 from tester.instructor.release.own_parts import own_secret_lines
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.secret_tests import secret_tests_left
-from tester.instructor.release.students_wheel import Wheel
 from tester.instructor.release.tree_checks import leaks, secret_lines, stop_if_wrong
 from tester.material import LABS
 from tester.parts import LAB_PACKAGES, LAB_PARTS, course_folder, part_of
 from tester.text import some
 from tester.update.marker import MARKER, digest_of, read_marker
+from tester.update.students_wheel import Wheel
 
 __all__ = ["check_wheel"]
 

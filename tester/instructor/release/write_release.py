@@ -17,7 +17,6 @@ from tester.grade.commands import on_os_error, say
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import Tree, make_tree
-from tester.instructor.release.students_wheel import Wheel, wheel_of
 from tester.instructor.release.tree_checks import check_tree
 from tester.instructor.release.wheel_checks import check_wheel
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
@@ -25,6 +24,8 @@ from tester.run import reference_root
 from tester.shell_words import quoted
 from tester.text import some
 from tester.update.marker import MARKER, digest_of, marker_in
+from tester.update.small_lab import whole_tree
+from tester.update.students_wheel import Wheel, wheel_of
 from tester.update.write_tree import write_tree
 
 __all__ = ["check_place", "checked_tree", "tree_for", "write_release", "write_tree"]
@@ -75,7 +76,7 @@ def write_release(
 
 
 def tree_for(folder: Path) -> Tree:
-    """The tree that `tester new` writes into `folder`.
+    """The tree from which `tester new` makes a lab in `folder`.
 
     Raises:
         UsageError: `folder` is in the project, or release.toml does not fit the project.
@@ -89,10 +90,13 @@ def _released_files(out: Path) -> Tree:
     """The files of the earlier release in `out` as they are now, without those that were deleted or added since."""
     marker = marker_in(out)
     assert marker is not None
-    if "tester/update/new_command.py" not in marker.files:
-        raise UsageError(f"the lab in {out} is too old for a wheel; run tester update {quoted(out)} first")
     with on_os_error(f"{out} cannot be read"):
-        return {file: (out / file).read_bytes() for file in (*marker.files, MARKER) if (out / file).is_file()}
+        files = whole_tree(
+            {file: (out / file).read_bytes() for file in (*marker.files, MARKER) if (out / file).is_file()}
+        )
+    if "tester/update/new_command.py" not in files:
+        raise UsageError(f"the lab in {out} is too old for a wheel; run tester update {quoted(out)} first")
+    return files
 
 
 def _checked_wheel(root: Path, tree: Tree) -> Wheel:

@@ -11,11 +11,15 @@ from pathlib import Path
 import pytest
 
 from labrpc.lab_version import version_line
+from raftlab.labs import HARNESS
 from tester.attempts.graded import graded_tests
 from tester.instructor import mutants
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import make_tree
+from tester.instructor.release.tree_checks import leaks, secret_lines
+from tester.parts import PACKAGES
 from tester.update.marker import MARKER, Marker, digest_of, marker_in
+from tester.update.small_lab import whole_tree
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
 
@@ -120,12 +124,30 @@ def test_it_makes_a_lab_in_which_the_reference_passes(commands, tmp_path):
 
     run(commands / "tester", "new", "lab", folder=tmp_path)
     lab = tmp_path / "lab"
-    assert files_in(lab) == make_tree(load_manifest(ROOT))
+    assert whole_tree(files_in(lab)) == make_tree(load_manifest(ROOT))
     assert f"0 of {POINTS} points" in run(commands / "pytest", "-m", "2A", "--seed", "1", folder=lab, expected=1)
 
     for package in ("raft", "kvraft"):
         shutil.copytree(ROOT / package, lab / package, dirs_exist_ok=True)
     assert f"{POINTS} of {POINTS} points" in run(commands / "pytest", "-m", "2A", "--seed", "1", folder=lab)
+
+
+def test_the_readmes_start_gives_a_lab_and_an_environment_without_a_solution(project, built, tmp_path):
+    lab = tmp_path / "my lab"
+    made = run("make", "lab", f"DIR={lab}", f"PYTHON={sys._base_executable}", folder=project)
+
+    assert "reference solution" in made
+    [site] = lab.glob(".venv/lib/*/site-packages")
+    ours = {
+        file: content for file, content in files_in(site).items() if file.partition("/")[0] in (*HARNESS, *PACKAGES)
+    }
+    assert {"raft/raft.py", "labrpc/py.typed", "labrpc/client_end.pyi", "tester/py.typed"} <= ours.keys()
+    assert (
+        leaks(secret_lines(load_manifest(ROOT)), {file: ours[file] for file in ours if not file.endswith(".pyc")}) == []
+    )
+    printed = run(lab / ".venv/bin/pytest", "-m", "2A", folder=lab, expected=1)
+    assert printed.startswith("="), "nothing is wrong with the harness's version"
+    assert "rule  is-implemented" in printed
 
 
 def test_it_brings_corrections_into_a_lab_that_an_earlier_package_made(commands, tmp_path):
@@ -151,6 +173,7 @@ def test_the_wheel_has_every_planted_mistake_and_is_small(built, tmp_path):
     assert mutants.load_all(tmp_path / "tester" / "material" / mutants.FOLDER) == known
     assert {f"tests/correct/{mutant.of}/variant.toml" for mutant in known if mutant.of} <= packed
     assert not any(name.startswith(("tests/harness", "benchmarks")) or name == "raft/gone.py" for name in packed)
+    assert {f"{package}/py.typed" for package in (*HARNESS, *PACKAGES)} <= packed
     assert wheel.stat().st_size < 2_000_000
 
 

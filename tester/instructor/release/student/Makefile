@@ -23,10 +23,10 @@ $(PARTS): $(READY)
 all: $(READY)
 	$(BIN)/pytest --runs $(RUNS) -n auto
 
-$(READY): pyproject.toml constraints.txt
+$(READY): pyproject.toml constraints.txt $(wildcard .harness/*.whl)
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	    { echo "the lab needs Python 3.11 or newer; name one with: make $(MAKECMDGOALS) PYTHON=python3.11"; exit 1; }
-	@echo 'setting up $(VENV); the first time that takes some minutes'
+	@echo 'setting up $(VENV)'
 	$(PYTHON) -m venv $(VENV)
 	$(BIN)/python -m pip install -q --disable-pip-version-check -c constraints.txt -e .
 	@touch $(READY)

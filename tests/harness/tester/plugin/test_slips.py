@@ -14,7 +14,7 @@ from tester.shell_words import quoted
 def new_lab(tmp_path_factory):
     lab = tmp_path_factory.mktemp("slips") / "lab"
     said = subprocess.run([sys.executable, "-m", "tester", "new", lab], capture_output=True, text=True, check=True)
-    assert "pytest -m 1A" in said.stdout
+    assert "pytest -m 2A" in said.stdout
     return lab
 
 

@@ -134,6 +134,10 @@ def test_a_new_lab_gets_a_workflow_which_only_force_replaces(tmp_path):
     command("classroom", tree, "--parts", "2B", "--force")
     assert "--parts 2B --runs 3 " in (tree / WORKFLOW).read_text()
     assert f"{tree / WORKFLOW} also grades each push" in command("github", tree).stderr
+
+
+def test_a_tree_that_is_too_old_for_a_workflow_is_refused(tmp_path):
+    tree = students_tree(tmp_path / "lab")
     (tree / "tester" / "grade" / "classroom50_result.py").unlink()
     with pytest.raises(UsageError, match="run tester update"):
         command("classroom50", tree, "--out", tmp_path)

@@ -13,7 +13,7 @@ from tests.harness.conftest import ROOT
 
 
 def students_tree(folder: Path) -> Path:
-    """Writes what `tester new` writes, with bytecode; returns `folder`."""
+    """Writes what `tester release` writes, with bytecode; returns `folder`."""
     write_tree(make_tree(load_manifest(ROOT)), folder)
     copy_bytecode(folder)
     return folder

@@ -15,9 +15,10 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.course_parts import use_course
 from tester.instructor.release.secret_tests import without_secret_tests
-from tester.instructor.release.students_wheel import wheel_of
 from tester.instructor.release.write_release import write_release
 from tester.update.marker import marker_of
+from tester.update.small_lab import whole_tree
+from tester.update.students_wheel import wheel_of
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
@@ -175,11 +176,10 @@ def test_a_student_starts_from_the_wheel_and_is_told_of_secret_tests(course, tmp
     copy_bytecode(site)
 
     do(tmp_path, "site/bin/tester new lab", lab=site)
-    assert files_in(lab) == files_in(course / "lab")
+    assert whole_tree(files_in(lab)) == files_in(course / "lab")
     (lab / TESTS).unlink()
     assert TESTS in do(lab, "../site/bin/tester update", lab=site)
 
-    copy_bytecode(lab)
     checked = do(lab, "../site/bin/tester check --parts 7A --runs 1 -n 1", lab=site, expected=1)
     assert "is not implemented yet" in checked
     assert "0 of 30 points" in checked

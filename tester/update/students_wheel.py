@@ -1,4 +1,4 @@
-"""Packs a students' tree as a wheel, from which `tester new` makes that tree again.
+"""Packs a students' tree as a wheel, from which `tester new` makes a lab.
 
     labrpc/, raftlab/, tester/, the lab's skeletons --> the same paths
     all other files, with release.json              --> below tester/material/
@@ -16,18 +16,19 @@ import hashlib
 import io
 import tomllib
 import zipfile
+import zlib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from raftlab.labs import HARNESS
 from tester.grade.commands import on_os_error
 from tester.material import MATERIAL
 from tester.parts import LAB_PACKAGES
 from tester.update.marker import marker_of
-from tester.update.student_tree import CODE
 
-__all__ = ["Wheel", "wheel_of"]
+__all__ = ["Wheel", "read_wheel", "wheel_of"]
 
 _WHEEL = b"Wheel-Version: 1.0\nGenerator: raftlab\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 
@@ -49,22 +50,39 @@ class Wheel:
         """All members; those that come from the tree have their paths there."""
         return {path.removeprefix(f"{MATERIAL}/"): content for path, content in self.members.items()}
 
-    def write(self, folder: Path) -> Path:
-        """Writes the wheel into `folder`; returns its path.
-
-        Raises:
-            UsageError: it cannot be written.
-        """
+    def packed(self) -> bytes:
+        """The content of its file."""
         packed = io.BytesIO()
         with zipfile.ZipFile(packed, "w") as archive:
             for path, content in self.members.items():
                 member = zipfile.ZipInfo(path)
                 member.create_system, member.external_attr = 3, 0o100644 << 16  # Unix, a file that all may read
                 archive.writestr(member, content, zipfile.ZIP_DEFLATED)
+        return packed.getvalue()
+
+    def write(self, folder: Path) -> Path:
+        """Writes the wheel into `folder`; returns its path.
+
+        Raises:
+            UsageError: it cannot be written.
+        """
         with on_os_error(f"the wheel cannot be written into {folder}"):
             folder.mkdir(parents=True, exist_ok=True)
-            (folder / self.name).write_bytes(packed.getvalue())
+            (folder / self.name).write_bytes(self.packed())
         return folder / self.name
+
+
+def read_wheel(name: str, content: bytes) -> Wheel:
+    """The wheel whose file has this content.
+
+    Raises:
+        UsageError: it is damaged.
+    """
+    try:
+        with zipfile.ZipFile(io.BytesIO(content)) as archive:
+            return Wheel(name, {path: archive.read(path) for path in archive.namelist()})
+    except (zipfile.BadZipFile, zlib.error):
+        raise UsageError(f"{name} is damaged; delete it, and run tester update") from None
 
 
 def wheel_of(tree: Mapping[str, bytes]) -> Wheel:
@@ -93,7 +111,7 @@ def wheel_of(tree: Mapping[str, bytes]) -> Wheel:
     )
     stem = f"{project['name'].replace('-', '_')}-{version}"
     members = {
-        path if path.partition("/")[0] in (*CODE, *LAB_PACKAGES) else f"{MATERIAL}/{path}": content
+        path if path.partition("/")[0] in (*HARNESS, *LAB_PACKAGES) else f"{MATERIAL}/{path}": content
         for path, content in sorted(tree.items())
     }
     members[f"{stem}.dist-info/METADATA"] = "".join(f"{line}\n" for line in metadata).encode()

@@ -1,0 +1,30 @@
+"""The ends through which a host calls other servers. Type checkers read client_end.pyi instead."""
+
+from __future__ import annotations
+
+from typing import Any, Protocol, runtime_checkable
+
+__all__ = ["AsyncClientEnd", "ClientEnd"]
+
+
+@runtime_checkable
+class ClientEnd(Protocol):
+    """One end of a connection to one server."""
+
+    def call(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
+        """Calls handler `method` ("Service.method") on the other server with `args`, and waits for the reply.
+
+        Returns the reply, or None if the request or the reply was lost, the server refused or died, or `timeout`
+        seconds went by. A lost message is noticed within 7 s. But a handler may take for ever, and then a call without
+        a timeout never returns. A reply that comes too late is discarded. Never make a call while holding a lock.
+
+        Raises:
+            UsageError: the server has no such method, its handler takes another type, or `args` cannot be encoded.
+        """
+
+
+class AsyncClientEnd(ClientEnd, Protocol):
+    """What the ends of a host can do besides. Other ends, such as a test's own, need not."""
+
+    async def acall(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
+        """As `call`, for a coroutine: other tasks go on while it waits."""

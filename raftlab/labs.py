@@ -1,0 +1,48 @@
+"""Recognises the folders that are labs. There are two kinds:
+
+a whole tree   has the harness as source: a checkout, a course's repository, a lab of version 0.2.0 or earlier
+a small lab    runs on the installed harness: `tester new` makes these
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+__all__ = ["HARNESS", "INSTALL", "INSTALLED", "MARKER", "WHEELS", "has_harness", "is_lab", "is_small_lab", "lab_above"]
+
+HARNESS = ("labrpc", "raftlab", "tester")
+"""The packages of the harness."""
+
+INSTALLED = Path(__file__).resolve().parents[1]
+"""The folder that holds this package."""
+
+MARKER = "release.json"
+"""The file that lists what a release has put into a lab."""
+
+WHEELS = ".harness"
+"""The folder in which a small lab keeps the students' wheel that it was made for."""
+
+INSTALL = "pip install -c constraints.txt -e ."
+"""The command that installs a lab's harness, in a lab of either kind."""
+
+
+def has_harness(folder: Path) -> bool:
+    """Whether `folder` is a whole tree."""
+    return (folder / "tester" / "run.py").is_file() and (folder / "labrpc" / "__init__.py").is_file()
+
+
+def is_small_lab(folder: Path) -> bool:
+    """Whether `folder` is a small lab. The material inside the students' package only looks like one."""
+    is_marked = (folder / MARKER).is_file() or (folder / WHEELS).is_dir()
+    is_packed = folder.parts[-2:] == ("tester", "material")
+    return is_marked and (folder / "tests" / "labs").is_dir() and not (is_packed or has_harness(folder))
+
+
+def is_lab(folder: Path) -> bool:
+    """Whether `folder` is a lab of either kind."""
+    return has_harness(folder) or is_small_lab(folder)
+
+
+def lab_above(path: Path) -> Path | None:
+    """The nearest lab, from `path` upwards."""
+    return next(filter(is_lab, (path, *path.parents)), None)

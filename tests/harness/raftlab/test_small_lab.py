@@ -1,0 +1,195 @@
+"""A student's first day in a lab that `tester new` has made."""
+
+from __future__ import annotations
+
+import importlib
+import json
+import re
+import shutil
+import sys
+import textwrap
+import typing
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from raftlab import new
+from raftlab.labs import HARNESS, WHEELS, is_small_lab
+from tester.harness_version import harness_warning
+from tester.update.current_release import current_release
+from tester.update.small_lab import small_lab
+from tester.update.update_tree import update_tree
+from tester.update.write_tree import write_tree
+from tests.harness.docs.documents import ROOT, blocks_of, run
+
+pytestmark = pytest.mark.xdist_group("small lab")
+
+
+@pytest.fixture(scope="module")
+def release():
+    return current_release()
+
+
+@pytest.fixture(scope="module")
+def files(release):
+    return small_lab(release).with_marker()
+
+
+@pytest.fixture
+def lab(files, tmp_path, monkeypatch) -> Path:
+    monkeypatch.setenv("RAFTLAB_CHECKED", "")
+    write_tree(files, tmp_path / "lab")
+    return tmp_path / "lab"
+
+
+def test_it_has_few_files_and_no_harness(lab, files):
+    assert is_small_lab(lab)
+    assert len(files) <= 150
+    assert not [package for package in HARNESS if (lab / package).exists()]
+    assert harness_warning(lab) == ""
+
+
+# ------------------------------------------------------------------ other versions
+
+
+def lab_of(release, folder: Path, file: str, old: bytes, changed: bytes) -> Path:
+    content, count = re.subn(old, changed, release.files[file], count=1)
+    assert count == 1
+    write_tree(small_lab(replace(release, files={**release.files, file: content})).with_marker(), folder)
+    return folder
+
+
+@pytest.mark.parametrize(
+    "change",
+    [("pyproject.toml", rb'version = ".*"', b'version = "0.0.9"'), ("labrpc/network.py", b"import", b"import ")],
+    ids=["an older version", "another build"],
+)
+def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, lab, tmp_path, monkeypatch, change):
+    other = lab_of(release, tmp_path / "other", *change)
+    (other / "raft/raft.py").write_text("mine = True")
+    assert "`tester update`" in harness_warning(other)
+
+    monkeypatch.setattr("tester.update.update_tree.current_release", lambda _: release)
+    update_tree(Console(quiet=True), folder=other, dry_run=False, restore=False)
+
+    monkeypatch.setenv("RAFTLAB_CHECKED", "")
+    assert harness_warning(other) == ""
+    assert {path.relative_to(other) for path in other.rglob("*")} == {path.relative_to(lab) for path in lab.rglob("*")}
+    assert (other / "raft/raft.py").read_text() == "mine = True"
+
+
+@pytest.mark.parametrize("lost", [WHEELS, "release.json"])
+def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatch, lost):
+    shutil.move(lab / lost, lab.parent)
+    assert is_small_lab(lab)
+    monkeypatch.setattr("tester.update.update_tree.current_release", lambda _: release)
+    update_tree(Console(quiet=True), folder=lab, dry_run=False, restore=False)
+    assert {path.relative_to(lab).as_posix(): path.read_bytes() for path in lab.rglob("*") if path.is_file()} == files
+
+
+@pytest.mark.slow
+def test_a_lab_of_a_newer_harness_is_refused_with_the_remedy(release, tmp_path):
+    newer = lab_of(release, tmp_path / "newer", "pyproject.toml", rb'version = ".*"', b'version = "0.100.0"')
+    with pytest.raises(UsageError, match="pip install") as refused:
+        harness_warning(newer)
+    for command, expected in (("pytest -m 2A", 4), ("tester check", 2)):
+        printed, code = run(ROOT, command, folder=newer)
+        assert (code, str(refused.value) in printed) == (expected, True)
+
+
+@pytest.mark.parametrize("place", [ROOT / "lab", ROOT.parent, Path(sys.executable)], ids=["inside", "full", "a file"])
+def test_a_wrong_folder_is_refused_before_anything_is_installed(place, monkeypatch):
+    monkeypatch.setattr(sys, "argv", ["new", str(place)])
+    monkeypatch.setattr(new, "_environment", pytest.fail)
+    with pytest.raises(SystemExit, match="2"):
+        new.main()
+
+
+@pytest.mark.slow
+def test_students_commands_use_the_labs_code_and_tests_and_others_do_not(lab):
+    (lab / "tests/labs/test_2a_election.py").write_text(
+        "from tester.parts import part\n\n@part('2A', points=7)\n"
+        "def test_mine(raft_cluster):\n    raft_cluster(servers=3).one_leader()\n"
+    )
+    checked, _ = run(ROOT, "tester check --parts 2A --runs 1 -n 1", folder=lab)
+    assert "0 of 7 points" in checked
+    assert "raft/raft.py" in checked
+    assert "rule  is-implemented" in run(ROOT, "python -m tester replay test_mine --seed 1", folder=lab / "docs")[0]
+    assert run(ROOT, "python -m tester new ../second", folder=lab)[1] == 0
+    assert "test_initial_election" in (lab.parent / "second/tests/labs/test_2a_election.py").read_text()
+
+
+# ------------------------------------------------------------------ types
+
+
+def given_handlers(files):
+    """(name in a call, class of the argument, class of the reply), by the skeletons and the reference's annotations."""
+    for file, content in files.items():
+        for name in re.findall(r"@rpc\n    def (\w+)", content.decode()) if re.fullmatch(r"\w+/\w+\.py", file) else ():
+            module = importlib.import_module(file.removesuffix(".py").replace("/", "."))
+            [server] = [each for each in map(vars(module).get, module.__all__) if hasattr(each, "service_name")]
+            yield f"{server.service_name}.{name}", *typing.get_type_hints(getattr(server, name)).values()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("checker", ["mypy", "pyright"])
+def test_a_type_checker_finds_only_the_misspelt_field_of_each_reply(lab, files, checker):
+    lines = ["from typing import assert_type", "from labrpc import AsyncClientEnd"]
+    for number, (method, *classes) in enumerate(given_handlers(files)):
+        lines += [f"from {each.__module__} import {each.__name__}" for each in classes]
+        lines.append(f"async def use_{number}(end: AsyncClientEnd, args: {classes[0].__name__}) -> None:")
+        for call in ("end.call", "await end.acall"):
+            lines.append(f"    if reply := {call}({method!r}, args, timeout=1):")
+            lines += [f"        assert_type(reply, {classes[1].__name__})", "        print(reply.misspelt)"]
+        lines.append("    print(end.call('Mine.method', args))")
+    (lab / "uses.py").write_text("\n".join(lines))
+    expected = [("uses.py", number) for number, line in enumerate(lines, 1) if "misspelt" in line]
+    assert len(expected) >= 16
+
+    if checker == "mypy":
+        printed, _ = run(ROOT, "mypy . --output json", folder=lab)
+        found = [(each["file"], each["line"]) for each in map(json.loads, printed.splitlines())]
+    else:
+        printed, _ = run(ROOT, f"pyright --outputjson --pythonpath {sys.executable}", folder=lab)
+        problems = json.loads(printed)["generalDiagnostics"]
+        found = [(Path(each["file"]).name, each["range"]["start"]["line"] + 1) for each in problems]
+    assert found == expected, printed
+
+
+# ------------------------------------------------------------------ handouts
+
+
+def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
+    page, file = lab / "docs/handouts/0.md", lab / "raft/raft.py"
+    assert len(page.read_text().splitlines()) <= 150
+    state, method = (block.text for block in blocks_of(page) if block.kind == "python")
+    added = textwrap.indent(state, " " * 8) + textwrap.indent(method, " " * 4)
+    code = file.read_text().replace("import queue", "import queue, threading, time")
+    code = code.replace("    def start(", f"{added}    def start(")
+    for name, value in re.findall(r"^\| `(\w+)` \| `(.*)` \|$", page.read_text(), re.MULTILINE):
+        code = re.sub(rf"(?s)(def {name}\(.*?)raise ", rf"\1with self.lock: return {value}\n        raise ", code)
+    file.write_text(code)
+
+    result = run_pytest("-k", "test_initial_election or test_re_election", "--runs=3", f"--solution={lab}", "-rp")
+
+    result.assert_outcomes(passed=3, failed=3, warnings=0)
+    result.stdout.fnmatch_lines(["PASSED *test_initial_election*"] * 3)
+
+
+def test_all_pages_begin_with_the_same_part(files):
+    pages = files["README.md"], files["docs/handouts/0.md"], (ROOT / "README.md").read_bytes()
+    assert {part for page in pages for part in re.findall(rb"pytest -m (\w+)", page)} == {b"2A"}
+
+
+def test_an_item_that_loses_its_link_in_a_release_still_explains_itself(files):
+    items = [
+        rest
+        for page in (ROOT / "docs/handouts").glob("*.md")
+        for link, rest in re.findall(r"^- \[.*?\](\(.*?\))(.*(?:\n  .*)*)", page.read_text(), re.MULTILINE)
+        if link not in files[f"docs/handouts/{page.name}"].decode()
+    ]
+    assert items
+    assert [rest for rest in items if len(rest.split()) < 8] == []
