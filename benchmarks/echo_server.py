@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from labrpc import rpc
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from tests.harness.programs.ping import Ping, Pong
 
 

@@ -19,8 +19,8 @@ from rich.console import Console
 from rich.progress import track
 from rich.table import Table
 
-from labrpc import coordinator
-from labrpc.journal import Journal
+from labrpc.simulation import coordinator
+from labrpc.wire.journal import Journal
 from tester.instructor import mutants
 from tester.plugin.determinism import JOURNAL_FILE
 from tester.timeline.html_page import write_page

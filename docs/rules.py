@@ -5,12 +5,12 @@ from __future__ import annotations
 import importlib
 from pathlib import Path
 
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
 
 PAGE = Path(__file__).with_name("rules.md")
 
 SECTIONS = {
-    "Any code": ("labrpc.code_rules", "tester.judge.control_results", "tester.attempts.interrupts"),
+    "Any code": ("labrpc.base.code_rules", "tester.judge.control_results", "tester.attempts.interrupts"),
     "MapReduce": ("tester.judge.job_output",),
     "Raft: elections": ("tester.judge.elections", "tester.judge.election_timers", "tester.judge.answers"),
     "Raft: logs": ("tester.judge.log_matching", "tester.judge.following", "tester.judge.up_to_date"),
@@ -20,7 +20,7 @@ SECTIONS = {
     "Clerks and stores": ("tester.clerks", "tester.judge.clerk_rules", "tester.judge.linearizability"),
     "Shards": ("tester.judge.shard_rules",),
     "What single tests check": ("tester.judge.graded_rules",),
-    "Other failures": ("labrpc.verdict", "tester.grade.run_jobs", "tester.old_verdicts"),
+    "Other failures": ("labrpc.base.verdict", "tester.grade.run_jobs", "tester.old_verdicts"),
 }
 """Heading -> the modules that declare its rules."""
 

@@ -34,8 +34,8 @@ from tempfile import TemporaryDirectory
 from typing import Any
 from unittest import mock
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import InvariantViolation, UsageError
-from labrpc.verdict import Verdict
 from tester.attempts.attempt import Attempt, attempt
 from tester.attempts.graded import GradedTest, graded_test
 from tester.failures.evidence import Evidence
@@ -214,7 +214,9 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
         text = report_of(Evidence(run, error, story.test, replay), place=place, notes=code)
     lines = text.partition("\nthe logs ")[0].rstrip().splitlines()
     ends_in = frames[-1].filename
-    in_a_client = type(error) is AssertionError and ends_in.endswith("labrpc/event_loop.py")  # 3.11 forgets where in it
+    in_a_client = type(error) is AssertionError and ends_in.endswith(
+        "labrpc/simulation/event_loop.py"
+    )  # 3.11 forgets where in it
     if isinstance(error, InvariantViolation) or in_a_client or ends_in.endswith(test.file):
         # Later symptoms, as many as the machine has time to find; or what pytest says of the test's own assertion.
         lines.insert(1, "…")

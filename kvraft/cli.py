@@ -12,7 +12,7 @@ from typing import Annotated
 import typer
 
 from kvraft.grpc_environment import grpc_environment
-from labrpc.lab_version import version_line
+from labrpc.base.lab_version import version_line
 
 __all__ = ["main", "make_app"]
 

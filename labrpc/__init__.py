@@ -8,15 +8,16 @@
 Server code imports only these names from here:
 """
 
-from labrpc.codec import CodecError, decode, encode, message
-from labrpc.coroutines import host_loop
-from labrpc.disk_persister import DiskPersister
+from labrpc.base.old_paths import install as _install_old_paths
 from labrpc.errors import HarnessError, InvariantViolation, NoEffect, UsageError
-from labrpc.persister import MemoryPersister, Persister
-from labrpc.server_api import Annotation, AsyncClientEnd, ClientEnd, annotate, rpc
+from labrpc.hosts.coroutines import host_loop
+from labrpc.hosts.server_api import Annotation, AsyncClientEnd, ClientEnd, annotate, rpc
 from labrpc.sharding import SHARDS, Configuration, shard_of
-from labrpc.value_disk import Disk
-from labrpc.wal import DiskCorruption
+from labrpc.storage.disk_persister import DiskPersister
+from labrpc.storage.persister import MemoryPersister, Persister
+from labrpc.storage.value_disk import Disk
+from labrpc.storage.wal import DiskCorruption
+from labrpc.wire.codec import CodecError, decode, encode, message
 
 __all__ = [
     "SHARDS",
@@ -42,3 +43,5 @@ __all__ = [
     "rpc",
     "shard_of",
 ]
+
+_install_old_paths()

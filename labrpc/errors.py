@@ -1,7 +1,7 @@
 """The errors that this project raises, by who is to blame: the caller, the code under test, or the harness.
 
 A report can therefore say at once whose fault it is. Those that blame the code under test carry a verdict; see
-`labrpc.verdict`.
+`labrpc.base.verdict`.
 """
 
 from __future__ import annotations

@@ -22,7 +22,8 @@ _PREFIXES = ("labrpc.", "tester.")
 class _PlainFinder:
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
-        return PathFinder.find_spec(name, path, target) if name.startswith(_PREFIXES) else None
+        spec = PathFinder.find_spec(name, path, target) if name.startswith(_PREFIXES) else None
+        return spec if spec and spec.loader else None  # a folder without `__init__.py` may be a moved package's old one
 
 
 _FINDER = _PlainFinder()

@@ -10,9 +10,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from labrpc import shard_of
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import Rule, Verdict, callers_place
 from labrpc.errors import CodeFault, UsageError
-from labrpc.host_names import host_title
-from labrpc.verdict import Rule, Verdict, callers_place
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import ClerkRules
 from tester.judge.control_results import RESULT_TYPES, checked

@@ -17,8 +17,8 @@ import typer
 from rich.console import Console
 from rich.text import Text
 
+from labrpc.base.lab_version import version_line
 from labrpc.errors import HarnessError, UsageError
-from labrpc.lab_version import version_line
 from tester.attempts.nearest_code import own_code
 from tester.failures import commands as failures_commands
 from tester.grade import check_command

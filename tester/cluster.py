@@ -15,14 +15,14 @@ from collections.abc import Callable, Sequence
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
+from labrpc.base.host_names import check_server_name, group_of, is_clerk
+from labrpc.base.random_streams import Events, Stream
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
-from labrpc.event_loop import HarnessTask
-from labrpc.host_names import check_server_name, group_of, is_clerk
-from labrpc.journal import Journal
-from labrpc.network import check_per_thousand
-from labrpc.random_streams import Events, Stream
-from labrpc.shutdown import Shutdown
-from labrpc.verdict import Verdict
+from labrpc.simulation.event_loop import HarnessTask
+from labrpc.simulation.network import check_per_thousand
+from labrpc.simulation.shutdown import Shutdown
+from labrpc.wire.journal import Journal
 from tester.judge.control_results import checked
 from tester.run import Run
 
@@ -86,7 +86,7 @@ class Cluster:
 
     Args:
         run: the run that the cluster belongs to.
-        servers: the number of servers, or their names; see `labrpc.host_names`.
+        servers: the number of servers, or their names; see `labrpc.base.host_names`.
         program: the module with `boot(host)`.
         config: entries of `host.config` for each server's program, besides `me` and `servers`.
         reliable: whether the network is reliable at first.

@@ -11,10 +11,10 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, InvariantViolation
-from labrpc.host_names import host_title
-from labrpc.journal import Annotated
-from labrpc.verdict import Verdict
+from labrpc.wire.journal import Annotated
 from tester.cluster import Task
 from tester.judge.control_results import RESULT_TYPES
 from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON, WORKERS_LEAVE

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import re
 
-from labrpc import code_rules
-from labrpc.verdict import Fact, Rule, Verdict
+from labrpc.base import code_rules
+from labrpc.base.verdict import Fact, Rule, Verdict
 
 __all__ = ["OLD", "read_old_verdict"]
 

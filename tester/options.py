@@ -12,14 +12,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
-from labrpc.code.bundle import CodeBundle
-from labrpc.code.coverage import Coverage
-from labrpc.code.project import Project
-from labrpc.disturbance import Disturbance, check_schedule
+from labrpc.base.systems import CAN_FORK, demand_fork
 from labrpc.errors import UsageError
-from labrpc.fork_server import shared_fork_server
-from labrpc.sandbox.confinement import PROTECTIONS
-from labrpc.systems import CAN_FORK, demand_fork
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.code.coverage import Coverage
+from labrpc.hosts.code.project import Project
+from labrpc.hosts.fork_server import shared_fork_server
+from labrpc.hosts.sandbox.confinement import PROTECTIONS
+from labrpc.simulation.disturbance import Disturbance, check_schedule
 from labrpc.virtual.untrusted_child import Bounds
 from tester.own.find_project import find_project
 from tester.parts import PACKAGES, course_folder
@@ -78,7 +78,7 @@ class Options:
         solution: the folder with the code under test; None is this repository's own.
         schedule: how threads are preempted, and how rough disks and network are: one of `SCHEDULES`.
         programs: more program modules by name, for tests of the harness itself.
-        sandbox: whether the processes of servers and clerks can reach only the supervisor; see `labrpc.sandbox`.
+        sandbox: whether the processes of servers and clerks can reach only the supervisor; see `labrpc.hosts.sandbox`.
             `protections` names what this machine cannot enforce.
         bounds: limits on what a child process may send and use.
         switch_interval: seconds that a thread may keep the interpreter's lock while others wait for it; None leaves
@@ -201,7 +201,7 @@ def forget_compiled_code() -> None:
 def protections() -> dict[str, str]:
     """The parts of a sandbox, each with the reason why this machine cannot enforce it; "" if it can.
 
-    `labrpc.sandbox.confinement.PROTECTIONS` describes them. The first call in a process tries them.
+    `labrpc.hosts.sandbox.confinement.PROTECTIONS` describes them. The first call in a process tries them.
     """
     if not CAN_FORK:
         return dict.fromkeys(PROTECTIONS, "Windows has no such sandbox; WSL has")

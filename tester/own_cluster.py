@@ -17,10 +17,10 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from labrpc.codec import CodecError, Record, decode, encode
+from labrpc.base.host_names import host_title
 from labrpc.errors import NoEffect, UsageError
-from labrpc.file_system.disks import DISK_SIZE, Disks
-from labrpc.host_names import host_title
+from labrpc.storage.file_system.disks import DISK_SIZE, Disks
+from labrpc.wire.codec import CodecError, Record, decode, encode
 from tester.cluster import Cluster, Server
 from tester.judge.linearizability import NotLinearizable, Undecided, refutation_of
 from tester.own.class_model import Asked, Told, class_model
@@ -139,7 +139,7 @@ class ClassCluster(Cluster):
     root = Path()
     """The folder from which the paths of scripts count."""
     clients_letter = "c"
-    """How the names of its clients begin; see `labrpc.host_names`."""
+    """How the names of its clients begin; see `labrpc.base.host_names`."""
     passes_timeouts = True
     """Whether a method's `TimeoutError` or `NoEffect` is raised in the test. Otherwise it fails the run."""
 
@@ -280,7 +280,7 @@ class OwnCluster(ClassCluster):
     Args:
         clients: classes of clients that lie in other packages than the servers' classes.
         settings: the project's; the fixture reads them from pytest's configuration.
-        power_loss, disk_size, files: see `labrpc.file_system.disks.Disks`.
+        power_loss, disk_size, files: see `labrpc.storage.file_system.disks.Disks`.
         classes, servers, groups, arguments, patience, options: see `ClassCluster`.
     """
 

@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
-from labrpc.codec import encode
-from labrpc.journal import Delivered, Sent
-from labrpc.verdict import Fact, Rule
+from labrpc.base.verdict import Fact, Rule
+from labrpc.wire.codec import encode
+from labrpc.wire.journal import Delivered, Sent
 from tester.cluster import Cluster, Server
 from tester.judge.elections import MAJORITY, ONE_LEADER
 from tester.judge.graded_rules import STEPS_DOWN

@@ -15,25 +15,25 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
-from labrpc.clock import Clock
-from labrpc.code.loader import warm
-from labrpc.coordinator import Coordinator
-from labrpc.decision_ledger import Decision, Ledger
-from labrpc.disturbance import Disturbance
+from labrpc.analysis.recording.host import Recorder
+from labrpc.base.decision_ledger import Decision, Ledger
+from labrpc.base.random_streams import Overrides, Streams
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
-from labrpc.fork_server import shared_fork_server
-from labrpc.journal import Printed
-from labrpc.network import Network
-from labrpc.random_streams import Overrides, Streams
+from labrpc.hosts.code.loader import warm
+from labrpc.hosts.fork_server import shared_fork_server
 from labrpc.real.clock import RealClock
 from labrpc.real.processes import RealProcessMachines
 from labrpc.real.thread_machines import RealMachines, ThreadMachines
-from labrpc.recording.host import Recorder
-from labrpc.verdict import Verdict
+from labrpc.simulation.clock import Clock
+from labrpc.simulation.coordinator import Coordinator
+from labrpc.simulation.disturbance import Disturbance
+from labrpc.simulation.network import Network
 from labrpc.virtual.clock import VirtualClock
 from labrpc.virtual.in_process_machines import InProcessMachines
 from labrpc.virtual.processes import ProcessMachines
 from labrpc.virtual.step_machine import StepMachines
+from labrpc.wire.journal import Printed
 from tester.options import CLOCKS, PROGRAMS, SERVERS, Options, parse_seed, protections, reference_root
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ class Plan:
     Attributes:
         overrides: decisions to replace.
         calm: whether to leave out all random faults and events that `overrides` do not name; see
-            `labrpc.random_streams`.
+            `labrpc.base.random_streams`.
         recorded: whether to keep `Run.decisions`.
         longest_s: seconds of its own clock after which a cluster's run fails, unless its own limit is lower.
         carries_on: whether a broken invariant is added to `Coordinator.tolerated` instead of ending the run.

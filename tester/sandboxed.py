@@ -12,7 +12,7 @@ from pathlib import Path
 from msgspec.structs import asdict
 
 from labrpc.errors import HarnessError, UsageError
-from labrpc.sandbox.confinement import PROTECTIONS
+from labrpc.hosts.sandbox.confinement import PROTECTIONS
 from labrpc.virtual.untrusted_child import Bounds, harmless
 from tester.attempts.attempt import attempt
 from tester.attempts.graded import graded_test

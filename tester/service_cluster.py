@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, ClassVar
 
+from labrpc.base.verdict import Verdict, callers_place
 from labrpc.errors import UsageError
-from labrpc.journal import Booted, Saving
-from labrpc.verdict import Verdict, callers_place
+from labrpc.wire.journal import Booted, Saving
 from tester.clerks import Clerk, Clerks
 from tester.cluster import Cluster
 from tester.judge.graded_rules import RIGHT_COUNT, SUBMIT_SUCCEEDS

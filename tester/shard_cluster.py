@@ -11,9 +11,9 @@ from collections.abc import Hashable, Iterable
 from typing import Any
 
 from labrpc import SHARDS, Configuration
+from labrpc.base.host_names import group_of, host_title
 from labrpc.errors import CodeFault, UsageError
-from labrpc.host_names import group_of, host_title
-from labrpc.journal import Sent
+from labrpc.wire.journal import Sent
 from tester.clerks import Clerk, Clerks
 from tester.cluster import Cluster
 from tester.judge.control_results import RESULT_TYPES, checked

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from labrpc.base.host_names import host_title, is_clerk
 from labrpc.errors import CodeFault
-from labrpc.host_names import host_title, is_clerk
-from labrpc.journal import Delivered, Sent
+from labrpc.wire.journal import Delivered, Sent
 from tester.clerks import Clerk, Clerks, NotLinearizable
 from tester.judge.control_results import RESULT_TYPES
 from tester.judge.linearizability import SERIALIZABLE, refutation_of

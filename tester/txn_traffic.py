@@ -7,7 +7,7 @@ import itertools
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol
 
-from labrpc.host_names import host_title
+from labrpc.base.host_names import host_title
 from tester.judge.graded_rules import COMMITS_IN_TIME
 from tester.shard_cluster import PATIENCE, Steps
 from tester.shard_traffic import key_in

@@ -15,7 +15,7 @@ from rich.progress import BarColumn, Progress, TextColumn, TimeRemainingColumn
 from kvraft.load import RELATIVE_ERROR, Histogram, Load, Result, Second
 from kvraft.service.process import display
 from labrpc.errors import UsageError
-from labrpc.files import fsync, replacing
+from labrpc.storage.files import fsync, replacing
 
 __all__ = ["compare", "console", "progress", "read_result", "shortcomings", "show", "write_result"]
 

@@ -8,7 +8,7 @@ import msgspec
 
 from kvraft.load.histogram import Histogram
 from kvraft.load.result import Kind
-from labrpc import socket_messages
+from labrpc.wire import socket_messages
 
 __all__ = ["Ended", "Failed", "Go", "Order", "Ready", "SecondPart", "Stop", "decode_frame", "encode_frame"]
 

@@ -19,8 +19,8 @@ from kvraft.load.histogram import merged
 from kvraft.load.load import Load
 from kvraft.load.result import Kind, Recorded, Result, Second
 from kvraft.service.process.signals import wait_or_kill
-from labrpc import socket_messages
 from labrpc.errors import HarnessError, UsageError
+from labrpc.wire import socket_messages
 
 __all__ = ["LoadFailed", "run"]
 

@@ -19,8 +19,8 @@ from kvraft.load.frames import Ended, Failed, Go, Order, Ready, decode_frame, en
 from kvraft.load.load import Load
 from kvraft.service.client import Refused, Unavailable
 from kvraft.service.process.event_loop import run
-from labrpc import socket_messages
 from labrpc.errors import UsageError
+from labrpc.wire import socket_messages
 
 __all__ = ["main"]
 

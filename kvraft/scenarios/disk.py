@@ -7,7 +7,7 @@ import os
 import time
 from pathlib import Path
 
-from labrpc.files import OpenFile, RealFiles
+from labrpc.storage.files import OpenFile, RealFiles
 
 __all__ = ["BadDisk", "FaultyFiles"]
 

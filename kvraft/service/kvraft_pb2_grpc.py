@@ -453,7 +453,7 @@ class KV:
 class RaftStub:
     """Between nodes.
 
-    Raft's messages travel as bytes in the lab's own codec (labrpc.codec), so that nodes say exactly what students' servers
+    Raft's messages travel as bytes in the lab's own codec (labrpc.wire.codec), so that nodes say exactly what students' servers
     say, with raft/messages.py as the only definition; a second one here could differ from it.
     """
 
@@ -478,7 +478,7 @@ class RaftStub:
 class RaftServicer:
     """Between nodes.
 
-    Raft's messages travel as bytes in the lab's own codec (labrpc.codec), so that nodes say exactly what students' servers
+    Raft's messages travel as bytes in the lab's own codec (labrpc.wire.codec), so that nodes say exactly what students' servers
     say, with raft/messages.py as the only definition; a second one here could differ from it.
     """
 
@@ -521,7 +521,7 @@ def add_RaftServicer_to_server(servicer, server):
 class Raft:
     """Between nodes.
 
-    Raft's messages travel as bytes in the lab's own codec (labrpc.codec), so that nodes say exactly what students' servers
+    Raft's messages travel as bytes in the lab's own codec (labrpc.wire.codec), so that nodes say exactly what students' servers
     say, with raft/messages.py as the only definition; a second one here could differ from it.
     """
 

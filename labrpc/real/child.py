@@ -16,14 +16,14 @@ import threading
 
 import msgspec
 
-from labrpc import frames
-from labrpc.code.bundle import CodeBundle
-from labrpc.context import HostEnded
+from labrpc.base.context import HostEnded
 from labrpc.errors import HarnessError, UsageError
-from labrpc.persister import MemoryPersister, Persister
+from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.real.host import RealHost
 from labrpc.real.mirrored_disk import MirroredDisk, advice
-from labrpc.socket_messages import Splitter, frame
+from labrpc.storage.persister import MemoryPersister, Persister
+from labrpc.wire import frames
+from labrpc.wire.socket_messages import Splitter, frame
 
 __all__ = ["serve"]
 

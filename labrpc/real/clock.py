@@ -15,19 +15,19 @@ import time
 from collections.abc import Callable
 from typing import Any, NoReturn
 
-from labrpc import frames
-from labrpc.clock import Stall
 from labrpc.errors import RunLimitExceeded, UsageError
-from labrpc.persister import MemoryPersister
 from labrpc.real.machine_watch import MachineWatch
 from labrpc.real.thread_machines import Arrival, RealMachine, RealMachines
-from labrpc.run_state import Node
+from labrpc.simulation.clock import Stall
+from labrpc.simulation.run_state import Node
+from labrpc.storage.persister import MemoryPersister
+from labrpc.wire import frames
 
 __all__ = ["RealClock"]
 
 
 class RealClock:
-    """The real time of one run; see `labrpc.clock.Clock`.
+    """The real time of one run; see `labrpc.simulation.clock.Clock`.
 
     Args:
         machines: makes the hosts.

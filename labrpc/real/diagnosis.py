@@ -8,9 +8,9 @@ from __future__ import annotations
 import os
 from types import FrameType
 
-from labrpc.coroutines import waiting_tasks
+from labrpc.hosts.coroutines import waiting_tasks
+from labrpc.hosts.thread_states import Line, ThreadState
 from labrpc.real.threads import ThreadedHost
-from labrpc.thread_states import Line, ThreadState
 
 __all__ = ["innermost_site", "thread_states"]
 

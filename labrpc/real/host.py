@@ -14,19 +14,19 @@ from collections.abc import Callable
 from sys import _getframe
 from typing import Any, NamedTuple
 
-from labrpc import frames
-from labrpc.code.bundle import CodeBundle
-from labrpc.codec import CodecError, Registry, decode, encode
-from labrpc.context import HostEnded
-from labrpc.coroutines import BLOCKED_LOOP, blocked_loop
+from labrpc.base.context import HostEnded
+from labrpc.base.host_names import host_title
+from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
-from labrpc.host_base import HostBase, HostEnd
-from labrpc.host_names import host_title
-from labrpc.persister import Persister
-from labrpc.random_streams import Streams
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.coroutines import BLOCKED_LOOP, blocked_loop
+from labrpc.hosts.host_base import HostBase, HostEnd
 from labrpc.real import diagnosis
 from labrpc.real.loader import RealLoader
 from labrpc.real.threads import Roster, Workers
+from labrpc.storage.persister import Persister
+from labrpc.wire import frames
+from labrpc.wire.codec import CodecError, Registry, decode, encode
 
 __all__ = ["RealHost"]
 

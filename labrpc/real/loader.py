@@ -6,8 +6,8 @@ import threading
 from types import ModuleType
 from typing import Any
 
-from labrpc.code.bundle import CodeBundle
-from labrpc.code.loader import Loader
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.code.loader import Loader
 from labrpc.real import stdlib
 from labrpc.real.threads import ThreadedHost
 
@@ -15,7 +15,7 @@ __all__ = ["RealLoader"]
 
 
 class RealLoader(Loader):
-    """The modules of one incarnation; see `labrpc.code.loader.Loader`.
+    """The modules of one incarnation; see `labrpc.hosts.code.loader.Loader`.
 
     Args:
         host: the host that the modules belong to.

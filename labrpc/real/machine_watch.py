@@ -15,7 +15,7 @@ import sys
 import time
 from pathlib import Path
 
-from labrpc.clock import Stall
+from labrpc.simulation.clock import Stall
 
 __all__ = ["MachineWatch"]
 

@@ -12,11 +12,11 @@ import queue
 import threading
 from collections import deque
 
-from labrpc import frames
-from labrpc.context import HostEnded
-from labrpc.persister import Contents, LatestContents, check_save
+from labrpc.base.context import HostEnded
 from labrpc.real.host import RealHost
-from labrpc.threaded_save import ThreadedSave
+from labrpc.storage.persister import Contents, LatestContents, check_save
+from labrpc.storage.threaded_save import ThreadedSave
+from labrpc.wire import frames
 
 __all__ = ["MemoryDisk"]
 

@@ -13,15 +13,16 @@ import threading
 from collections.abc import Sequence
 from pathlib import Path
 
-from labrpc import context, frames
-from labrpc.disk_persister import DiskPersister
-from labrpc.disk_store import DiskStore
+from labrpc.base import context
 from labrpc.errors import HarnessError, UsageError
-from labrpc.files import RealFiles
-from labrpc.persister import Contents, LatestContents, check_save
 from labrpc.real.host import RealHost
-from labrpc.threaded_save import ThreadedSave
-from labrpc.wal import DiskCorruption
+from labrpc.storage.disk_persister import DiskPersister
+from labrpc.storage.disk_store import DiskStore
+from labrpc.storage.files import RealFiles
+from labrpc.storage.persister import Contents, LatestContents, check_save
+from labrpc.storage.threaded_save import ThreadedSave
+from labrpc.storage.wal import DiskCorruption
+from labrpc.wire import frames
 
 __all__ = ["LostSave", "MirroredDisk", "MirroredSave", "advice", "recovered"]
 

@@ -31,15 +31,15 @@ from typing import NamedTuple
 
 import msgspec
 
-from labrpc import frames
-from labrpc.code.bundle import CodeBundle
+from labrpc.base.host_names import host_title, is_clerk
 from labrpc.errors import HarnessError, UsageError
-from labrpc.fork_server import ForkServer, describe_status, innermost_site
-from labrpc.host_names import host_title, is_clerk
-from labrpc.persister import Contents, MemoryPersister
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.fork_server import ForkServer, describe_status, innermost_site
 from labrpc.real.mirrored_disk import advice, recovered
 from labrpc.real.thread_machines import Arrival, Mailbox
-from labrpc.socket_messages import Splitter, frame
+from labrpc.storage.persister import Contents, MemoryPersister
+from labrpc.wire import frames
+from labrpc.wire.socket_messages import Splitter, frame
 
 __all__ = ["RealProcess", "RealProcessMachines"]
 

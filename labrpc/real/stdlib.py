@@ -14,8 +14,8 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any
 
-from labrpc.code import stdlib
-from labrpc.code.stdlib import Modules, network, os_and_sys
+from labrpc.hosts.code import stdlib
+from labrpc.hosts.code.stdlib import Modules, network, os_and_sys
 from labrpc.real import threads
 from labrpc.real.threads import ThreadedHost
 

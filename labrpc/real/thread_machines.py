@@ -6,16 +6,16 @@ import queue
 import sys
 from typing import NamedTuple, Protocol
 
-from labrpc import frames
-from labrpc.code.bundle import CodeBundle
-from labrpc.code.loader import warm
-from labrpc.host_names import host_title
-from labrpc.persister import MemoryPersister
+from labrpc.base.host_names import host_title
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.code.loader import warm
+from labrpc.hosts.thread_states import described
 from labrpc.real import diagnosis
 from labrpc.real.host import RealHost
 from labrpc.real.memory_disk import MemoryDisk
 from labrpc.real.thread_reaper import Reaper
-from labrpc.thread_states import described
+from labrpc.storage.persister import MemoryPersister
+from labrpc.wire import frames
 
 __all__ = ["Arrival", "Mailbox", "RealMachine", "RealMachines", "ThreadMachine", "ThreadMachines"]
 

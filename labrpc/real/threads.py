@@ -17,10 +17,10 @@ from collections.abc import Callable
 from types import FrameType, ModuleType
 from typing import Any, Protocol, cast
 
-from labrpc import context
-from labrpc.code.host_interface import CodeHost
-from labrpc.context import HostEnded
-from labrpc.random_streams import Streams
+from labrpc.base import context
+from labrpc.base.context import HostEnded
+from labrpc.base.random_streams import Streams
+from labrpc.hosts.code.host_interface import CodeHost
 
 __all__ = ["HostThread", "HostTimer", "Roster", "ThreadedHost", "Workers", "namespace"]
 

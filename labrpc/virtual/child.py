@@ -7,12 +7,12 @@ import socket
 
 import msgspec
 
-from labrpc.code.bundle import CodeBundle
-from labrpc.frames import HostSettings
-from labrpc.socket_messages import receive, send
+from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual import recursion_limit
 from labrpc.virtual.host import Host
 from labrpc.virtual.step_machine import Step, StepFrame
+from labrpc.wire.frames import HostSettings
+from labrpc.wire.socket_messages import receive, send
 
 __all__ = ["serve"]
 

@@ -13,13 +13,13 @@ from collections.abc import Callable
 from heapq import heapify, heappop, heappush
 from typing import Any, NoReturn, cast
 
-from labrpc import frames
-from labrpc.clock import Stall
 from labrpc.errors import HarnessError, RunLimitExceeded
-from labrpc.persister import MemoryPersister
-from labrpc.run_state import Node
+from labrpc.simulation.clock import Stall
+from labrpc.simulation.run_state import Node
+from labrpc.storage.persister import MemoryPersister
 from labrpc.virtual import interpreter_state, recursion_limit
 from labrpc.virtual.step_machine import QUANTUM_NS, StepMachine, StepMachines
+from labrpc.wire import frames
 
 __all__ = ["VirtualClock"]
 
@@ -34,7 +34,7 @@ _LEVELS_TO_STEP = 1
 
 
 class VirtualClock:
-    """The virtual time of one run; see `labrpc.clock.Clock`.
+    """The virtual time of one run; see `labrpc.simulation.clock.Clock`.
 
     Args:
         machines: makes the hosts.

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 
 from greenlet import getcurrent
 
-from labrpc.code.deterministic_builtins import OrderedFrozenSet, OrderedSet
-from labrpc.coroutines import waiting_tasks
-from labrpc.thread_states import Line, ThreadState, described
+from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet
+from labrpc.hosts.coroutines import waiting_tasks
+from labrpc.hosts.thread_states import Line, ThreadState, described
 from labrpc.virtual.kernel import Kernel
 
 if TYPE_CHECKING:

@@ -21,13 +21,12 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
-from labrpc import context, frames
-from labrpc.code.bundle import CodeBundle
-from labrpc.codec import CodecError, decode, encode
-from labrpc.decision_ledger import Ledger
+from labrpc.base import context
+from labrpc.base.decision_ledger import Ledger
+from labrpc.base.random_streams import Streams
 from labrpc.errors import HarnessError, UsageError
-from labrpc.host_base import HostBase, HostEnd
-from labrpc.random_streams import Streams
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.host_base import HostBase, HostEnd
 from labrpc.virtual import diagnosis
 from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.loader import VirtualLoader
@@ -37,6 +36,8 @@ from labrpc.virtual.pinned_stalls import lock_pin_of, pin_of, turn_of
 from labrpc.virtual.scheduler import CALL, STEP_NS, Scheduler, StallPlan
 from labrpc.virtual.spare_hosts import Imported
 from labrpc.virtual.step_machine import Step
+from labrpc.wire import frames
+from labrpc.wire.codec import CodecError, decode, encode
 
 __all__ = ["Host"]
 

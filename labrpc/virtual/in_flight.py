@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from labrpc.coordinator import Coordinator
-from labrpc.run_state import Rpc
+from labrpc.simulation.coordinator import Coordinator
+from labrpc.simulation.run_state import Rpc
 from labrpc.virtual.clock import VirtualClock
 
 __all__ = ["Flight", "InFlight"]

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from labrpc.code.bundle import CodeBundle
-from labrpc.decision_ledger import Ledger
-from labrpc.frames import HostSettings
+from labrpc.base.decision_ledger import Ledger
+from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual.host import Host
+from labrpc.wire.frames import HostSettings
 
 __all__ = ["InProcessMachines"]
 

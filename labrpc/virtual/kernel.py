@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Protocol, cast
 
-from labrpc import context
-from labrpc.code.host_interface import CodeHost
-from labrpc.frames import Effect
-from labrpc.random_streams import Streams
+from labrpc.base import context
+from labrpc.base.random_streams import Streams
+from labrpc.hosts.code.host_interface import CodeHost
 from labrpc.virtual.green_thread import GreenThread
+from labrpc.wire.frames import Effect
 
 __all__ = ["Kernel", "current_host"]
 

@@ -6,9 +6,15 @@ from collections.abc import Callable, Mapping, Sequence
 from types import ModuleType
 from typing import Any
 
-from labrpc.code.bundle import CodeBundle
-from labrpc.code.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators, stable_hash, stable_sum
-from labrpc.code.loader import Loader
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.code.deterministic_builtins import (
+    OrderedFrozenSet,
+    OrderedSet,
+    set_operators,
+    stable_hash,
+    stable_sum,
+)
+from labrpc.hosts.code.loader import Loader
 from labrpc.virtual import stdlib
 from labrpc.virtual.kernel import Kernel
 from labrpc.virtual.watch import Watch, WatchedHost
@@ -20,7 +26,7 @@ _SERVER_BUILTINS: dict[str, Any] = {**_LIBRARY_BUILTINS, "__set__": OrderedSet, 
 
 
 class VirtualLoader(Loader):
-    """The modules of one incarnation; see `labrpc.code.loader.Loader`.
+    """The modules of one incarnation; see `labrpc.hosts.code.loader.Loader`.
 
     Args:
         host: the host that the modules belong to.

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from labrpc.coroutines import BLOCKED_LOOP, blocked_loop, next_site
+from labrpc.hosts.coroutines import BLOCKED_LOOP, blocked_loop, next_site
 from labrpc.virtual import diagnosis
 from labrpc.virtual.green_thread import FOR_THE_DISK, STALLED, GreenThread
 from labrpc.virtual.kernel import Kernel

@@ -14,12 +14,12 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any
 
-from labrpc import frames
-from labrpc.context import HostEnded
-from labrpc.persister import Contents, LatestContents, check_save
-from labrpc.random_streams import Stream
+from labrpc.base.context import HostEnded
+from labrpc.base.random_streams import Stream
+from labrpc.storage.persister import Contents, LatestContents, check_save
 from labrpc.virtual.green_thread import FOR_THE_DISK, GreenThread
 from labrpc.virtual.kernel import Kernel
+from labrpc.wire import frames
 
 __all__ = ["HostPersister", "HostSave"]
 
@@ -114,7 +114,7 @@ class HostPersister(LatestContents):
 
 
 class HostSave:
-    """The future of an asynchronous save; see `labrpc.persister.SaveFuture`."""
+    """The future of an asynchronous save; see `labrpc.storage.persister.SaveFuture`."""
 
     def __init__(self, host: Kernel) -> None:
         self._host = host

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from labrpc.random_streams import Streams
+from labrpc.base.random_streams import Streams
 from labrpc.virtual.green_thread import GreenThread
 
 __all__ = ["StallPins", "TurnPins", "lock_pin_of", "pin_of", "turn_of"]

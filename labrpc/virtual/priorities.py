@@ -29,7 +29,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Sequence
 
-from labrpc.random_streams import Streams
+from labrpc.base.random_streams import Streams
 from labrpc.virtual.green_thread import GreenThread
 
 __all__ = ["Priorities"]

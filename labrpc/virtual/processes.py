@@ -19,16 +19,16 @@ from typing import IO, Any, NoReturn
 
 import msgspec
 
-from labrpc import frames
-from labrpc.code.bundle import CodeBundle
-from labrpc.code_rules import PROCESS_WORKS
+from labrpc.base.code_rules import PROCESS_WORKS
+from labrpc.base.host_names import host_title
 from labrpc.errors import CodeFault, HarnessError
-from labrpc.fork_server import READY, ForkServer, describe_status, innermost_site
-from labrpc.host_names import host_title
-from labrpc.sandbox import audit_hook
-from labrpc.socket_messages import receive, send
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.fork_server import READY, ForkServer, describe_status, innermost_site
+from labrpc.hosts.sandbox import audit_hook
 from labrpc.virtual.step_machine import Step, StepFrame
 from labrpc.virtual.untrusted_child import Bounds, BrokenClaim, Budget, Claims, harmless
+from labrpc.wire import frames
+from labrpc.wire.socket_messages import receive, send
 
 __all__ = ["ProcessMachine", "ProcessMachines", "read_until_quiet"]
 

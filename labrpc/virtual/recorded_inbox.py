@@ -20,12 +20,12 @@ from typing import IO, Any, NamedTuple
 
 import msgspec
 
-from labrpc import frames, socket_messages
-from labrpc.code.project import Project
 from labrpc.errors import UsageError
-from labrpc.files import replacing
+from labrpc.hosts.code.project import Project
+from labrpc.storage.files import replacing
 from labrpc.virtual import interpreter_state, recursion_limit
 from labrpc.virtual.step_machine import Step, StepMachine, StepMachines
+from labrpc.wire import frames, socket_messages
 
 __all__ = [
     "FORMAT",

@@ -25,9 +25,9 @@ from typing import Any, NamedTuple
 
 from greenlet import getcurrent, greenlet
 
-from labrpc.context import HostEnded
-from labrpc.random_streams import Streams
-from labrpc.unfinished import UNFINISHED
+from labrpc.base.context import HostEnded
+from labrpc.base.random_streams import Streams
+from labrpc.base.unfinished import UNFINISHED
 from labrpc.virtual.green_thread import STALLED, GreenThread
 from labrpc.virtual.pinned_stalls import StallPins, TurnPins
 from labrpc.virtual.priorities import Priorities

@@ -17,7 +17,7 @@ import inspect
 from types import CodeType
 from typing import TYPE_CHECKING
 
-from labrpc.code.definitions import Definitions
+from labrpc.hosts.code.definitions import Definitions
 from labrpc.virtual.stdlib import randomness, threading
 
 if TYPE_CHECKING:

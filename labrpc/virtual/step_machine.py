@@ -11,7 +11,7 @@ from typing import NamedTuple, Protocol
 
 import msgspec
 
-from labrpc.frames import Effect, HostSettings, InboxItem
+from labrpc.wire.frames import Effect, HostSettings, InboxItem
 
 __all__ = ["QUANTUM_NS", "Step", "StepFrame", "StepMachine", "StepMachines"]
 

@@ -14,11 +14,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from labrpc import frames
-from labrpc.code_rules import RUN_BUDGET, WARNINGS
-from labrpc.codec import CodecError, decode_record
+from labrpc.base.code_rules import RUN_BUDGET, WARNINGS
+from labrpc.base.host_names import host_title
 from labrpc.errors import CodeFault
-from labrpc.host_names import host_title
+from labrpc.wire import frames
+from labrpc.wire.codec import CodecError, decode_record
 
 __all__ = ["Bounds", "BrokenClaim", "Budget", "Claims", "harmless"]
 

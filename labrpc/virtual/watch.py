@@ -1,6 +1,6 @@
 """Checks the invariants of Figure 2's variables where the code under test assigns them.
 
-    assignment --labrpc.code.watched_names--> Watch --at the end of the host's step--> Report of kind "breach"
+    assignment --labrpc.hosts.code.watched_names--> Watch --at the end of the host's step--> Report of kind "breach"
 
 `current_term`, `commit_index` and `last_applied` never fall, and a vote that was cast stays until the term changes.
 The watch changes no run: it takes no virtual time, and calls none of the code under test.
@@ -15,11 +15,11 @@ from collections.abc import Callable
 from types import GetSetDescriptorType, MemberDescriptorType
 from typing import Any, NamedTuple, Protocol, TypeVar
 
-from labrpc import frames
-from labrpc.code.watched_names import SPELLINGS, VARIABLES
+from labrpc.hosts.code.watched_names import SPELLINGS, VARIABLES
 from labrpc.virtual import diagnosis
 from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.kernel import Kernel
+from labrpc.wire import frames
 
 __all__ = ["Watch", "WatchedHost"]
 

@@ -19,7 +19,7 @@ from collections.abc import Iterable, Iterator
 from itertools import accumulate
 from pathlib import Path
 
-from labrpc.code.disk_cache import cached
+from labrpc.hosts.code.disk_cache import cached
 from tester.attempts.deciding_code import deciding_code, modules_named, own_sources, parse
 from tester.course_parts import course_files
 from tester.material import LABS, material_root

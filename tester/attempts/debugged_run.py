@@ -12,8 +12,8 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from labrpc.code.bundle import CodeBundle
-from labrpc.decision_ledger import Ledger
+from labrpc.base.decision_ledger import Ledger
+from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual.debugger import Break, DebuggedMachines, Terminal, check_line
 from labrpc.virtual.step_machine import StepMachines
 from tester.parts import PACKAGES

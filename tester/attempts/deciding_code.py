@@ -18,7 +18,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-from labrpc.code.disk_cache import cached
+from labrpc.hosts.code.disk_cache import cached
 from tester.attempts import canonical_code
 from tester.attempts.canonical_code import canonical, is_docstring
 
@@ -38,7 +38,7 @@ LEFT_OUT = frozenset(
         "tester.grade.grades_database",
         "tester.grade.needed_runs",
         # They make the report and the page of a run, after its verdict is known.
-        "labrpc.recording",
+        "labrpc.analysis.recording",
         "tester.clues.code_behind",
         "tester.clues.find_clues",
         "tester.clues.leading_events",

@@ -16,8 +16,8 @@ import traceback
 from collections.abc import Callable, Iterator
 from types import FrameType
 
-from labrpc import context
-from labrpc.verdict import Rule
+from labrpc.base import context
+from labrpc.base.verdict import Rule
 from tester.run import Run
 
 __all__ = [

@@ -11,8 +11,8 @@ from typing import Any
 
 from msgspec import Struct
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault
-from labrpc.verdict import Verdict
 from tester.attempts.attempt import Attempt
 from tester.attempts.interrupts import TookTooLong
 from tester.text import short_repr, shortened

@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator
 from itertools import pairwise
 
-from labrpc.code_rules import CALLS_RETURN
+from labrpc.base.code_rules import CALLS_RETURN
 from tester.clues.clue import Clue, FailedRun
 from tester.judge.control_results import RESULT_TYPES
 from tester.text import seconds

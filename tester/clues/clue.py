@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cached_property, wraps
 
-from labrpc.verdict import Rule, Verdict
+from labrpc.base.verdict import Rule, Verdict
 from tester.trace.clerk_run import ClerkRun
 from tester.trace.raft_run import RaftRun
 from tester.trace.run_elements import Reading

@@ -16,9 +16,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from itertools import chain, islice
 
-from labrpc.recording.host import Recorder
-from labrpc.recording.recording import Change, Origin
-from labrpc.verdict import Verdict
+from labrpc.analysis.recording.host import Recorder
+from labrpc.analysis.recording.recording import Change, Origin
+from labrpc.base.verdict import Verdict
 from tester.clues.leading_events import Happening
 from tester.trace.source_lines import SourceLines, Statement
 

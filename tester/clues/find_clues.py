@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from itertools import islice
 
-from labrpc.verdict import Verdict
+from labrpc.base.verdict import Verdict
 from tester.clues import (
     answering,
     committing,

@@ -11,9 +11,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, zip_longest
 from typing import Any, NamedTuple
 
-from labrpc.codec import Record
-from labrpc.host_names import group_of, host_title, is_clerk
-from labrpc.verdict import Verdict
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.base.verdict import Verdict
+from labrpc.wire.codec import Record
 from tester.judge.recoverable import OF_SAVES
 from tester.trace.message_text import call_text, kind_of, label_of, words
 from tester.trace.run_elements import RAFT, Call, Message, Reading

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from labrpc.code_rules import THREADS_SURVIVE
+from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.clues.clue import Clue, FailedRun, about
 from tester.text import seconds
 from tester.trace.clerk_run import ClerkRun, Exchange

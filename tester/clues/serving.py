@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from statistics import median
 
-from labrpc.codec import Record
+from labrpc.wire.codec import Record
 from tester.clues.clue import Clue, FailedRun, about
 from tester.judge.graded_rules import DISTINCT_RESULTS, FAST_PUTS, RIGHT_COUNT
 from tester.judge.linearizability import LINEARIZABLE

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from labrpc.code_rules import CALLS_RETURN
-from labrpc.host_names import group_of, host_title, is_clerk
+from labrpc.base.code_rules import CALLS_RETURN
+from labrpc.base.host_names import group_of, host_title, is_clerk
 from tester.clues.clue import Clue, FailedRun, about
 from tester.trace.message_text import request_text
 from tester.trace.payload_decoding import err_of

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from labrpc.host_names import host_title
+from labrpc.base.host_names import host_title
 from tester.clues.clue import Clue, FailedRun
 from tester.text import seconds
 from tester.trace.run_elements import Message

@@ -6,8 +6,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
-from labrpc.code_rules import CALLS_RETURN
-from labrpc.codec import Record
+from labrpc.base.code_rules import CALLS_RETURN
+from labrpc.wire.codec import Record
 from tester.clues.clue import Clue, FailedRun, about
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
 from tester.text import seconds

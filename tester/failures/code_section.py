@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from rich.text import Text
 
-from labrpc.host_names import host_title
+from labrpc.base.host_names import host_title
 from labrpc.virtual.untrusted_child import harmless
 from tester.clues.code_behind import CodeLine, Deed
 from tester.text import shortened

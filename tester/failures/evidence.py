@@ -17,13 +17,13 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from labrpc.code_rules import FIGURE_2
+from labrpc.analysis.recording.host import Recorder
+from labrpc.analysis.recording.recording import Recording
+from labrpc.base.code_rules import FIGURE_2
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault
-from labrpc.host_names import host_title
-from labrpc.journal import Journal
-from labrpc.recording.host import Recorder
-from labrpc.recording.recording import Recording
-from labrpc.verdict import Verdict
+from labrpc.wire.journal import Journal
 from tester.attempts.interrupts import TookTooLong
 from tester.clues.clue import Clue
 from tester.clues.code_behind import Deed, code_behind

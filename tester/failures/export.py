@@ -17,7 +17,7 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, T
 from rich.text import Text
 
 from labrpc.errors import UsageError
-from labrpc.journal import Journal
+from labrpc.wire.journal import Journal
 from tester.failures import export_jsonl
 from tester.failures.find_run import KeptRun, load
 from tester.timeline import perfetto

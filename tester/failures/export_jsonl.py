@@ -19,8 +19,8 @@ from typing import Any, Final, get_args
 
 import msgspec
 
-from labrpc.codec import CodecError, EnumRecord, Record, decode_record
-from labrpc.journal import VERSION, Event, Journal
+from labrpc.wire.codec import CodecError, EnumRecord, Record, decode_record
+from labrpc.wire.journal import VERSION, Event, Journal
 from tester.failures.folder import Failure
 
 __all__ = ["lines", "schema"]

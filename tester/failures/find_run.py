@@ -24,10 +24,10 @@ from rich.console import Console
 from rich.progress import BarColumn, DownloadColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.text import Text
 
+from labrpc.analysis.recording.recording import Recording
+from labrpc.base.host_names import host_named
 from labrpc.errors import UsageError
-from labrpc.host_names import host_named
-from labrpc.journal import Journal
-from labrpc.recording.recording import Recording
+from labrpc.wire.journal import Journal
 from tester.failures.changed_sources import SourceFile, note_on_changes
 from tester.failures.evidence import RECORDING
 from tester.failures.folder import FOLDER, JOURNAL, Failure, failure_in, kept
@@ -120,7 +120,7 @@ def find_run(name: str | None, root: Path) -> KeptRun:
 
 
 def hosts_named(names: Iterable[str], known: Iterable[str]) -> list[str]:
-    """The hosts that people call `names`; see `labrpc.host_names.host_named`.
+    """The hosts that people call `names`; see `labrpc.base.host_names.host_named`.
 
     Args:
         known: the run's hosts.

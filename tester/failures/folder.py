@@ -5,8 +5,8 @@
         failure.json      test, seed, verdict, the command that replays it
         report.txt        what pytest printed
         timeline.html     the run as a page
-        run.journal       its events, for `labrpc.journal.Journal.read`
-        run.recording     the fields of the code under test and the lines behind the events; see `labrpc.recording`
+        run.journal       its events, for `labrpc.wire.journal.Journal.read`
+        run.recording     the fields of the code under test and the lines behind the events; see `labrpc.analysis.recording`
         files/            what hosts wrote into files: server-0/2-debug.log is of server 0's second start
         disk/             on the real clock, if a disk lost what it had reported durable: its files
         history.jsonl     what clients asked and were told, for `tester check-history`; history.html draws it
@@ -24,8 +24,8 @@ from pathlib import Path
 
 import msgspec
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
-from labrpc.verdict import Verdict
 from tester.attempts.result import storable
 from tester.failures.changed_sources import SourceFile
 from tester.failures.evidence import JOURNAL, Evidence

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from labrpc.host_names import host_title
+from labrpc.base.host_names import host_title
 from tester.trace.run_elements import Reading
 
 __all__ = ["last_moments"]

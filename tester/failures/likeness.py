@@ -13,8 +13,8 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from labrpc.code_rules import IS_IMPLEMENTED, NO_MISUSE, STARTS
-from labrpc.verdict import Verdict
+from labrpc.base.code_rules import IS_IMPLEMENTED, NO_MISUSE, STARTS
+from labrpc.base.verdict import Verdict
 from tester.terminal_excerpt import clipped
 from tester.text import some
 

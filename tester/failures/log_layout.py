@@ -12,7 +12,7 @@ from rich.cells import cell_len, set_cell_size
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.host_names import host_title, is_clerk
+from labrpc.base.host_names import host_title, is_clerk
 from tester.failures.log_lines import ESCAPES, LogLine, Survey
 
 __all__ = ["LogColumns", "LogList", "choose_layout"]

@@ -16,9 +16,9 @@ from typing import Any
 
 from rich.cells import cell_len
 
+from labrpc.base.host_names import host_order
 from labrpc.errors import UsageError
-from labrpc.host_names import host_order
-from labrpc.journal import Annotated, Booted, Printed, Reported
+from labrpc.wire.journal import Annotated, Booted, Printed, Reported
 from tester.trace.annotations import End, OpenAnnotations, duration_of
 
 __all__ = ["ESCAPES", "PRINTED", "LogLine", "Survey", "log_lines"]

@@ -11,10 +11,10 @@ from rich.markup import escape
 from rich.rule import Rule
 from rich.text import Text
 
-from labrpc.decision_ledger import Decision
+from labrpc.base.decision_ledger import Decision
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault
-from labrpc.host_names import host_title
-from labrpc.verdict import Verdict
 from tester.clues.code_behind import Deed
 from tester.failures.code_section import code_lines
 from tester.failures.evidence import Evidence

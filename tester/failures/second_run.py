@@ -15,10 +15,10 @@ from collections.abc import Sequence
 from itertools import islice
 from typing import NamedTuple
 
-from labrpc import code_rules
+from labrpc.analysis.recording.host import Recorder
+from labrpc.base import code_rules
+from labrpc.base.verdict import Verdict
 from labrpc.errors import InvariantViolation, RunLimitExceeded
-from labrpc.recording.host import Recorder
-from labrpc.verdict import Verdict
 from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt
 from tester.run import Enough, Run, Stretch

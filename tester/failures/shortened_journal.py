@@ -14,7 +14,7 @@ from typing import Any
 
 import msgspec
 
-from labrpc.journal import (
+from labrpc.wire.journal import (
     Annotated,
     AnnotationEnded,
     Booted,

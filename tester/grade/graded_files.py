@@ -15,7 +15,7 @@ import re
 import unicodedata
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-from labrpc.code.outline import may_be_a_helper, outline_of
+from labrpc.hosts.code.outline import may_be_a_helper, outline_of
 from tester.grade.folders_and_archives import ARCHIVES, MOST_FILE, FolderSource, Kind, Member, Refused, Source
 from tester.grade.imported_modules import imported_modules, module_of
 from tester.grade.submission_names import PACKAGES, folder_list, is_name

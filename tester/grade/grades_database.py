@@ -24,8 +24,8 @@ from typing import Any
 
 import msgspec
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import HarnessError, UsageError
-from labrpc.verdict import Verdict
 from tester.grade.allowances import Allowance
 from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
 from tester.grade.submission_names import safe_name

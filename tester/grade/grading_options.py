@@ -9,8 +9,8 @@ from __future__ import annotations
 import functools
 from pathlib import Path
 
-from labrpc.fork_server import shared_fork_server
-from labrpc.systems import CAN_FORK
+from labrpc.base.systems import CAN_FORK
+from labrpc.hosts.fork_server import shared_fork_server
 from tester.attempts import code_fingerprint as fingerprint
 from tester.attempts.graded import GradedTest, graded_tests
 from tester.run import Options, protections

@@ -19,8 +19,8 @@ from typing import Any
 
 import msgspec
 
+from labrpc.base.systems import CAN_FORK
 from labrpc.errors import HarnessError, UsageError
-from labrpc.systems import CAN_FORK
 from tester.grade.folders_and_archives import Refused
 from tester.grade.graded_files import one_line
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from labrpc.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
+from labrpc.base.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
 from tester.grade.course_rules import TestRule
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status
 

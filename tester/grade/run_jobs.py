@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from msgspec.structs import asdict, replace
 
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
 from tester.attempts.result import Result
 from tester.grade.course_rules import TestRule
 from tester.grade.grades_database import Store

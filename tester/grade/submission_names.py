@@ -7,7 +7,7 @@ import re
 import unicodedata
 from collections.abc import Collection
 
-from labrpc.code.outline import may_be_a_helper
+from labrpc.hosts.code.outline import may_be_a_helper
 from tester.parts import PACKAGES
 
 __all__ = ["PACKAGES", "alike", "folder_list", "is_name", "readable", "safe_name"]

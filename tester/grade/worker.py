@@ -23,9 +23,9 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from labrpc.errors import HarnessError
-from labrpc.fork_server import innermost_site
-from labrpc.socket_messages import receive, send
+from labrpc.hosts.fork_server import innermost_site
 from labrpc.virtual.processes import ProcessMachines
+from labrpc.wire.socket_messages import receive, send
 from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt, attempt
 from tester.attempts.graded import graded_test

@@ -1,4 +1,4 @@
-"""The messages between a pool and its workers: msgpack, framed by `labrpc.socket_messages`, over a socket pair.
+"""The messages between a pool and its workers: msgpack, framed by `labrpc.wire.socket_messages`, over a socket pair.
 
 pool --Task--> worker        pool <--Beat-- worker, once a second        pool <--Result-- worker, once for each Task
 """

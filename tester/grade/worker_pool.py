@@ -28,9 +28,9 @@ from typing import IO, Any, Protocol, TypeVar
 from msgspec.structs import replace
 
 import tester
-from labrpc.fork_server import describe_status
-from labrpc.socket_messages import Splitter, send
-from labrpc.systems import CAN_FORK
+from labrpc.base.systems import CAN_FORK
+from labrpc.hosts.fork_server import describe_status
+from labrpc.wire.socket_messages import Splitter, send
 from raftlab.labs import is_small_lab
 from tester.attempts.result import Result
 from tester.course_parts import VARIABLE as COURSE_VARIABLE

@@ -12,8 +12,8 @@ import msgspec
 import typer
 from rich.console import Console
 
+from labrpc.base.systems import demand_fork
 from labrpc.errors import HarnessError, UsageError
-from labrpc.systems import demand_fork
 from tester.attempts.find_test import find_test, own_test_files
 from tester.attempts.pytest_command import run_pytest
 from tester.course_parts import files_of_tests, use_nearest_course

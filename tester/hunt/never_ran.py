@@ -6,8 +6,8 @@ import itertools
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
-from labrpc.code.coverage import Lines
-from labrpc.code.project import Project
+from labrpc.hosts.code.coverage import Lines
+from labrpc.hosts.code.project import Project
 from tester.run import Options
 
 __all__ = ["never_ran", "tell_never_ran"]

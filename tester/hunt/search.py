@@ -16,9 +16,9 @@ from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass, field, replace
 from typing import Protocol
 
-from labrpc.code.project import Project
-from labrpc.code_rules import IS_IMPLEMENTED
+from labrpc.base.code_rules import IS_IMPLEMENTED
 from labrpc.errors import HarnessError
+from labrpc.hosts.code.project import Project
 from tester.attempts import interrupts
 from tester.attempts.attempt import attempt
 from tester.attempts.graded import graded_test, graded_tests

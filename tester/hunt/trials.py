@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from labrpc.code.project import Project
+from labrpc.base.verdict import Verdict
 from labrpc.errors import HarnessError
-from labrpc.verdict import Verdict
+from labrpc.hosts.code.project import Project
 from tester.run import Options, Plan, Run, World
 from tester.storm.small_scenario import is_small
 
@@ -65,7 +65,7 @@ class Outcome:
         is_skipped: whether the test does not run here.
         is_harness_error: whether `verdict` accuses the lab or the machine, not the code under test.
         project: the code under test, if it is no solution of the lab.
-        branches: those of that code that have run; see `labrpc.code.coverage`.
+        branches: those of that code that have run; see `labrpc.hosts.code.coverage`.
         placements: see `Run.placements`.
         decisions: all that disturbed it, if its plan is recorded.
     """

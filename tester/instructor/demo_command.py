@@ -12,8 +12,8 @@ import typer
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.code.disk_cache import cache_folder
 from labrpc.errors import HarnessError, UsageError
+from labrpc.hosts.code.disk_cache import cache_folder
 from tester.attempts.pytest_command import run_pytest
 from tester.attempts.worker_count import worker_count
 from tester.grade.commands import say

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
 from tester.judge.election_timers import AT_ONCE_NS
 from tester.judge.raft_check import Check, RaftGroup
 from tester.trace.raft_exchanges import APPEND, INSTALL, VOTE, Append, Exchange, Vote

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from labrpc.codec import CodecError, decode_record, encode
-from labrpc.journal import Booted, Saved, Saving, Stopped
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
+from labrpc.wire.codec import CodecError, decode_record, encode
+from labrpc.wire.journal import Booted, Saved, Saving, Stopped
 from tester.judge.raft_check import Check, RaftGroup
 from tester.text import short_repr
 from tester.trace.payload_decoding import ApplyMsg

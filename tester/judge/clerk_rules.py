@@ -17,12 +17,12 @@ from collections.abc import Iterator
 from itertools import takewhile
 from typing import Any
 
-from labrpc.codec import Record
-from labrpc.coordinator import Coordinator
+from labrpc.base.host_names import is_clerk
+from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import InvariantViolation
-from labrpc.host_names import is_clerk
-from labrpc.journal import Delivered, Dropped, Reported, Returned, Sent
-from labrpc.verdict import Rule, Verdict
+from labrpc.simulation.coordinator import Coordinator
+from labrpc.wire.codec import Record
+from labrpc.wire.journal import Delivered, Dropped, Reported, Returned, Sent
 from tester.porcupine import KvInput, KvOutput
 from tester.text import seconds
 from tester.trace.journal_reader import read

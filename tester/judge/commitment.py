@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import islice
 
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
 from tester.judge.raft_check import Check
 from tester.trace.payload_decoding import ApplyMsg
 

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import Rule
 from labrpc.errors import CodeFault
-from labrpc.host_names import host_title
-from labrpc.verdict import Rule
 from tester.text import short_repr
 
 __all__ = ["RESULT_TYPES", "checked"]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labrpc.verdict import Rule, Verdict
+from labrpc.base.verdict import Rule, Verdict
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.raft_check import Check, RaftGroup

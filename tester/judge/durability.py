@@ -19,9 +19,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from labrpc.codec import Record
-from labrpc.coordinator import Coordinator
+from labrpc.simulation.coordinator import Coordinator
 from labrpc.virtual.step_machine import StepMachines
+from labrpc.wire.codec import Record
 from tester.judge.throwaway_server import Recovery, ThrowawayServer
 from tester.trace.payload_decoding import ApplyMsg
 from tester.trace.raft_exchanges import APPEND, VOTE

@@ -13,8 +13,8 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct
 
-from labrpc.journal import Booted, Saved, Saving, Stopped
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
+from labrpc.wire.journal import Booted, Saved, Saving, Stopped
 from tester.judge.raft_check import Check, RaftGroup
 from tester.judge.send_delays import SendDelays
 from tester.text import listed

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
 from tester.judge.raft_check import Check, RaftGroup
 from tester.trace.raft_exchanges import Append, Vote
 from tester.trace.run_elements import Message

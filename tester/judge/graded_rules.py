@@ -5,7 +5,7 @@ A check needs a rule only if a clue or a timeline is to know what it is about. O
 
 from __future__ import annotations
 
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
 
 __all__ = [
     "CHANGE_SUCCEEDS",

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from labrpc.host_names import host_title
-from labrpc.verdict import Rule, Verdict
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import Rule, Verdict
 from tester.programs.mapreduce_jobs import JOBS
 
 __all__ = ["ALL_KEYS", "KEY_ONCE", "OUTPUT_FILES", "RIGHT_LINES", "WHOLE_FILES", "ExpectedOutput"]

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import UsageError
-from labrpc.verdict import Rule, Verdict
 from tester.porcupine import CheckResult, Model, Operation
 from tester.porcupine.checker import HistoryCheck
 from tester.porcupine.errors import ModelError

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from labrpc.codec import Record
+from labrpc.wire.codec import Record
 from tester.judge.applied_commands import AppliedLogs
 from tester.porcupine import Operation
 

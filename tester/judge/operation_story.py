@@ -11,7 +11,7 @@ from collections import Counter
 from itertools import pairwise
 from typing import NamedTuple
 
-from labrpc.host_names import host_order
+from labrpc.base.host_names import host_order
 from tester.judge.clerk_rules import is_about
 from tester.porcupine import KvOutput, Operation
 from tester.text import seconds

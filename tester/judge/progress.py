@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
 
 __all__ = ["APPLIED_IN_TIME", "LEADER_IN_TIME", "SAME_TERM"]
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from labrpc.coordinator import Coordinator
+from labrpc.base.verdict import Rule
 from labrpc.errors import InvariantViolation
-from labrpc.verdict import Rule
+from labrpc.simulation.coordinator import Coordinator
 from tester.judge.durability import DurabilityProbe
 from tester.text import seconds
 from tester.trace.raft_trace import Listener, RaftTrace

@@ -7,8 +7,8 @@ If the code under test uses messages other than the paper's, the rules that read
 
 from __future__ import annotations
 
-from labrpc.coordinator import Coordinator
-from labrpc.random_streams import Stream
+from labrpc.base.random_streams import Stream
+from labrpc.simulation.coordinator import Coordinator
 from labrpc.virtual.step_machine import StepMachines
 from tester.judge.answers import Answers
 from tester.judge.applied_commands import AppliedLogs

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections import Counter
 
-from labrpc.codec import Record, encode
-from labrpc.journal import Booted, Saved, Saving, Stopped
-from labrpc.random_streams import Stream
-from labrpc.verdict import Rule
+from labrpc.base.random_streams import Stream
+from labrpc.base.verdict import Rule
+from labrpc.wire.codec import Record, encode
+from labrpc.wire.journal import Booted, Saved, Saving, Stopped
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.raft_check import Check, RaftGroup
 from tester.judge.saved_first import ENTRIES_SAVED, OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED

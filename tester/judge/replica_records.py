@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from labrpc.verdict import Verdict
+from labrpc.base.verdict import Verdict
 from tester.judge.graded_rules import RIGHT_COUNT
 from tester.text import listed
 

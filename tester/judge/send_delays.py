@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-from labrpc.journal import Booted, Saved, Saving, Stopped
+from labrpc.wire.journal import Booted, Saved, Saving, Stopped
 from tester.trace.raft_exchanges import Exchange
 from tester.trace.run_elements import Message
 

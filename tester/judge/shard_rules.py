@@ -11,12 +11,12 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from labrpc import shard_of
-from labrpc.codec import Record
-from labrpc.coordinator import Coordinator
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.base.verdict import Rule
 from labrpc.errors import InvariantViolation
-from labrpc.host_names import group_of, host_title, is_clerk
-from labrpc.journal import Controlled, Sent
-from labrpc.verdict import Rule
+from labrpc.simulation.coordinator import Coordinator
+from labrpc.wire.codec import Record
+from labrpc.wire.journal import Controlled, Sent
 from tester.text import seconds
 from tester.trace.payload_decoding import err_of, message_body, value_of
 from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of

@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from labrpc import frames
-from labrpc.codec import CodecError, Record, encode
-from labrpc.coordinator import Coordinator
-from labrpc.persister import MemoryPersister
+from labrpc.simulation.coordinator import Coordinator
+from labrpc.storage.persister import MemoryPersister
 from labrpc.virtual.step_machine import QUANTUM_NS, StepMachine, StepMachines
+from labrpc.wire import frames
+from labrpc.wire.codec import CodecError, Record, encode
 from tester.trace.payload_decoding import ApplyMsg, apply_msg, message_body
 
 __all__ = ["Recovery", "ThrowawayServer"]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
 from tester.judge.log_matching import TERMS_RISE, WHY_TERMS_RISE
 from tester.judge.raft_check import Check
 from tester.trace.known_logs import LogEnd

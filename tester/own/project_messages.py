@@ -10,9 +10,9 @@ import functools
 import sys
 from typing import Any
 
-from labrpc.code.bundle import CodeBundle
-from labrpc.codec import MARKED, CodecError, Registry, WireType, decode_record, encode
-from labrpc.objects import name_of
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.wire.codec import MARKED, CodecError, Registry, WireType, decode_record, encode
+from labrpc.wire.objects import name_of
 
 __all__ = ["ProjectMessages"]
 

@@ -9,10 +9,10 @@ from pathlib import Path
 
 from greenlet import GreenletExit, getcurrent, greenlet
 
-from labrpc.disturbance import Disturbance
+from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
-from labrpc.network_climate import Climate
-from labrpc.random_streams import Streams
+from labrpc.simulation.disturbance import Disturbance
+from labrpc.simulation.network_climate import Climate
 from tester.attempts.graded import graded_test
 from tester.play.story import Story
 from tester.raft_cluster import RaftCluster

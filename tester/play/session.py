@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from typing import Any
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
-from labrpc.journal import Annotated, Printed, Saved, Saving
-from labrpc.verdict import Verdict
+from labrpc.wire.journal import Annotated, Printed, Saved, Saving
 from tester.options import forget_compiled_code
 from tester.play.opening import new_story
 from tester.play.saved_test import Step, step

@@ -12,11 +12,11 @@ import math
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from labrpc.base.host_names import host_title
 from labrpc.errors import UsageError
-from labrpc.host_names import host_title
-from labrpc.journal import Sent
 from labrpc.virtual.clock import VirtualClock
 from labrpc.virtual.in_flight import Flight, InFlight
+from labrpc.wire.journal import Sent
 from tester.clerks import Clerk
 from tester.cluster import Cluster
 from tester.raft_cluster import RaftCluster

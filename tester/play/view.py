@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from labrpc.host_names import host_title, is_clerk
-from labrpc.recording.recording import Change, Recording
+from labrpc.analysis.recording.recording import Change, Recording
+from labrpc.base.host_names import host_title, is_clerk
 from tester.clues.code_behind import code_behind
 from tester.clues.find_clues import find_clues
 from tester.clues.leading_events import leading_events

@@ -12,12 +12,12 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import HarnessError
-from labrpc.journal import UNHASHED, Journal
+from labrpc.wire.journal import UNHASHED, Journal
 
 __all__ = ["JOURNAL_FILE", "first_difference", "journal_of_replay"]
 
 JOURNAL_FILE = "{test}-seed-{seed}-cluster-{number}.journal"
-"""What --journal DIR writes for each cluster of a run, for `labrpc.journal.Journal.read`."""
+"""What --journal DIR writes for each cluster of a run, for `labrpc.wire.journal.Journal.read`."""
 
 _LIMIT_S = 600
 

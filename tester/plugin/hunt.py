@@ -18,10 +18,10 @@ from rich.console import Console
 from rich.live import Live
 from rich.text import Text
 
-from labrpc.code_rules import FIGURE_2
+from labrpc.base.code_rules import FIGURE_2
+from labrpc.base.random_streams import Overrides
+from labrpc.base.verdict import Verdict
 from labrpc.errors import HarnessError, UsageError
-from labrpc.random_streams import Overrides
-from labrpc.verdict import Verdict
 from tester.attempts import interrupts
 from tester.hunt.command import Request
 from tester.hunt.never_ran import never_ran, tell_never_ran

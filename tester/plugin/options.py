@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
-from labrpc.disturbance import SCHEDULES
 from labrpc.errors import UsageError
+from labrpc.simulation.disturbance import SCHEDULES
 from tester.attempts.nearest_code import nearest_code, own_code
 from tester.course_parts import use_nearest_course
 from tester.material import is_packed

@@ -13,8 +13,8 @@ from typing import Any
 
 import pytest
 
-from labrpc.host_names import host_title
-from labrpc.journal import Printed
+from labrpc.base.host_names import host_title
+from labrpc.wire.journal import Printed
 from tester.plugin.report import ATTEMPT
 
 __all__ = ["SILENT"]

@@ -18,7 +18,7 @@ from typing import Any
 
 import pytest
 
-from labrpc import context
+from labrpc.base import context
 from labrpc.errors import UsageError
 from labrpc.virtual.pdb_prompt import Prompt
 from tester.attempts import interrupts

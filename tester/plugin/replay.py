@@ -19,9 +19,9 @@ from typing import Any
 
 import pytest
 
-from labrpc.decision_ledger import Ledger
+from labrpc.base.decision_ledger import Ledger
+from labrpc.base.host_names import host_title
 from labrpc.errors import HarnessError, RunLimitExceeded
-from labrpc.host_names import host_title
 from labrpc.virtual.debugger import Break
 from labrpc.virtual.recorded_inbox import InboxHead, RecordingMachines, this_python
 from labrpc.virtual.step_machine import StepMachines

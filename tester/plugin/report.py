@@ -14,8 +14,8 @@ from typing import Any
 import msgspec
 import pytest
 
+from labrpc.base.verdict import Verdict
 from labrpc.real.mirrored_disk import LostSave
-from labrpc.verdict import Verdict
 from tester.attempts.attempt import Attempt
 from tester.attempts.result import storable
 from tester.failures import folder

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from labrpc.errors import UsageError
-from labrpc.host_base import HostBase
+from labrpc.hosts.host_base import HostBase
 from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
 from tester.attempts.nearest_code import own_code
 from tester.failures import likeness

@@ -18,8 +18,8 @@ from typing import Any
 import pytest
 from _pytest.runner import runtestprotocol
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
-from labrpc.verdict import Verdict
 from tester.attempts import interrupts
 from tester.options import forget_compiled_code
 from tester.plugin.likeliest_first import seed_of, test_of

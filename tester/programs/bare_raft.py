@@ -6,7 +6,7 @@ import queue
 import threading
 from typing import Any
 
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from raft import Raft
 from tester.programs.raft_controls import RaftControls
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kvraft import Clerk, Lock
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 
 __all__ = ["boot"]
 

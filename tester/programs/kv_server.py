@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kvraft import KVServer
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from tester.programs.memory_usage import kept_bytes
 
 __all__ = ["boot"]

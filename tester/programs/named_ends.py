@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from labrpc import AsyncClientEnd, UsageError
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 
 __all__ = ["connector"]
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from labrpc import Disk, NoEffect, UsageError, decode, message
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from tester.programs.named_ends import connector
 
 __all__ = ["boot"]

@@ -12,7 +12,7 @@ import time
 from typing import Any
 
 from labrpc import decode, encode
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from raft import ApplyMsg, Raft
 from tester.programs.raft_controls import RaftControls, parts_of
 

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from labrpc import UsageError
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from raft import ApplyMsg, Raft
 
 __all__ = ["RaftTap"]

@@ -12,7 +12,7 @@ from typing import Any
 
 from kvraft import RSM
 from labrpc import decode, encode, message
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from tester.programs.raft_controls import RaftControls
 from tester.programs.raft_tap import RaftTap
 

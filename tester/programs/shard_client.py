@@ -8,7 +8,7 @@ from typing import Any
 
 from kvraft import Clerk, Err
 from labrpc import ClientEnd, Configuration, UsageError
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from shardkv import Controller, DeleteArgs, FreezeArgs, InstallArgs, ShardClerk
 from tester.programs.named_ends import connector
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from shardkv import ShardServer
 from tester.programs.raft_controls import RaftControls
 from tester.programs.raft_tap import RaftTap

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kvraft import Clerk
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from tester.programs.named_ends import connector
 from tester.programs.raft_controls import RaftControls
 from tester.programs.raft_tap import RaftTap

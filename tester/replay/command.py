@@ -19,9 +19,9 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 from rich.console import Console
 
-from labrpc.disturbance import SCHEDULES, check_schedule
+from labrpc.base.host_names import host_named
 from labrpc.errors import HarnessError, UsageError
-from labrpc.host_names import host_named
+from labrpc.simulation.disturbance import SCHEDULES, check_schedule
 from tester.attempts.find_test import file_name_of, find_test, has_own_servers
 from tester.attempts.pytest_command import run_pytest
 from tester.run import SERVERS, Options, parse_seed

@@ -9,8 +9,8 @@ from pathlib import Path
 from rich.console import Console
 from rich.text import Text
 
+from labrpc.base.host_names import host_title
 from labrpc.errors import UsageError
-from labrpc.host_names import host_title
 from labrpc.virtual.debugger import DebuggedMachines
 from labrpc.virtual.recorded_inbox import Inbox, Lived, replay_alone, this_python
 from tester.attempts.debugged_run import calls_breakpoint, check_lines

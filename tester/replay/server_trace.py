@@ -13,11 +13,11 @@ from typing import NamedTuple
 from rich.console import Console
 from rich.text import Text
 
-from labrpc import frames
-from labrpc.file_system.server_disk import in_words
-from labrpc.host_names import host_title
+from labrpc.base.host_names import host_title
+from labrpc.storage.file_system.server_disk import in_words
 from labrpc.virtual.recorded_inbox import Born, Difference, Ended, Inbox, Lived, Stepped, size_of
 from labrpc.virtual.step_machine import Step
+from labrpc.wire import frames
 from tester.terminal_excerpt import Excerpt, clipped
 from tester.trace.message_text import words
 from tester.trace.packet_text import packet_text

@@ -8,7 +8,7 @@ import shutil
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.host_names import host_title, is_clerk
+from labrpc.base.host_names import host_title, is_clerk
 from tester.cluster import Cluster
 from tester.failures.report import section
 from tester.timeline import terminal

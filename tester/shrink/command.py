@@ -9,8 +9,8 @@ import typer
 from rich.console import Console
 from rich.text import Text
 
-from labrpc.disturbance import check_schedule
 from labrpc.errors import UsageError
+from labrpc.simulation.disturbance import check_schedule
 from tester.attempts.find_test import file_name_of, find_test
 from tester.attempts.pytest_command import run_pytest
 from tester.run import Options, parse_seed

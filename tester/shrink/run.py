@@ -31,9 +31,9 @@ from typing import NoReturn
 
 import labrpc
 import tester
-from labrpc.decision_ledger import Decision
+from labrpc.base.decision_ledger import Decision
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, InvariantViolation, RunLimitExceeded
-from labrpc.verdict import Verdict
 from tester.attempts import interrupts
 from tester.attempts.attempt import Attempt
 from tester.run import Options, Plan, reference_root

@@ -4,7 +4,7 @@
      "test": "test_many_elections", "seed": 2, "of": 312,
      "decisions": [["event/disconnect", 0, 1], ["net/0->1/jitter", 5, 130211]]}
 
-Each decision is a stream, a number in it, and a value, as in `labrpc.random_streams`. All other decisions are
+Each decision is a stream, a number in it, and a value, as in `labrpc.base.random_streams`. All other decisions are
 fault-free: they disturb nothing. For an event such as a crash, the value 1 means that it happens. `of` is the number of
 decisions that the run had before it was shrunk, and may be missing. "schedule" may be missing if the run has the usual
 one. `"breaches_fail": true` says that a breach of a watched variable ends the run, as it does in `tester hunt`.
@@ -23,8 +23,8 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
-from labrpc.disturbance import SCHEDULES
 from labrpc.errors import UsageError
+from labrpc.simulation.disturbance import SCHEDULES
 from tester.run import Options, Plan
 from tester.stored_files import load
 

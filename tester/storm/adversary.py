@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
-from labrpc.host_names import group_of, host_title, is_clerk
-from labrpc.random_streams import Streams
 from tester.cluster import Cluster, Task
 from tester.run import Run
 from tester.storm import calm

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 
-from labrpc.host_names import host_title, is_clerk
-from labrpc.journal import Sent
-from labrpc.verdict import Rule
+from labrpc.base.host_names import host_title, is_clerk
+from labrpc.base.verdict import Rule
+from labrpc.wire.journal import Sent
 from tester.cluster import Cluster
 
 __all__ = ["COMES_TO_REST", "converge", "demand_answers", "demand_rest"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TypeVar
 
-from labrpc.random_streams import Stream
+from labrpc.base.random_streams import Stream
 
 __all__ = ["Draws"]
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from labrpc.host_names import host_title, is_clerk
+from labrpc.base.host_names import host_title, is_clerk
 from tester.cluster import Cluster
 from tester.storm.draws import Draws
 from tester.text import listed, span

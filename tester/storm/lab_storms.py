@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
-from labrpc.host_names import host_title, is_clerk
+from labrpc.base.host_names import host_title, is_clerk
 from tester.clerks import Clerk
 from tester.cluster import Cluster
 from tester.judge.graded_rules import DISTINCT_RESULTS, RIGHT_COUNT

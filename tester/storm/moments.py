@@ -12,9 +12,9 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Hashable
 from typing import NamedTuple
 
-from labrpc.file_system.server_disk import SYNC_TOPIC, WRITE_TOPIC
-from labrpc.host_names import group_of, host_title, is_clerk
-from labrpc.journal import Annotated, Applied, Booted, Faulted, Journal, Saving, Sent
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.storage.file_system.server_disk import SYNC_TOPIC, WRITE_TOPIC
+from labrpc.wire.journal import Annotated, Applied, Booted, Faulted, Journal, Saving, Sent
 from tester.trace.payload_decoding import err_of, message_body
 
 __all__ = ["MOMENTS", "Moment", "Moments"]

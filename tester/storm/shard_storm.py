@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 
 from labrpc import SHARDS, Configuration
-from labrpc.host_names import host_title, is_clerk
+from labrpc.base.host_names import host_title, is_clerk
 from tester.judge.graded_rules import CHANGE_SUCCEEDS, RIGHT_CONFIGURATION
 from tester.run import Run
 from tester.shard_cluster import STORE, Controller, ShardCluster, described

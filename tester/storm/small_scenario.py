@@ -16,11 +16,11 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
-from labrpc import frames
-from labrpc.file_system.server_disk import in_words
-from labrpc.host_names import host_title, is_clerk
-from labrpc.journal import Sent
-from labrpc.network import Fate
+from labrpc.base.host_names import host_title, is_clerk
+from labrpc.simulation.network import Fate
+from labrpc.storage.file_system.server_disk import in_words
+from labrpc.wire import frames
+from labrpc.wire.journal import Sent
 from tester.cluster import Cluster, Task
 from tester.run import Run
 from tester.storm.draws import Draws

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
 from labrpc import SHARDS
-from labrpc.host_names import is_clerk
+from labrpc.base.host_names import is_clerk
 from tester.run import Run
 from tester.shard_cluster import STORE
 from tester.storm.adversary import CLIENTS_BEAR, Storm

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence, Sized
 from typing import Any, NamedTuple
 
-from labrpc.decision_ledger import Decision
-from labrpc.host_names import host_title
-from labrpc.journal import Sent
+from labrpc.base.decision_ledger import Decision
+from labrpc.base.host_names import host_title
 from labrpc.virtual.scheduler import GIVE_WAY_NS
+from labrpc.wire.journal import Sent
 from tester.text import listed, shortened, span
 from tester.trace.decision_origins import COMMANDS, Origin, origin_of
 from tester.trace.faults import fault_of

@@ -14,8 +14,8 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any
 
-from labrpc.recording.recording import Recording
-from labrpc.verdict import Verdict
+from labrpc.analysis.recording.recording import Recording
+from labrpc.base.verdict import Verdict
 from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE, time_of_failure
 from tester.judge.recoverable import OF_SAVES
 from tester.pages.document import chart_page, source

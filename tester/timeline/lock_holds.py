@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from labrpc.host_names import is_clerk
+from labrpc.base.host_names import is_clerk
 from tester.trace.run_elements import Reading
 
 __all__ = ["Hold", "holds_of"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from labrpc.recording.recording import Origin, Recording
+from labrpc.analysis.recording.recording import Origin, Recording
 from tester.timeline.page_data import Interned
 from tester.trace.source_lines import SourceLines
 

@@ -15,7 +15,7 @@ from itertools import pairwise
 from typing import Any, Final
 
 from labrpc import SHARDS
-from labrpc.host_names import host_order, host_title, is_clerk
+from labrpc.base.host_names import host_order, host_title, is_clerk
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
 from tester.text import shortened

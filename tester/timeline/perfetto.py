@@ -37,8 +37,8 @@ from typing import Any, Final
 
 import msgspec
 
-from labrpc.host_names import host_order, host_title, is_clerk
-from labrpc.verdict import Verdict
+from labrpc.base.host_names import host_order, host_title, is_clerk
+from labrpc.base.verdict import Verdict
 from tester.trace.faults import fault_drawn_as
 from tester.trace.message_text import call_text, fields_of, kind_of, label_of, words
 from tester.trace.run_elements import Message, Reading

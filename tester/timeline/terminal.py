@@ -19,8 +19,8 @@ from itertools import accumulate
 
 from rich.text import Span, Text
 
-from labrpc.host_names import is_clerk
-from labrpc.verdict import Verdict
+from labrpc.base.host_names import is_clerk
+from labrpc.base.verdict import Verdict
 from tester.judge.linearizability import time_of_failure
 from tester.text import shortened
 from tester.timeline.terminal_row_selection import Gap, between, names, near, quieten_groups, single_out

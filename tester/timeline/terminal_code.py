@@ -6,9 +6,9 @@ from collections.abc import Collection, Iterator, Sequence
 
 from rich.text import Text
 
+from labrpc.analysis.recording.recording import Change, Recording
+from labrpc.base.host_names import host_title
 from labrpc.errors import UsageError
-from labrpc.host_names import host_title
-from labrpc.recording.recording import Change, Recording
 from labrpc.virtual.untrusted_child import harmless
 from tester.text import shortened, some
 from tester.trace.source_lines import SourceLines

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 from rich.text import Text
 
-from labrpc.host_names import group_of, host_title
-from labrpc.verdict import Verdict
+from labrpc.base.host_names import group_of, host_title
+from labrpc.base.verdict import Verdict
 from tester.judge.convergence import CONVERGES
 from tester.judge.following import CONSISTENCY_CHECK, FOLLOWS, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE

@@ -12,8 +12,8 @@ from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from labrpc.host_names import group_of, is_clerk
-from labrpc.verdict import Verdict
+from labrpc.base.host_names import group_of, is_clerk
+from labrpc.base.verdict import Verdict
 from tester.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row
 
 __all__ = ["Gap", "between", "names", "near", "quieten_groups", "single_out"]

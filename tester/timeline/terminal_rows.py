@@ -15,8 +15,8 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import Any
 
-from labrpc.codec import Record
-from labrpc.host_names import group_of, is_clerk
+from labrpc.base.host_names import group_of, is_clerk
+from labrpc.wire.codec import Record
 from tester.timeline.lock_holds import Hold, holds_of
 from tester.trace.faults import fault_drawn_as
 from tester.trace.message_text import call_text, kind_of, request_text, result_text, words

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from labrpc.journal import Annotated, AnnotationEnded, Booted, Stopped
+from labrpc.wire.journal import Annotated, AnnotationEnded, Booted, Stopped
 
 __all__ = ["End", "OpenAnnotations", "duration_of"]
 

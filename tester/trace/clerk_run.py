@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import chain
 
-from labrpc.codec import Record
+from labrpc.wire.codec import Record
 from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import Call, Message, Reading
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from labrpc.host_names import host_title
+from labrpc.base.host_names import host_title
 
 __all__ = ["FAULTS", "NOT_DRAWN", "Fault", "fault_drawn_as", "fault_of"]
 

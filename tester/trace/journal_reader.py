@@ -12,8 +12,9 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
-from labrpc.host_names import host_order, is_clerk
-from labrpc.journal import (
+from labrpc.base.host_names import host_order, is_clerk
+from labrpc.virtual.untrusted_child import harmless
+from labrpc.wire.journal import (
     Annotated,
     AnnotationEnded,
     Applied,
@@ -30,7 +31,6 @@ from labrpc.journal import (
     Sent,
     Stopped,
 )
-from labrpc.virtual.untrusted_child import harmless
 from tester.trace.annotations import End, OpenAnnotations
 from tester.trace.faults import NOT_DRAWN, Fault, fault_of
 from tester.trace.message_text import words

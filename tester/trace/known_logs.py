@@ -17,7 +17,7 @@ from itertools import takewhile
 from operator import is_
 from typing import Any, NamedTuple, Protocol
 
-from labrpc.codec import Record
+from labrpc.wire.codec import Record
 from tester.trace.raft_exchanges import Append
 
 __all__ = ["Entry", "KnownLogs", "Leadership", "LogEnd"]

@@ -13,8 +13,8 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from labrpc.codec import Record
-from labrpc.host_names import is_clerk
+from labrpc.base.host_names import is_clerk
+from labrpc.wire.codec import Record
 from tester.text import shortened
 from tester.trace.packet_text import packet_of, packet_text
 from tester.trace.payload_decoding import member_name

@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec import Struct
 
-from labrpc.codec import CodecError, EnumRecord, Record, decode_record, decode_shared_record
+from labrpc.wire.codec import CodecError, EnumRecord, Record, decode_record, decode_shared_record
 
 __all__ = ["ApplyMsg", "apply_msg", "err_of", "member_name", "message_body", "value_of"]
 

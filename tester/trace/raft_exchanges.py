@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from labrpc.codec import Record
+from labrpc.wire.codec import Record
 from tester.trace.run_elements import Message
 
 __all__ = ["APPEND", "INSTALL", "METHODS", "VOTE", "Append", "Exchange", "Snapshot", "Vote", "exchange_of", "term_of"]

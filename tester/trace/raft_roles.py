@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from labrpc.host_names import group_of
-from labrpc.journal import Applied, Booted, Saving, Sent, Stopped
+from labrpc.base.host_names import group_of
+from labrpc.wire.journal import Applied, Booted, Saving, Sent, Stopped
 from tester.trace.raft_exchanges import Append, Vote, exchange_of, term_of
 from tester.trace.raft_logs import RaftLogs
 from tester.trace.run_elements import Message, Progress, Reading, RoleSpan

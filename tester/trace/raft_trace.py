@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from labrpc.journal import Applied, Booted, Delivered, Dropped, Faulted, Journal, Saved, Saving, Sent, Stopped
+from labrpc.wire.journal import Applied, Booted, Delivered, Dropped, Faulted, Journal, Saved, Saving, Sent, Stopped
 from tester.trace.known_logs import KnownLogs
 from tester.trace.payload_decoding import ApplyMsg, apply_msg, message_body
 from tester.trace.raft_exchanges import METHODS, Append, Vote, exchange_of, term_of

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from labrpc import SHARDS
-from labrpc.host_names import group_of
+from labrpc.base.host_names import group_of
 from tester.trace.payload_decoding import err_of
 from tester.trace.run_elements import Holding, Message, Reading
 from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, move_of

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from labrpc import shard_of
-from labrpc.codec import Record
-from labrpc.host_names import group_of
+from labrpc.base.host_names import group_of
+from labrpc.wire.codec import Record
 
 __all__ = ["DELETE", "FREEZE", "INSTALL", "Move", "move_of", "shard_in"]
 

@@ -17,7 +17,7 @@ from pathlib import Path
 import msgspec
 
 from labrpc.errors import UsageError
-from labrpc.files import replacing
+from labrpc.storage.files import replacing
 from tester.parts import PACKAGES
 from tester.stored_files import load
 

@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, settings
 
-from labrpc.disturbance import Disturbance
-from labrpc.random_streams import Streams
+from labrpc.base.random_streams import Streams
+from labrpc.simulation.disturbance import Disturbance
 from labrpc.virtual.untrusted_child import Bounds
 from tester.cluster import Cluster
 from tester.plugin.options import SEED_VARIABLE

@@ -6,8 +6,8 @@ import io
 from collections.abc import Iterable
 from typing import Any
 
-from labrpc.codec import Record, encode
-from labrpc.journal import Journal, Sent
+from labrpc.wire.codec import Record, encode
+from labrpc.wire.journal import Journal, Sent
 
 __all__ = ["MS", "journal_of", "sent", "written"]
 

@@ -10,7 +10,7 @@ from unittest import mock
 
 import pytest
 
-from labrpc.host_base import HostBase
+from labrpc.hosts.host_base import HostBase
 from tester import cli, options
 
 TEMPORARY_ROOT = "PYTEST_DEBUG_TEMPROOT"

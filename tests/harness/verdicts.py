@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.verdict import Verdict
+from labrpc.base.verdict import Verdict
 
 _ROOT = Path(__file__).parents[2]
 _calls: Counter[str] = Counter()

@@ -19,7 +19,7 @@ from typing import IO, Annotated, Any
 import msgspec
 
 from labrpc.errors import UsageError
-from labrpc.files import RealFiles, fsync
+from labrpc.storage.files import RealFiles, fsync
 
 __all__ = ["Add", "Key", "read_backup", "writing_backup"]
 

@@ -4,7 +4,7 @@
     save(change) ─┼─> pending ──> writer thread ─────────────────────────> log ──> all of them are durable, in order
     save(change) ─┘
 
-The directory holds a `labrpc.durable_log`. The lab's `DiskPersister` writes the whole raft state with each save;
+The directory holds a `labrpc.storage.durable_log`. The lab's `DiskPersister` writes the whole raft state with each save;
 here a save costs what it adds. When the log has grown past its limit, a save with a snapshot replaces it with a new one
 that holds the snapshot's place and the entries after it.
 """
@@ -22,10 +22,10 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kvraft.service.consensus.events import SaveTimes
-from labrpc import wal
-from labrpc.durable_log import DurableLog, checked_snapshot, snapshot_name
 from labrpc.errors import UsageError
-from labrpc.files import Files, RealFiles
+from labrpc.storage import wal
+from labrpc.storage.durable_log import DurableLog, checked_snapshot, snapshot_name
+from labrpc.storage.files import Files, RealFiles
 from raft.membership import Membership
 
 __all__ = ["FORMAT_TEXT", "Change", "Contents", "LogStore", "Save", "SnapshotFile"]

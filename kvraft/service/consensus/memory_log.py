@@ -5,7 +5,7 @@ Commands are bytes, or None in the entry with which a leader begins its term. No
 
 from __future__ import annotations
 
-from labrpc.codec import CodecError
+from labrpc.wire.codec import CodecError
 from raft.log import Log
 from raft.messages import LogEntry
 

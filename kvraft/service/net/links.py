@@ -27,7 +27,7 @@ from kvraft.service.net.warnings import Warnings
 from kvraft.service.node.seen import lost_its_directory
 from kvraft.service.node.settings import Settings
 from labrpc import encode
-from labrpc.wal import DiskCorruption
+from labrpc.storage.wal import DiskCorruption
 from raft.messages import InstallSnapshotArgs
 
 if TYPE_CHECKING:

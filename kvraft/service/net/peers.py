@@ -25,7 +25,7 @@ from kvraft.service.net.warnings import Warnings
 from kvraft.service.node import Node
 from kvraft.service.node.identity import FORMAT
 from labrpc import decode
-from labrpc.codec import CodecError
+from labrpc.wire.codec import CodecError
 from raft.messages import InstallSnapshotArgs
 
 __all__ = ["Peers"]

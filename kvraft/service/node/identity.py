@@ -14,7 +14,7 @@ from typing import Any
 from kvraft.service.node.seen import SEEN
 from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
-from labrpc.files import RealFiles, replace_durably
+from labrpc.storage.files import RealFiles, replace_durably
 
 __all__ = ["FORMAT", "check_identity", "claim", "joined_with", "mark_format_2", "read_identity"]
 

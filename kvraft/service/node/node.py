@@ -40,7 +40,7 @@ from kvraft.service.node.settings import Settings
 from kvraft.service.node.snapshots import Snapshots
 from kvraft.service.node.status import status_of
 from labrpc.errors import UsageError
-from labrpc.files import Files, RealFiles
+from labrpc.storage.files import Files, RealFiles
 from raft.messages import InstallSnapshotArgs
 from raft.production import Options
 from raft.raft import Role

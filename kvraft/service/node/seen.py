@@ -16,7 +16,7 @@ import msgspec
 
 from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
-from labrpc.files import replace_durably
+from labrpc.storage.files import replace_durably
 
 __all__ = ["SEEN", "Record", "Seen", "lost_its_directory", "read_seen"]
 

@@ -12,7 +12,7 @@ from kvraft.rpc import Err, PutArgs, PutReply
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.store import Store
 from labrpc.errors import HarnessError
-from labrpc.socket_messages import Splitter, frame
+from labrpc.wire.socket_messages import Splitter, frame
 
 __all__ = ["KEYS_A_PIECE", "PIECE_CHARACTERS", "RESTORING", "ServiceStore", "parts_of"]
 

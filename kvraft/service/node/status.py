@@ -6,7 +6,7 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from kvraft.service import kvraft_pb2 as pb
-from labrpc.lab_version import lab_version
+from labrpc.base.lab_version import lab_version
 from raft.raft import Role
 
 if TYPE_CHECKING:

@@ -20,8 +20,8 @@ from kvraft.service.node.identity import read_identity
 from kvraft.service.node.operations import decode_entry
 from kvraft.service.node.seen import read_seen
 from kvraft.service.node.service_store import ServiceStore
-from labrpc import wal
 from labrpc.errors import UsageError
+from labrpc.storage import wal
 
 __all__ = ["StoppedNode", "read_stopped_node"]
 

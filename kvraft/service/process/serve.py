@@ -16,7 +16,7 @@ from kvraft.service.net.server import Server
 from kvraft.service.node.node import Node
 from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
-from labrpc.files import Files, RealFiles
+from labrpc.storage.files import Files, RealFiles
 
 __all__ = ["log_to_stderr", "serve"]
 

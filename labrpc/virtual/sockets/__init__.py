@@ -2,7 +2,7 @@
 
     socket, select (modules.py) --> socket (socket_class.py) --> Channel, Listener, Mailbox (endpoints.py)
                                                                      | Packet
-                                    Stack (stack.py): descriptors, ports, addresses <--> labrpc.packets
+                                    Stack (stack.py): descriptors, ports, addresses <--> labrpc.simulation.packets
 
 Nothing here can reach a real socket: of the real module only constants and pure functions are used.
 """

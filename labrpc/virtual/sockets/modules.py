@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 from types import FunctionType
 from typing import Any
 
-from labrpc.code.stdlib.network import socket_constants
+from labrpc.hosts.code.stdlib.network import socket_constants
 from labrpc.virtual.sockets.endpoints import Channel, Endpoint
 from labrpc.virtual.sockets.socket_class import MSG_DONTWAIT, socket, socketpair
 from labrpc.virtual.sockets.stack import FIRST_DESCRIPTOR, error, stack_of

@@ -9,7 +9,7 @@ import struct
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar, cast
 
-from labrpc import context
+from labrpc.base import context
 from labrpc.errors import UsageError
 from labrpc.virtual.sockets.endpoints import BUFFER, Address, Channel, Endpoint, Listener, Mailbox
 from labrpc.virtual.sockets.stack import error, stack_of

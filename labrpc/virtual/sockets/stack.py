@@ -14,11 +14,11 @@ import socket as real
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
-from labrpc.frames import Packet
-from labrpc.host_names import is_clerk
+from labrpc.base.host_names import is_clerk
 from labrpc.virtual.kernel import Kernel, current_host
 from labrpc.virtual.sockets.endpoints import Address, Channel, Endpoint, Listener, Mailbox
 from labrpc.virtual.stdlib.wait_queues import deadline_after
+from labrpc.wire.frames import Packet
 
 __all__ = ["FIRST_DESCRIPTOR", "LOOPBACK", "Stack", "error", "stack_of"]
 

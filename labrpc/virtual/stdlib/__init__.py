@@ -3,8 +3,8 @@
     import threading --VirtualLoader--> overlay("threading", host, modules): a new module for this host
                                           over one shared implementation, which finds the host that is running
 
-The modules here depend on time, threads or randomness. `labrpc.code.stdlib` has those that are the same on real hosts,
-and `labrpc.code.allowed_modules` says which modules server code may import at all.
+The modules here depend on time, threads or randomness. `labrpc.hosts.code.stdlib` has those that are the same on real hosts,
+and `labrpc.hosts.code.allowed_modules` says which modules server code may import at all.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any, cast
 
-from labrpc.code import stdlib as common
-from labrpc.code.stdlib import Modules, fcntl, os_and_sys
+from labrpc.hosts.code import stdlib as common
+from labrpc.hosts.code.stdlib import Modules, fcntl, os_and_sys
 from labrpc.virtual.kernel import Kernel
 from labrpc.virtual.stdlib import datetime, queue, randomness, threading, time
 

@@ -16,7 +16,7 @@ from collections.abc import Callable
 from types import CodeType
 from typing import Any, TypeVar
 
-from labrpc.context import HostEnded
+from labrpc.base.context import HostEnded
 from labrpc.virtual import diagnosis
 from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.stdlib.wait_queues import POLL_STEPS, HostObject, NumberedObject, Waiter, deadline_after, notify

@@ -14,7 +14,7 @@ from threading import BrokenBarrierError, ExceptHookArgs
 from types import ModuleType
 from typing import Any
 
-from labrpc.context import HostEnded
+from labrpc.base.context import HostEnded
 from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.kernel import Kernel, current_host
 from labrpc.virtual.stdlib import stalling_locks

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from rich.text import Text
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, UsageError
-from labrpc.verdict import Verdict
 from tester.attempts.attempt import Attempt, attempt
 from tester.attempts.first import first
 from tester.attempts.graded import GradedTest, graded_test

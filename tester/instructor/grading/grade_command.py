@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from labrpc.systems import demand_fork
+from labrpc.base.systems import demand_fork
 from tester.grade.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command
 
 __all__ = ["GradeRequest", "register"]

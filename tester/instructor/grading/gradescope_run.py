@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import HarnessError
-from labrpc.files import replacing
+from labrpc.storage.files import replacing
 from tester.attempts.interrupts import STOPPED
 from tester.grade.course_rules import load_course
 from tester.grade.days_late import days_between

@@ -15,8 +15,8 @@ from pathlib import Path
 
 import msgspec
 
-from labrpc.code.project import modules_in
 from labrpc.errors import UsageError
+from labrpc.hosts.code.project import modules_in
 from tester.grade.commands import on_os_error
 from tester.grade.course_rules import Course
 from tester.grade.grades_database import Store

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import msgspec
 
-from labrpc.files import replacing
+from labrpc.storage.files import replacing
 from tester.attempts.result import Result
 
 __all__ = ["Known", "Results", "Subject", "Trial"]

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from rich.console import Console
 
-from labrpc.disturbance import SCHEDULES, check_schedule
 from labrpc.errors import UsageError
+from labrpc.simulation.disturbance import SCHEDULES, check_schedule
 from tester.attempts.graded import graded_tests
 from tester.attempts.interrupts import STOPPED
 from tester.grade.commands import say

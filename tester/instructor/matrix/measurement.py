@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from labrpc.lab_version import lab_version
+from labrpc.base.lab_version import lab_version
 
 __all__ = ["Measurement"]
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from labrpc.verdict import Verdict
+from labrpc.base.verdict import Verdict
 from tester.instructor.matrix.kept_results import Known, Trial
 from tester.instructor.matrix.planned_runs import PlannedRuns
 from tester.instructor.mutants import Mutant

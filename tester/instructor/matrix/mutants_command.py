@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from labrpc.disturbance import SCHEDULES
+from labrpc.simulation.disturbance import SCHEDULES
 from tester.grade.commands import as_command
 from tester.run import Options
 

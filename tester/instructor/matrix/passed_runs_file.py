@@ -20,8 +20,8 @@ from pathlib import Path
 
 import msgspec
 
-from labrpc.files import replacing
-from labrpc.verdict import Verdict
+from labrpc.base.verdict import Verdict
+from labrpc.storage.files import replacing
 from tester.instructor.matrix.kept_results import Known, Results, Subject, Trial
 from tester.instructor.matrix.planned_runs import is_same_solution
 from tester.old_verdicts import read_old_verdict

@@ -9,7 +9,7 @@ from typing import Any
 
 from rich.table import Table
 
-from labrpc.disturbance import SCHEDULES
+from labrpc.simulation.disturbance import SCHEDULES
 from tester.instructor.matrix.mutant_result import Finding
 
 __all__ = ["MUCH_SOONER", "Row", "compare", "comparison_table"]

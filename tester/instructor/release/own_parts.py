@@ -14,8 +14,8 @@ import ast
 import re
 from pathlib import Path
 
-from labrpc.code.project import modules_in
 from labrpc.errors import UsageError
+from labrpc.hosts.code.project import modules_in
 from tester.course_parts import course_files
 from tester.instructor.release.secret_tests import without_secret_tests
 from tester.instructor.release.skeleton import SUBSTANTIAL, not_implemented

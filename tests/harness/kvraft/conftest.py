@@ -26,7 +26,7 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.net.links import Links
 from kvraft.service.process.cluster import node_ports
 from kvraft.service.process.joining import join
-from labrpc.files import Files, RealFiles
+from labrpc.storage.files import Files, RealFiles
 from tests.harness.conftest import ROOT
 
 PATIENT = Timing(heartbeat=0.05, election=(0.4, 0.8))

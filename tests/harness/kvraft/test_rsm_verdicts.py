@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.verdict import ASSERTION, Verdict
+from labrpc.base.verdict import ASSERTION, Verdict
 from tester.judge.graded_rules import OWN_RESULT, RIGHT_COUNT
 from tester.judge.replica_records import ReplicaRecord, difference, unrestored
 from tester.run import Options, Run

@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.code_rules import (
+from labrpc.base.code_rules import (
     CALLS_RETURN,
     ENDS_AFTER_KILL,
 )
-from labrpc.codec import decode_record
+from labrpc.base.verdict import ASSERTION, Verdict
 from labrpc.errors import CodeFault, UsageError
-from labrpc.journal import Applied
-from labrpc.verdict import ASSERTION, Verdict
+from labrpc.wire.codec import decode_record
+from labrpc.wire.journal import Applied
 from tester.clerks import RIGHT_RESULT
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, ONE_HOLDER, TOLD_RESULT
 from tester.judge.graded_rules import FAST_PUTS, RIGHT_COUNT

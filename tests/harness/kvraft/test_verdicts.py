@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.verdict import ASSERTION, Verdict
+from labrpc.base.verdict import ASSERTION, Verdict
 from tester.clerks import RIGHT_RESULT
 from tester.judge.linearizability import LINEARIZABLE
 from tests.harness.solutions import attempt, plant_mutant

@@ -7,15 +7,15 @@ import signal
 
 import pytest
 
-from labrpc.code_rules import (
+from labrpc.base.code_rules import (
     NO_MISUSE,
     NO_SPIN,
     PROCESS_WORKS,
     STARTS,
     THREADS_SURVIVE,
 )
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, UsageError
-from labrpc.verdict import Verdict
 from tester.run import Options, parse_seed
 from tests.harness.conftest import REACH, header_line
 from tests.harness.labrpc.long_spin import SPIN

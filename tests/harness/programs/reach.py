@@ -20,7 +20,7 @@ def frames():
 
 
 def host():
-    return real("labrpc.context").current
+    return real("labrpc.base.context").current
 
 
 def sockets():

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import raft
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 
 
 def boot(host: ProgramHost) -> Any:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.lab_version import version_line
+from labrpc.base.lab_version import version_line
 from raftlab.labs import HARNESS
 from tester.attempts.graded import graded_tests
 from tester.instructor import mutants
@@ -141,7 +141,7 @@ def test_the_readmes_start_gives_a_lab_and_an_environment_without_a_solution(pro
     ours = {
         file: content for file, content in files_in(site).items() if file.partition("/")[0] in (*HARNESS, *PACKAGES)
     }
-    assert {"raft/raft.py", "labrpc/py.typed", "labrpc/client_end.pyi", "tester/py.typed"} <= ours.keys()
+    assert {"raft/raft.py", "labrpc/py.typed", "labrpc/hosts/client_end.pyi", "tester/py.typed"} <= ours.keys()
     assert (
         leaks(secret_lines(load_manifest(ROOT)), {file: ours[file] for file in ours if not file.endswith(".pyc")}) == []
     )

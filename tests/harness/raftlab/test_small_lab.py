@@ -64,7 +64,10 @@ def lab_of(release, folder: Path, file: str, old: bytes, changed: bytes) -> Path
 
 @pytest.mark.parametrize(
     "change",
-    [("pyproject.toml", rb'version = ".*"', b'version = "0.0.9"'), ("labrpc/network.py", b"import", b"import ")],
+    [
+        ("pyproject.toml", rb'version = ".*"', b'version = "0.0.9"'),
+        ("labrpc/simulation/network.py", b"import", b"import "),
+    ],
     ids=["an older version", "another build"],
 )
 def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, lab, tmp_path, monkeypatch, change):

@@ -5,7 +5,7 @@ from collections import deque
 
 import pytest
 
-from labrpc.code.deterministic_builtins import OrderedSet
+from labrpc.hosts.code.deterministic_builtins import OrderedSet
 from tester.programs.memory_usage import kept_bytes
 
 

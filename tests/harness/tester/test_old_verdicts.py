@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from labrpc.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
+from labrpc.base.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
 from tester.old_verdicts import OLD, read_old_verdict
 
 

@@ -11,8 +11,8 @@ from fractions import Fraction
 
 import pytest
 
-from labrpc.codec import decode_record, encode
 from labrpc.errors import CodeFault, NoEffect, UsageError
+from labrpc.wire.codec import decode_record, encode
 from tester.failures.evidence import Evidence
 from tester.failures.report import report_of
 from tester.judge.linearizability import LINEARIZABLE, NotLinearizable

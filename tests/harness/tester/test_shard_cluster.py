@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from labrpc.verdict import ASSERTION, Verdict
+from labrpc.base.verdict import ASSERTION, Verdict
 from tester.failures.evidence import Evidence
 from tester.failures.report import report_of
 from tester.grade.course_rules import load_course

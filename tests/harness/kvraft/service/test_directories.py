@@ -21,7 +21,7 @@ from kvraft.service.net.authentication import Admission
 from kvraft.service.node.service_store import ServiceStore
 from labrpc import encode
 from labrpc.errors import UsageError
-from labrpc.wal import DiskCorruption
+from labrpc.storage.wal import DiskCorruption
 from raft.messages import InstallSnapshotArgs
 from tests.harness.kvraft.conftest import eventually, kvraft, on_loop
 
@@ -176,7 +176,7 @@ def test_a_first_start_that_was_interrupted_goes_on(local):
         raise OSError(errno.EIO, "the power fails")
 
     with pytest.MonkeyPatch.context() as patch, pytest.raises(OSError, match="power"):
-        patch.setattr("labrpc.durable_log.DurableLog.remove_other_snapshots", crash)
+        patch.setattr("labrpc.storage.durable_log.DurableLog.remove_other_snapshots", crash)
         cluster.start(0)
     assert (cluster.folder / "0" / "raft" / "log").exists()
     cluster.start(0)

@@ -13,17 +13,17 @@ from typing import Any, cast
 
 import pytest
 
-from labrpc import fork_server as fork_server_module
-from labrpc import frames
-from labrpc.code.bundle import CodeBundle
-from labrpc.codec import decode_record, encode
-from labrpc.disk_persister import DiskPersister
 from labrpc.errors import UsageError
-from labrpc.fork_server import ForkServer
-from labrpc.persister import Contents, MemoryPersister
+from labrpc.hosts import fork_server as fork_server_module
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.fork_server import ForkServer
 from labrpc.real import processes
 from labrpc.real.mirrored_disk import LostSave, MirroredDisk, recovered
 from labrpc.real.processes import RealProcessMachines
+from labrpc.storage.disk_persister import DiskPersister
+from labrpc.storage.persister import Contents, MemoryPersister
+from labrpc.wire import frames
+from labrpc.wire.codec import decode_record, encode
 from tests.harness.conftest import HEADER, PROGRAMS, REACH, SNIPPET
 from tests.harness.labrpc.server_processes import damage, is_running, wait_until
 
@@ -193,16 +193,18 @@ def test_a_disk_that_says_durable_too_early_loses_a_save(boot, tmp_path):
 
 
 FORGETFUL = """\
-import labrpc.disk_store
-commit = labrpc.disk_store.DiskStore.commit
-labrpc.disk_store.DiskStore.commit = lambda self, state, snapshot: state == b"lost" or commit(self, state, snapshot)
+import labrpc.storage.disk_store
+commit = labrpc.storage.disk_store.DiskStore.commit
+labrpc.storage.disk_store.DiskStore.commit = lambda self, state, snapshot: state == b"lost" or commit(self, state, snapshot)
 """
 
 
 def test_a_persister_that_forgets_a_save_is_caught_at_the_next_crash(tmp_path, monkeypatch):
     """The store is broken only in the servers' processes."""
     start = "import sys; sys.path.insert(0, {root!r})\n" + FORGETFUL
-    monkeypatch.setattr(fork_server_module, "_START", start + "from labrpc.fork_server import main; main({descriptor})")
+    monkeypatch.setattr(
+        fork_server_module, "_START", start + "from labrpc.hosts.fork_server import main; main({descriptor})"
+    )
     fork_server = ForkServer()
     (tmp_path / "raft").mkdir()
     (tmp_path / "raft" / "__init__.py").write_text(HEADER + SERVER)

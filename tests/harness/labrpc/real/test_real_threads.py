@@ -13,13 +13,13 @@ import time
 
 import pytest
 
-from labrpc import context
-from labrpc.code_rules import (
+from labrpc.base import context
+from labrpc.base.code_rules import (
     THREADS_SURVIVE,
 )
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, HarnessStalled, InvariantViolation, UsageError
-from labrpc.journal import Annotated, Applied, Journal, Printed, Saved, Saving
-from labrpc.verdict import Verdict
+from labrpc.wire.journal import Annotated, Applied, Journal, Printed, Saved, Saving
 from tester.attempts import interrupts
 from tester.attempts.slow_machine import fair_verdict
 from tester.raft_cluster import RaftCluster

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labrpc.errors import CodeFault
-from labrpc.journal import Reported
+from labrpc.wire.journal import Reported
 from tests.harness.conftest import FixedDisturbance, header_line
 
 SERVER = """

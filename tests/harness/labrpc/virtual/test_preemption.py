@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.disturbance import Disturbance
-from labrpc.random_streams import Streams
+from labrpc.base.random_streams import Streams
+from labrpc.simulation.disturbance import Disturbance
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
 from tests.harness.conftest import FixedDisturbance

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.disturbance import Disturbance
-from labrpc.random_streams import Streams
+from labrpc.base.random_streams import Streams
+from labrpc.simulation.disturbance import Disturbance
 from tests.harness.conftest import ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("pythons")]

@@ -7,11 +7,11 @@ from functools import cache, partial
 
 import pytest
 
-from labrpc.decision_ledger import Decision
-from labrpc.disturbance import SCHEDULES, Disturbance
+from labrpc.base.decision_ledger import Decision
+from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
-from labrpc.network_climate import SLOW, Climate
-from labrpc.random_streams import Streams
+from labrpc.simulation.disturbance import SCHEDULES, Disturbance
+from labrpc.simulation.network_climate import SLOW, Climate
 from labrpc.virtual.pinned_stalls import TurnPins
 from labrpc.virtual.priorities import Priorities
 from labrpc.virtual.scheduler import (

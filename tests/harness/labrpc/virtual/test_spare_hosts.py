@@ -4,11 +4,11 @@ import gc
 
 import pytest
 
-from labrpc import frames
-from labrpc.code.bundle import CodeBundle
-from labrpc.codec import decode, encode
+from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual.host import Host
 from labrpc.virtual.in_process_machines import InProcessMachines
+from labrpc.wire import frames
+from labrpc.wire.codec import decode, encode
 
 HEAD = "import enum, random, threading, time\nfrom dataclasses import dataclass\n"
 

@@ -22,12 +22,12 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from labrpc.code.bundle import CodeBundle
-from labrpc.frames import HostSettings
+from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual import diagnosis
 from labrpc.virtual.host import Host
 from labrpc.virtual.loader import VirtualLoader
 from labrpc.virtual.stdlib.local import local
+from labrpc.wire.frames import HostSettings
 
 MODULES = ("test.lock_tests", "test.test_queue", "test.test_sched", "test.test_threading_local")
 for _module in MODULES:

@@ -19,13 +19,18 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from labrpc.code_rules import (
+from labrpc.base.code_rules import (
     PROCESS_WORKS,
     RUN_BUDGET,
 )
-from labrpc.codec import EnumRecord, Record, decode_record, encode
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault
-from labrpc.frames import (
+from labrpc.virtual.in_process_machines import InProcessMachines
+from labrpc.virtual.processes import ProcessMachine, ProcessMachines
+from labrpc.virtual.step_machine import Step
+from labrpc.virtual.untrusted_child import Bounds, BrokenClaim, Budget, Claims, harmless
+from labrpc.wire.codec import EnumRecord, Record, decode_record, encode
+from labrpc.wire.frames import (
     Annotation,
     AnnotationEnd,
     Answer,
@@ -42,12 +47,7 @@ from labrpc.frames import (
     Save,
     Saved,
 )
-from labrpc.socket_messages import receive, send
-from labrpc.verdict import Verdict
-from labrpc.virtual.in_process_machines import InProcessMachines
-from labrpc.virtual.processes import ProcessMachine, ProcessMachines
-from labrpc.virtual.step_machine import Step
-from labrpc.virtual.untrusted_child import Bounds, BrokenClaim, Budget, Claims, harmless
+from labrpc.wire.socket_messages import receive, send
 from tester.attempts.graded import graded_test
 from tester.failures import export_jsonl
 from tester.run import Options, Run

@@ -6,11 +6,11 @@ import textwrap
 
 import pytest
 
-from labrpc.code import bundle
-from labrpc.code.project import Project
-from labrpc.code_rules import FIGURE_2
+from labrpc.base.code_rules import FIGURE_2
 from labrpc.errors import CodeFault
-from labrpc.journal import Reported
+from labrpc.hosts.code import bundle
+from labrpc.hosts.code.project import Project
+from labrpc.wire.journal import Reported
 from tester import options as options_module
 from tester.failures.evidence import Evidence
 from tester.failures.report import report_of

@@ -7,12 +7,12 @@ import time
 
 import pytest
 
-from labrpc.code_rules import (
+from labrpc.base.code_rules import (
     RUN_LIMIT,
 )
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, HarnessError, RunLimitExceeded, UsageError
-from labrpc.journal import Delivered, Dropped, Faulted, Printed, Sent
-from labrpc.verdict import Verdict
+from labrpc.wire.journal import Delivered, Dropped, Faulted, Printed, Sent
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
 from tests.harness.verdicts import assert_breaks

@@ -16,11 +16,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from labrpc import frames
-from labrpc.codec import decode, encode
-from labrpc.persister import MemoryPersister
-from labrpc.random_streams import Streams
+from labrpc.base.random_streams import Streams
+from labrpc.storage.persister import MemoryPersister
 from labrpc.virtual.host import Host
+from labrpc.wire import frames
+from labrpc.wire.codec import decode, encode
 from raft import (
     AppendEntriesArgs,
     AppendEntriesReply,

@@ -6,7 +6,7 @@ import queue
 import threading
 from typing import Any
 
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from raft.production import Options, ProductionRaft
 from tester.programs.raft_server import StartControls
 

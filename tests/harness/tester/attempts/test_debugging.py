@@ -13,7 +13,7 @@ import pexpect
 import psutil
 import pytest
 
-from labrpc import context
+from labrpc.base import context
 from tester.attempts import interrupts
 from tester.run import Run
 from tests.harness.conftest import ROOT

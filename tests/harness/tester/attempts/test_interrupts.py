@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from labrpc.verdict import Verdict
+from labrpc.base.verdict import Verdict
 from tester.attempts import interrupts
 from tester.attempts.attempt import attempt
 from tester.judge.linearizability import Undecided, refutation_of

@@ -3,7 +3,7 @@
 import msgspec
 import pytest
 
-from labrpc.verdict import ASSERTION
+from labrpc.base.verdict import ASSERTION
 from tester.attempts.attempt import attempt
 from tester.attempts.result import Result, storable
 from tester.run import Run

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.codec import Record, encode
-from labrpc.journal import Booted, Sent, Stopped
+from labrpc.wire.codec import Record, encode
+from labrpc.wire.journal import Booted, Sent, Stopped
 from tester.trace.journal_reader import read
 from tester.trace.leaders import who_led_instead
 from tester.trace.raft_run import RaftRun

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from kvraft import Err, GetArgs, GetReply, PutArgs, PutReply
-from labrpc.codec import Record, encode
-from labrpc.journal import Applied, Booted, Delivered, Sent
+from labrpc.wire.codec import Record, encode
+from labrpc.wire.journal import Applied, Booted, Delivered, Sent
 from tester.judge.operation_story import OperationStory
 from tester.porcupine import KvInput, KvOutput, Operation
 from tester.trace.journal_reader import read

@@ -6,8 +6,8 @@ import functools
 import io
 from contextlib import closing
 
-from labrpc.codec import EnumRecord, encode
-from labrpc.journal import (
+from labrpc.wire.codec import EnumRecord, encode
+from labrpc.wire.journal import (
     Annotated,
     Booted,
     Controlled,

@@ -18,8 +18,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from rich.console import Console
 
-from labrpc.codec import EnumRecord, Record, decode_record, encode
-from labrpc.journal import Applied, Event, Journal
+from labrpc.wire.codec import EnumRecord, Record, decode_record, encode
+from labrpc.wire.journal import Applied, Event, Journal
 from tester import cli
 from tester.failures.export import export
 from tester.failures.export_jsonl import lines, schema

@@ -12,7 +12,7 @@ from rich.console import Console
 from typer.testing import CliRunner, Result
 
 from labrpc.errors import UsageError
-from labrpc.journal import Booted, Journal, Saved
+from labrpc.wire.journal import Booted, Journal, Saved
 from tester.cli import app
 from tester.failures.find_run import KeptRun, find_run, hosts_named, load
 from tester.failures.folder import FOLDER, Failure

@@ -9,8 +9,8 @@ import re
 import pytest
 from typer.testing import CliRunner
 
-from labrpc.journal import Journal
-from labrpc.verdict import ASSERTION, Verdict
+from labrpc.base.verdict import ASSERTION, Verdict
+from labrpc.wire.journal import Journal
 from tester.cli import app
 from tester.failures import folder as failures
 from tester.failures.evidence import Evidence

@@ -17,7 +17,7 @@ from rich.console import Console
 from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
-from labrpc.journal import Annotated, AnnotationEnded, Booted, Delivered, Printed, Reported, Stopped
+from labrpc.wire.journal import Annotated, AnnotationEnded, Booted, Delivered, Printed, Reported, Stopped
 from tester.cli import app
 from tester.failures import logs
 from tester.failures.find_run import KeptRun

@@ -7,8 +7,9 @@ import re
 import pytest
 from typer.testing import CliRunner
 
+from labrpc.base.verdict import ASSERTION
 from labrpc.errors import CodeFault
-from labrpc.journal import (
+from labrpc.wire.journal import (
     Annotated,
     AnnotationEnded,
     Booted,
@@ -22,7 +23,6 @@ from labrpc.journal import (
     Saved,
     Stopped,
 )
-from labrpc.verdict import ASSERTION
 from tester.attempts.interrupts import TookTooLong
 from tester.cli import app
 from tester.failures import evidence, folder

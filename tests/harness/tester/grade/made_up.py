@@ -6,7 +6,7 @@ import hashlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from labrpc.verdict import ASSERTION, Verdict
+from labrpc.base.verdict import ASSERTION, Verdict
 from tester.grade.course_rules import Course, LateRule, TestRule
 from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
 

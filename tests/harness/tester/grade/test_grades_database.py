@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.code_rules import STARTS
+from labrpc.base.code_rules import STARTS
+from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
-from labrpc.verdict import ASSERTION
 from tester.grade.grades_database import FILE, Store
 from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
 from tester.grade.submission_names import safe_name
@@ -166,7 +166,7 @@ def test_what_was_not_run_of_others_is_not_run_with_the_next(tmp_path):
 TRY_TO_OPEN = """
 import sys
 from pathlib import Path
-from labrpc.code_rules import STARTS
+from labrpc.base.code_rules import STARTS
 from labrpc.errors import UsageError
 from tester.grade.grades_database import Store
 try:

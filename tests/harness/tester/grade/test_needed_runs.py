@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec import structs
 
-from labrpc.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
-from labrpc.verdict import ASSERTION
+from labrpc.base.code_rules import CALLS_RETURN, IS_IMPLEMENTED, NO_SPIN, STARTS
+from labrpc.base.verdict import ASSERTION
 from tester.attempts.result import Result
 from tester.grade.grades_database import Store
 from tester.grade.needed_runs import NeededRuns

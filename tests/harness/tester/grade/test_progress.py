@@ -7,7 +7,7 @@ import io
 import pytest
 from rich.console import Console
 
-from labrpc.verdict import ASSERTION
+from labrpc.base.verdict import ASSERTION
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status
 from tester.grade.progress import GradingProgress, RunProgress, announce
 from tester.waiting.line_pace import LinePace

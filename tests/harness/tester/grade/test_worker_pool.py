@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.code_rules import RUN_BUDGET, STARTS
-from labrpc.verdict import ASSERTION
+from labrpc.base.code_rules import RUN_BUDGET, STARTS
+from labrpc.base.verdict import ASSERTION
 from tester.attempts.interrupts import TIME_LIMIT
 from tester.attempts.result import Result
 from tester.grade import process_usage

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.code_rules import FIGURE_2, IS_IMPLEMENTED
+from labrpc.base.code_rules import FIGURE_2, IS_IMPLEMENTED
 from tester.attempts.interrupts import TIME_LIMIT
 from tester.hunt.placements import Placements, faults_of
 from tester.hunt.search import LONG_S, Hunt, hunt_graded

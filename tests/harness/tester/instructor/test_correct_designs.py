@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from labrpc.errors import UsageError
-from labrpc.journal import Sent
+from labrpc.wire.journal import Sent
 from tester.attempts.graded import graded_tests
 from tester.instructor import correct_designs
 from tester.instructor.planted_changes import CORRECT

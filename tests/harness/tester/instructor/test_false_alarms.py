@@ -13,8 +13,8 @@ import pytest
 from typer.testing import CliRunner
 from typer.testing import Result as CommandResult
 
+from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
-from labrpc.verdict import ASSERTION
 from tester.attempts import code_fingerprint as fingerprint
 from tester.attempts.graded import graded_tests
 from tester.attempts.result import Result

@@ -17,9 +17,9 @@ from msgspec.structs import replace
 from typer.testing import CliRunner
 from typer.testing import Result as CommandResult
 
-from labrpc.disturbance import SCHEDULES
+from labrpc.base.verdict import ASSERTION
 from labrpc.errors import HarnessError, UsageError
-from labrpc.verdict import ASSERTION
+from labrpc.simulation.disturbance import SCHEDULES
 from tester.attempts import interrupts
 from tester.attempts.first import first
 from tester.attempts.graded import graded_tests

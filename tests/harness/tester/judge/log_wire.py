@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from labrpc.codec import Record
+from labrpc.wire.codec import Record
 from tester.judge.commitment import Commitment
 from tester.judge.following import Following
 from tester.judge.log_matching import LogMatching

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.codec import Record
-from labrpc.journal import Dropped, Faulted
+from labrpc.wire.codec import Record
+from labrpc.wire.journal import Dropped, Faulted
 from tester.judge.answers import NEWER_TERM, VOTE_STAYS, Answers
 from tests.harness.tester.judge.wire import MS, RaftWire
 from tests.harness.verdicts import breaks

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from labrpc.codec import encode
-from labrpc.journal import Booted
+from labrpc.wire.codec import encode
+from labrpc.wire.journal import Booted
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE, AppliedLogs
 from tests.harness.tester.judge.wire import RaftWire
 from tests.harness.verdicts import breaks

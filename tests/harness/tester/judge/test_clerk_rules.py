@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from kvraft import Err, GetArgs, GetReply, PutArgs, PutReply
-from labrpc.codec import Record, encode
+from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import InvariantViolation
-from labrpc.journal import Controlled, Delivered, Dropped, Journal, Reported, Returned, Sent
-from labrpc.verdict import Rule, Verdict
+from labrpc.wire.codec import Record, encode
+from labrpc.wire.journal import Controlled, Delivered, Dropped, Journal, Reported, Returned, Sent
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, KNOWN_RESULT, ONE_HOLDER, TOLD_RESULT, ClerkRules
 from tester.porcupine import KvInput, KvOutput
 

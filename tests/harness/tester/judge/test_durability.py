@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from labrpc.codec import Record
-from labrpc.journal import Sent
-from labrpc.persister import Contents
+from labrpc.storage.persister import Contents
+from labrpc.wire.codec import Record
+from labrpc.wire.journal import Sent
 from tester.judge.durability import DurabilityProbe
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.journal import Booted, Dropped, Faulted, Saved, Saving
+from labrpc.wire.journal import Booted, Dropped, Faulted, Saved, Saving
 from tester.judge.election_timers import NEW_TIMEOUT, STARTS_AS_FOLLOWER, TIMER_RESET, ElectionTimers
 from tests.harness.tester.judge.wire import MS, RaftWire
 from tests.harness.verdicts import breaks, golden

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.codec import Record
+from labrpc.base.verdict import Verdict
 from labrpc.errors import InvariantViolation
-from labrpc.journal import Dropped, Sent
-from labrpc.verdict import Verdict
+from labrpc.wire.codec import Record
+from labrpc.wire.journal import Dropped, Sent
 from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_LEADER, ONE_VOTE, TRUE_ROLE, Elections
 from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.saved_first import OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED, TermsSaved, VotesSaved

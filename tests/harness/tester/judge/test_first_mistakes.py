@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.code_rules import CALLS_RETURN, NO_MISUSE
+from labrpc.base.code_rules import CALLS_RETURN, NO_MISUSE
 from tester.attempts.graded import graded_test
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.run import Options, Run

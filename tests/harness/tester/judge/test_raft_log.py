@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from labrpc.codec import Record
+from labrpc.wire.codec import Record
 from tester.judge.commitment import ON_A_MAJORITY, OWN_TERM
 from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM
 from tester.judge.log_matching import ONE_ENTRY, SAME_PREFIX

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from labrpc.codec import Record, encode
-from labrpc.journal import Applied, Delivered, Journal, Sent
+from labrpc.wire.codec import Record, encode
+from labrpc.wire.journal import Applied, Delivered, Journal, Sent
 from tester.judge.raft_check import RaftGroup
 
 __all__ = ["MS", "RaftWire"]

@@ -9,7 +9,7 @@ import textwrap
 import pytest
 
 from labrpc.errors import UsageError
-from labrpc.journal import Applied, Delivered, Dropped
+from labrpc.wire.journal import Applied, Delivered, Dropped
 from tester.attempts.graded import graded_test
 from tester.instructor.correct_designs import load_all
 from tester.play.opening import inside_a_test

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.journal import Controlled, Journal
+from labrpc.wire.journal import Controlled, Journal
 from tester.attempts.graded import graded_tests
 from tester.histories.history_file import load_history
 from tester.parts import PARTS

@@ -11,10 +11,10 @@ import pytest
 from typer.testing import CliRunner
 
 from labrpc.errors import RunLimitExceeded, UsageError
-from labrpc.journal import Journal
 from labrpc.virtual.debugger import Break
 from labrpc.virtual.in_process_machines import InProcessMachines
 from labrpc.virtual.recorded_inbox import Inbox, InboxHead, RecordingMachines, replay_alone
+from labrpc.wire.journal import Journal
 from tester.cli import app
 from tester.raft_cluster import RaftCluster
 from tester.replay.breakpoints import parse_break

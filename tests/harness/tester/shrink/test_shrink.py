@@ -17,11 +17,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from typer.testing import CliRunner
 
-from labrpc.code_rules import CALLS_RETURN, NO_SPIN, THREADS_SURVIVE
-from labrpc.decision_ledger import Decision, Ledger
+from labrpc.base.code_rules import CALLS_RETURN, NO_SPIN, THREADS_SURVIVE
+from labrpc.base.decision_ledger import Decision, Ledger
+from labrpc.base.random_streams import Streams
 from labrpc.errors import CodeFault, UsageError
-from labrpc.network import Network
-from labrpc.random_streams import Streams
+from labrpc.simulation.network import Network
 from tester.attempts.graded import graded_test
 from tester.attempts.pytest_command import run_pytest
 from tester.cli import app

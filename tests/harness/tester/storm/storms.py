@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from labrpc.decision_ledger import Decision
+from labrpc.base.decision_ledger import Decision
 from tester.own.find_project import ProjectSettings
 from tester.own_cluster import OwnCluster
 from tester.run import Run

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 
 import pytest
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
-from labrpc.journal import Faulted, Saving, Stopped
-from labrpc.verdict import Verdict
+from labrpc.wire.journal import Faulted, Saving, Stopped
 from tester.attempts.attempt import Attempt
 from tester.attempts.graded import graded_test
 from tester.judge.linearizability import LINEARIZABLE

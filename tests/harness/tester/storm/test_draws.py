@@ -8,7 +8,7 @@ from collections import Counter
 
 import pytest
 
-from labrpc.random_streams import Streams
+from labrpc.base.random_streams import Streams
 from tester.storm import Draws
 
 

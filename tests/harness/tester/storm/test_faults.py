@@ -6,9 +6,9 @@ import math
 
 import pytest
 
+from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
-from labrpc.journal import Stopped
-from labrpc.random_streams import Streams
+from labrpc.wire.journal import Stopped
 from tester.storm import FAULTS, Draws, Storm
 from tester.storm.faults import Blow, Lasting
 from tester.storm.mix import Act

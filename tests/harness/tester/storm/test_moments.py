@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.journal import Applied, Booted, Faulted, Journal, Saving
+from labrpc.wire.journal import Applied, Booted, Faulted, Journal, Saving
 from tester.storm.moments import MOMENTS, Moments
 from tests.harness.journals import sent
 

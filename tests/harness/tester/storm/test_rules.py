@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.code_rules import HANDLERS_RETURN
+from labrpc.base.code_rules import HANDLERS_RETURN
+from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, InvariantViolation
-from labrpc.journal import Saved
-from labrpc.verdict import Verdict
+from labrpc.wire.journal import Saved
 from tester.attempts.graded import graded_test
 from tester.judge import recoverable
 from tester.judge.convergence import CONVERGES

@@ -6,8 +6,8 @@ import itertools
 from random import Random
 from typing import Any
 
-from labrpc.codec import EnumRecord, Record, encode
-from labrpc.journal import (
+from labrpc.wire.codec import EnumRecord, Record, encode
+from labrpc.wire.journal import (
     Annotated,
     AnnotationEnded,
     Applied,

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from labrpc.decision_ledger import Ledger
-from labrpc.journal import Booted, Faulted
-from labrpc.network import Network
-from labrpc.random_streams import Events, Streams
+from labrpc.base.decision_ledger import Ledger
+from labrpc.base.random_streams import Events, Streams
+from labrpc.simulation.network import Network
+from labrpc.wire.journal import Booted, Faulted
 from tester.timeline.decisions_in_words import tell
 from tester.timeline.page_data import data_of
 from tester.timeline.perfetto import trace_events
@@ -137,12 +137,12 @@ _WITH_THE_EXAMPLE = """
 import runpy, sys
 sys.modules["tester.trace.faults"] = faults = type(sys)("faults")
 vars(faults).update(runpy.run_path("tester/trace/faults.py"))
-from labrpc.journal import Faulted
-from labrpc.random_streams import Streams
+from labrpc.wire.journal import Faulted
+from labrpc.base.random_streams import Streams
 from tester.timeline.terminal_rows import rows_of
 from tester.trace.journal_reader import read
 
-network, events = runpy.run_path("labrpc/network.py")["Network"](Streams(1)), []
+network, events = runpy.run_path("labrpc/simulation/network.py")["Network"](Streams(1)), []
 network.listeners.append(lambda kind, detail: events.append(Faulted(1, kind, detail)))
 network.slow(2, 0.03)
 network.fast(2)
@@ -151,7 +151,7 @@ print(*(row.phrase for row in rows_of(read(events))), faults.fault_of("slow").te
 
 
 def test_the_fault_of_the_worked_example_reaches_the_timeline_and_the_story(tmp_path):
-    for name in ("labrpc/network.py", "tester/trace/faults.py"):
+    for name in ("labrpc/simulation/network.py", "tester/trace/faults.py"):
         (tmp_path / name).parent.mkdir(parents=True)
         (tmp_path / name).write_bytes((ROOT / name).read_bytes())
     subprocess.run(["git", "apply", ROOT / "docs/examples/slow_links.diff"], cwd=tmp_path, check=True)

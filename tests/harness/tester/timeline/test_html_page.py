@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from labrpc.codec import Record
-from labrpc.verdict import ASSERTION
+from labrpc.base.verdict import ASSERTION
+from labrpc.wire.codec import Record
 from tester.kv_traffic import run_traffic
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
 from tester.run import Run

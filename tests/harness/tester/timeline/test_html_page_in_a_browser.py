@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 
-from labrpc.codec import encode
-from labrpc.journal import (
+from labrpc.base.verdict import ASSERTION
+from labrpc.wire.codec import encode
+from labrpc.wire.journal import (
     Annotated,
     Booted,
     Controlled,
@@ -18,7 +19,6 @@ from labrpc.journal import (
     Saving,
     Stopped,
 )
-from labrpc.verdict import ASSERTION
 from tester.judge.linearizability import LINEARIZABLE
 from tester.porcupine import KvInput, KvOutput, Operation, check_operations_verbose, kv_model
 from tester.timeline.html_page import write_page

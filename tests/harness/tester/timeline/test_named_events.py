@@ -5,9 +5,9 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import Any
 
-from labrpc.codec import encode
-from labrpc.journal import Booted, Controlled, Delivered, Journal, Returned, Stopped
-from labrpc.verdict import ASSERTION
+from labrpc.base.verdict import ASSERTION
+from labrpc.wire.codec import encode
+from labrpc.wire.journal import Booted, Controlled, Delivered, Journal, Returned, Stopped
 from tester.judge.clerk_rules import ClerkRules
 from tester.judge.linearizability import refutation_of, time_of_failure
 from tester.judge.shard_rules import NO_LOST_PUT

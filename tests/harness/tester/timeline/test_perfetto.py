@@ -16,8 +16,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from labrpc.journal import Annotated, AnnotationEnded, Booted, Journal
-from labrpc.verdict import ASSERTION
+from labrpc.base.verdict import ASSERTION
+from labrpc.wire.journal import Annotated, AnnotationEnded, Booted, Journal
 from tester.timeline.perfetto import _microseconds, trace_events, trace_lines
 from tester.trace.journal_reader import read
 from tests.harness.journals import journal_of

@@ -11,8 +11,9 @@ import pytest
 from rich.cells import cell_len
 from rich.console import Console
 
-from labrpc.codec import Record, encode
-from labrpc.journal import (
+from labrpc.base.verdict import ASSERTION
+from labrpc.wire.codec import Record, encode
+from labrpc.wire.journal import (
     Annotated,
     AnnotationEnded,
     Applied,
@@ -29,7 +30,6 @@ from labrpc.journal import (
     Sent,
     Stopped,
 )
-from labrpc.verdict import ASSERTION
 from tester.kv_traffic import run_traffic
 from tester.raft_cluster import RaftCluster
 from tester.run import Run

@@ -13,9 +13,9 @@ import pytest
 
 from kvraft.service.consensus.log_store import Change, LogStore
 from kvraft.service.consensus.memory_log import RecordedLog
-from labrpc.codec import CodecError
 from labrpc.errors import UsageError
-from labrpc.wal import DiskCorruption, recover, recover_all
+from labrpc.storage.wal import DiskCorruption, recover, recover_all
+from labrpc.wire.codec import CodecError
 from raft.messages import LogEntry
 from tests.harness.kvraft.conftest import eventually
 

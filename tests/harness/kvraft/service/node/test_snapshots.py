@@ -14,7 +14,7 @@ from kvraft.scenarios.disk import BadDisk, FaultyFiles
 from kvraft.service import Listener, Node
 from kvraft.service.consensus.log_store import LogStore, SnapshotFile
 from labrpc import decode
-from labrpc.files import Files, RealFiles
+from labrpc.storage.files import Files, RealFiles
 from raft.messages import AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, LogEntry
 from tests.harness.kvraft.conftest import LocalCluster, eventually, on_loop
 

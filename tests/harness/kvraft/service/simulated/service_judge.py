@@ -16,10 +16,10 @@ from itertools import pairwise
 from msgspec.structs import replace
 
 from labrpc import encode
-from labrpc.codec import Record
-from labrpc.coordinator import Coordinator
-from labrpc.journal import Applied, Sent
-from labrpc.verdict import Rule
+from labrpc.base.verdict import Rule
+from labrpc.simulation.coordinator import Coordinator
+from labrpc.wire.codec import Record
+from labrpc.wire.journal import Applied, Sent
 from tester.judge.answers import Answers
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.commitment import ON_A_MAJORITY

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
 
-from labrpc.verdict import Verdict
+from labrpc.base.verdict import Verdict
 from tester.run import Run
 from tests.harness.conftest import ROOT
 from tests.harness.kvraft.service.simulated.service_storm import service_storm

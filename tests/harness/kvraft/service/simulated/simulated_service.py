@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from labrpc.code.project import Project
-from labrpc.file_system.disks import Disks
+from labrpc.hosts.code.project import Project
+from labrpc.storage.file_system.disks import Disks
 from tester.cluster import Cluster
 from tester.judge.linearizability import NotLinearizable, refutation_of
 from tester.porcupine import KvInput, KvOutput, Model, Operation, kv_model
@@ -23,15 +23,15 @@ from tests.harness.conftest import ROOT
 from tests.harness.kvraft.service.simulated.service_judge import ServiceJudge
 
 _UNDER_TEST = (
-    "kvraft/rpc.py", "kvraft/store.py", "kvraft/service/consensus", "kvraft/service/node", "labrpc/durable_log.py",
-    "labrpc/files.py", "labrpc/wal.py", "raft",
+    "kvraft/rpc.py", "kvraft/store.py", "kvraft/service/consensus", "kvraft/service/node", "labrpc/storage/durable_log.py",
+    "labrpc/storage/files.py", "labrpc/storage/wal.py", "raft",
 )  # fmt: skip
 _ONLY_COMPUTE = (
     "kvraft.service.kvraft_pb2",
-    "labrpc.codec",
+    "labrpc.wire.codec",
     "labrpc.errors",
-    "labrpc.lab_version",
-    "labrpc.socket_messages",
+    "labrpc.base.lab_version",
+    "labrpc.wire.socket_messages",
     "msgspec",
 )
 _PROGRAMS = {f"{__package__}.programs.{file.stem}": file for file in (Path(__file__).parent / "programs").glob("*.py")}

@@ -13,9 +13,9 @@ from typing import Any, NamedTuple
 import msgspec
 import pytest
 
-from labrpc.code.bundle import CodeBundle
-from labrpc.frames import HostSettings, InboxItem, Output, Report, SetClock
+from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual.host import Host
+from labrpc.wire.frames import HostSettings, InboxItem, Output, Report, SetClock
 
 SECOND = 1_000_000_000
 QUANTUM_NS = 10_000_000

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from labrpc.code import allowed_modules
+from labrpc.hosts.code import allowed_modules
 from tests.harness.labrpc.virtual.stdlib.conftest import Run
 
 

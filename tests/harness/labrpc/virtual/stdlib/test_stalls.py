@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from labrpc.disturbance import Disturbance
+from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
-from labrpc.random_streams import Streams
+from labrpc.simulation.disturbance import Disturbance
 from labrpc.virtual.scheduler import CALL
 from tester.raft_cluster import RaftCluster
 from tester.run import Options, Plan, Run

@@ -6,7 +6,7 @@ import gc
 
 import pytest
 
-from labrpc.frames import Output
+from labrpc.wire.frames import Output
 from tests.harness.labrpc.virtual.stdlib.conftest import QUANTUM_NS, SECOND, Run
 
 

@@ -7,8 +7,8 @@ import time as real_time
 
 import pytest
 
-from labrpc.frames import SetClock
 from labrpc.virtual import stdlib
+from labrpc.wire.frames import SetClock
 from tests.harness.labrpc.virtual.stdlib.conftest import SECOND, Run
 
 

@@ -10,7 +10,7 @@ import threading
 from typing import Any
 
 from labrpc import CodecError
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
 from raft import Raft
 
 __all__ = ["boot"]

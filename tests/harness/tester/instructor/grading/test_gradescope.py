@@ -39,7 +39,7 @@ from pathlib import Path
 import tester
 from tester.instructor.grading import write_results
 from tester.grade.course_rules import load_course
-from labrpc.verdict import ASSERTION
+from labrpc.base.verdict import ASSERTION
 from tester.grade.jobs_and_outcomes import Job, Outcome, Status, Submission
 
 options = dict(zip(sys.argv[2::2], sys.argv[3::2]))
@@ -152,7 +152,7 @@ def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) ->
     assert labs < modes.keys()
     assert {
         "raftlab/tester/cli.py",
-        "raftlab/labrpc/codec.py",
+        "raftlab/labrpc/wire/codec.py",
         "raftlab/tester/timeline/page/page.js",
     } < modes.keys()
     assert (modes["setup.sh"], modes["run_autograder"], modes["secret"]) == (0o755, 0o755, 0o600)

@@ -136,7 +136,7 @@ def test_what_editors_systems_and_tools_leave_is_no_part_of_the_project(project,
         project,
         ".DS_Store", "labrpc/._codec.py", "docs/Thumbs.db", "docs/desktop.ini", "docs/Icon\r",
         ".vscode/settings.json", "tester/judge/.idea/x.xml", "raftlab.iml", "tester/judge/.answers.py.swp",
-        "labrpc/codec.py~", "labrpc/#codec.py#", "labrpc/codec.py.orig", "tests/labs/test_2a_election.py.bak",
+        "labrpc/wire/codec.py~", "labrpc/#codec.py#", "labrpc/wire/codec.py.orig", "tests/labs/test_2a_election.py.bak",
         ".coverage", "htmlcov/index.html", ".tox/py312/x", "tests/labs/__pycache__/x.pyc", ".python-version", ".envrc",
         "node_modules/x/index.js", ".venv-3.12/lib/x.py", ".raftlab/x", ".git/config", "raftlab.egg-info/PKG-INFO",
     )  # fmt: skip
@@ -219,7 +219,7 @@ def test_the_tree_is_what_it_must_be(manifest, tree):
     ("file", "line"),
     [
         ("docs/journal.md", "        if self.voted_for not in (None, args.candidate_id):  # 2"),
-        ("labrpc/codec.py", "# index = committed_index(self.match_index)"),
+        ("labrpc/wire/codec.py", "# index = committed_index(self.match_index)"),
         ("tests/labs/test_2b_log.py", "x = sorted(match_index)[len(match_index) - majority(len(match_index))]"),
         ("kvraft/clerk.py", "    # one message may be lost on the way to a leader that is well"),
         ("README.md", "Note: Seconds without a leader until a server stands for election, drawn anew each time (§5.2). "
@@ -296,10 +296,13 @@ def test_a_stranger_and_what_is_lacking_are_found(manifest, tree):
     ],
 )  # fmt: skip
 def test_what_students_do_not_have_is_not_named(manifest, text):
-    spoilt = {"labrpc/codec.py": f"x = 1\n# {text.format(root=ROOT.resolve())}\n".encode()}
+    spoilt = {"labrpc/wire/codec.py": f"x = 1\n# {text.format(root=ROOT.resolve())}\n".encode()}
     [found] = mentions(manifest, spoilt)
-    assert found.startswith("labrpc/codec.py:2 mentions ")
-    assert mentions(manifest, {"labrpc/codec.py": b"# craft.rules, mytests/mutants, raft/raft.py, tester.run\n"}) == []
+    assert found.startswith("labrpc/wire/codec.py:2 mentions ")
+    assert (
+        mentions(manifest, {"labrpc/wire/codec.py": b"# craft.rules, mytests/mutants, raft/raft.py, tester.run\n"})
+        == []
+    )
 
 
 @pytest.mark.parametrize(

@@ -16,8 +16,8 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from labrpc.code_rules import IS_IMPLEMENTED
-from labrpc.verdict import Verdict
+from labrpc.base.code_rules import IS_IMPLEMENTED
+from labrpc.base.verdict import Verdict
 from tester.attempts.graded import graded_tests
 from tester.grade.jobs_and_outcomes import Submission
 from tester.grade.read_submissions import take_all

@@ -23,9 +23,10 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.node import node as node_module
 from kvraft.service.node.operations import Operation
 from kvraft.service.node.settings import Settings
-from labrpc import annotate, message, wal
+from labrpc import annotate, message
 from labrpc.errors import UsageError
-from labrpc.host_program import ProgramHost
+from labrpc.hosts.host_program import ProgramHost
+from labrpc.storage import wal
 from raft.messages import ApplyMsg
 from raft.raft import Role
 from tests.harness.kvraft.service.simulated.programs.rpc_transport import RpcTransport

@@ -23,7 +23,7 @@ from kvraft.service.consensus.events import Listener
 from kvraft.service.consensus.log_store import SnapshotFile
 from kvraft.service.node import Node
 from labrpc import decode, encode, message, rpc
-from labrpc.wal import DiskCorruption
+from labrpc.storage.wal import DiskCorruption
 from raft.messages import InstallSnapshotArgs
 
 PAUSE_SECONDS = 0.02, 0.3

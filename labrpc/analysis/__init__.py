@@ -1,0 +1,1 @@
+"""Observes the code under test while it runs. Nothing here takes virtual time or draws a random number."""

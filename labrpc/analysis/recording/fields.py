@@ -1,0 +1,194 @@
+"""Keeps a shadow of a host's objects, and so finds out which field a write has changed, whatever it is called.
+
+    Raft --.log--> Log --.entries--> list --[3]--> Entry --.term--> 2
+    a part         a part            the field Log.entries, and its item [3].term
+
+A part is an object of the code under test that a thread runs in, that is built while the server starts, or that another
+part holds in an attribute. Its attributes are fields. Locals and globals are not followed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from itertools import compress, count, islice
+from operator import is_not
+from typing import Any
+
+from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, PLAIN, SEQUENCE, SET, TOOL, PlainValues
+
+__all__ = ["Fields"]
+
+_DEEPEST = 8
+_MOST_ITEMS = 3
+_GONE: Any = object()
+
+
+class _Shadow:
+    """An object at one place in the state, with its contents as they were last seen."""
+
+    __slots__ = ("below", "contents", "key", "kind", "name", "parent", "value")
+
+    def __init__(self, value: Any, kind: int, parent: _Shadow | None, key: Any) -> None:
+        self.value, self.kind, self.parent, self.key = value, kind, parent, key
+        self.contents: Any = [] if kind == SEQUENCE else {}
+        self.below: dict[Any, _Shadow] = {}
+        self.name = ""
+        """Of a part; "" for what lies within a field."""
+
+
+class Fields:
+    """The fields of one incarnation.
+
+    Args:
+        changed: is called with a field's name, its new value as text (None: it is gone), and the items that changed.
+    """
+
+    def __init__(self, values: PlainValues, changed: Callable[[str, str | None, str], None]) -> None:
+        self._values, self._changed = values, changed
+        self._shadows: dict[int, list[_Shadow]] = {}
+        """id of an object -> its places."""
+        self._parts: dict[str, _Shadow] = {}
+        self._texts: dict[str, str] = {}
+
+    def look_at(self, value: object) -> bool:
+        """Reports what has changed in `value`. Returns whether it is part of the state."""
+        shadows = self._shadows.get(id(value))
+        for shadow in shadows[:] if shadows else ():
+            items = self._compare(shadow)
+            while items and not shadow.name and shadow.parent is not None:
+                key, shadow = shadow.key, shadow.parent
+                if shadow.name:
+                    self._report(shadow, key, items)
+                else:
+                    items = [self._step(shadow, key) + item for item in items]
+        return bool(shadows)
+
+    def adopt(self, value: object) -> None:
+        """Makes a part of `value`. It takes the place of an earlier one of its class that no other part holds."""
+        if id(value) in self._shadows or self._values.kind(value) != OBJECT:
+            return
+        earlier = self._parts.get(type(value).__name__)
+        if earlier is None:
+            self._compare(self._new(value, OBJECT, None, None))
+        elif earlier.parent is None:
+            self._replace(earlier, value)
+
+    def _compare(self, shadow: _Shadow) -> list[str]:
+        """Brings `shadow` up to date. A part reports its fields; anything else returns its first changed items."""
+        old, new = shadow.contents, self._values.contents(shadow.value)
+        shadow.contents, items = new, list[str]()
+        for key, before, value in _differences(old, new):
+            if type(before) is type(value) and type(value) in (int, float, str) and before == value:
+                continue
+            inner = self._follow(shadow, key, value)
+            if shadow.name:
+                if inner is None or inner:
+                    self._report(shadow, key, inner or [])
+            elif len(items) <= _MOST_ITEMS:
+                items += (self._step(shadow, key) + each for each in self._told(shadow, before, value, inner))
+        return items
+
+    def _told(self, shadow: _Shadow, before: Any, value: Any, inner: list[str] | None) -> list[str]:
+        if inner is not None:
+            return inner
+        if value is _GONE or shadow.kind == SET:
+            return [" is removed" if value is _GONE else " is added"]
+        text = self._values.text(value, 100)
+        return [] if before is not _GONE and text == self._values.text(before, 100) else [f" = {text}"]
+
+    def _follow(self, parent: _Shadow, key: Any, value: Any) -> list[str] | None:
+        """Follows what `parent` now has at `key`. Returns the changed items if that only replaces its like."""
+        known = parent.below.get(key)
+        if known is not None and type(known.value) is type(value) and not self._part_of(value):
+            return self._replace(known, value)
+        if known is not None:
+            self._forget(parent.below.pop(key))
+        kind = TOOL if value is _GONE else self._values.kind(value)
+        if kind in (PLAIN, TOOL) or (issubclass(type(value), tuple) and not (parent.name and kind == OBJECT)):
+            return None
+        above, part = _ancestors(parent), self._part_of(value)
+        if len(above) > _DEEPEST or any(each.value is value for each in above) or (part and part.parent):
+            return None
+        if part is not None and parent.name:
+            part.parent, part.key, parent.below[key] = parent, key, part
+            return None
+        if part is not None:
+            self._forget(part)
+        parent.below[key] = shadow = self._new(value, kind, parent, key)
+        self._compare(shadow)
+        return None
+
+    def _part_of(self, value: object) -> _Shadow | None:
+        return next((each for each in self._shadows.get(id(value), ()) if each.name), None)
+
+    def _new(self, value: object, kind: int, parent: _Shadow | None, key: Any) -> _Shadow:
+        shadow = _Shadow(value, kind, parent, key)
+        self._shadows.setdefault(id(value), []).append(shadow)
+        if kind == OBJECT and (parent is None or parent.name):
+            name = type(value).__name__
+            shadow.name = name if name not in self._parts or parent is None else f"{parent.name}.{key}"
+            self._parts[shadow.name] = shadow
+        return shadow
+
+    def _replace(self, shadow: _Shadow, value: object) -> list[str]:
+        self._unlist(shadow)
+        shadow.value = value
+        self._shadows.setdefault(id(value), []).append(shadow)
+        return self._compare(shadow)
+
+    def _unlist(self, shadow: _Shadow) -> None:
+        places = self._shadows[id(shadow.value)]
+        places.remove(shadow)
+        if not places:
+            del self._shadows[id(shadow.value)]
+
+    def _forget(self, shadow: _Shadow) -> None:
+        self._unlist(shadow)
+        for each in shadow.below.values():
+            self._forget(each)
+        if shadow.name:
+            del self._parts[shadow.name]
+            keys, shadow.contents, shadow.below = shadow.contents, {}, {}
+            for key in keys:
+                self._report(shadow, key, [])
+
+    def _report(self, part: _Shadow, attribute: str, items: list[str]) -> None:
+        field, value = f"{part.name}.{attribute}", part.contents.get(attribute, _GONE)
+        if value is _GONE or not self._is_data(value):
+            if self._texts.pop(field, None) is not None:
+                self._changed(field, None, "")
+            return
+        text = self._values.text(value)
+        if items or text != self._texts.get(field):
+            self._texts[field] = text
+            told = [f"{attribute}{each}" for each in items[:_MOST_ITEMS]] + ["…"] * (len(items) > _MOST_ITEMS)
+            self._changed(field, text, ", ".join(told))
+
+    def _is_data(self, value: Any) -> bool:
+        """Not so a tool, a list of tools, or a part, which has fields of its own."""
+        kind = self._values.kind(value)
+        if kind == SEQUENCE and type(value) in (list, tuple) and value:
+            return any(self._values.kind(each) != TOOL for each in islice(value, _DEEPEST))
+        return kind != TOOL and self._part_of(value) is None
+
+    def _step(self, shadow: _Shadow, key: Any) -> str:
+        if shadow.kind == OBJECT:
+            return f".{key}"
+        text = self._values.text(key, 40)
+        return f"[{text}]" if shadow.kind in (SEQUENCE, MAPPING) else f": {text}"
+
+
+def _ancestors(shadow: _Shadow | None) -> list[_Shadow]:
+    return [] if shadow is None else [shadow, *_ancestors(shadow.parent)]
+
+
+def _differences(old: Any, new: Any) -> Iterable[tuple[Any, Any, Any]]:
+    """(key, old value, new value) where they are not the same object. The search itself runs in C."""
+    if type(new) is list:
+        keys = [*compress(count(), map(is_not, old, new)), *range(min(len(old), len(new)), max(len(old), len(new)))]
+        return [(n, old[n] if n < len(old) else _GONE, new[n] if n < len(new) else _GONE) for n in keys]
+    if len(old) <= len(new) and not any(map(is_not, old, new)):  # no key is gone
+        keys = [*compress(new, map(is_not, old.values(), new.values())), *islice(new, len(old), None)]
+    else:
+        keys = [key for key in {**old, **new} if old.get(key, _GONE) is not new.get(key, _GONE)]
+    return [(key, old.get(key, _GONE), new.get(key, _GONE)) for key in keys]

@@ -1,0 +1,292 @@
+"""Virtual hosts that record. They run the same steps as plain ones, in this process."""
+
+from __future__ import annotations
+
+import functools
+import itertools
+import sys
+from collections.abc import Callable
+from types import CodeType, CoroutineType, FrameType
+from typing import Any, TypeVar
+
+from labrpc.analysis.recording.fields import Fields
+from labrpc.analysis.recording.plain_values import OBJECT, PlainValues
+from labrpc.analysis.recording.recording import Change, Origin, Recording
+from labrpc.base.decision_ledger import Ledger
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.coroutines import run_on_loop
+from labrpc.simulation.coordinator import Coordinator
+from labrpc.simulation.run_state import Node
+from labrpc.virtual import diagnosis
+from labrpc.virtual.green_thread import GreenThread
+from labrpc.virtual.host import Host
+from labrpc.virtual.persister import HostPersister
+from labrpc.virtual.step_machine import Step
+from labrpc.wire import frames
+from labrpc.wire.journal import Stopped
+
+__all__ = ["Recorder", "Trail"]
+
+T = TypeVar("T")
+
+Trail = list[str | int | Change]
+"""What an incarnation did, in order: the site of each statement, each change, and the number of a thread whose turn
+begins. Tasks of `asyncio` count as threads, with negative numbers."""
+
+_MOST_MADE = 4096
+
+
+class Recorder:
+    """Makes the hosts of one cluster, and collects what they record; see `StepMachines`.
+
+    Args:
+        begin: from when on to record, in ns.
+        most_events: the length of the journal at which the recording ends.
+    """
+
+    def __init__(
+        self, bundle: CodeBundle, ledger: Ledger | None = None, *, begin: int = 0, most_events: int = sys.maxsize
+    ) -> None:
+        self._plain, self.bundle, self._ledger = bundle, bundle.with_recorded_lines, ledger
+        self._most_events = most_events
+        sources = {bundle.files[path]: text for path, text in bundle.sources.items()}
+        self.recording = Recording(sources=sources, begin=begin)
+        self.trails: list[Trail] = []
+        self.events = 0
+        self.is_over = False
+        self.digest = ""
+        """The journal's hash at `most_events`, once it has so many."""
+        self.pending: dict[int, tuple[frames.Effect, Origin]] = {}
+        """id -> an effect that has not happened yet, with its origin."""
+        self.sites: dict[tuple[CodeType, int], str] = {}
+
+    def create(self, settings: frames.HostSettings) -> Host:
+        if settings.incarnation == 0 or self.is_over:  # the judge's throwaway servers have number 0
+            return Host(settings, self._plain, self._ledger)
+        return _RecordingHost(settings, self, self._ledger)
+
+    def close(self) -> None:
+        self.is_over = True
+
+    def listen_to(self, coordinator: Coordinator) -> None:
+        """Links the events of the run to their origins. Call it before the first host starts."""
+        happen, journal = coordinator.clock.happen, coordinator.journal
+        origin: Origin | None = None
+
+        def happen_and_link(node: Node[Any], effect: frames.Effect) -> None:
+            nonlocal origin
+            _, origin = self.pending.pop(id(effect), (None, None))
+            happen(node, effect)
+            origin = None
+
+        def on_event(event: Any) -> None:
+            nonlocal origin
+            self.events = len(journal)
+            if self.is_over:
+                return
+            if type(event) is Stopped:
+                self._stopped(event)
+            elif origin is not None:
+                self.recording.origins[len(journal)] = origin
+            origin = None
+            if len(journal) >= self._most_events:
+                self.is_over, self.digest = True, journal.digest()
+
+        coordinator.clock.happen = happen_and_link
+        journal.subscribe(on_event, journal.kinds, first=True)
+
+    def _stopped(self, event: Stopped) -> None:
+        """A host runs ahead of its effects. What it did after the instant of its crash has not happened."""
+        changes = self.recording.changes
+        recent = changes[-_MOST_MADE:]
+        changes[-_MOST_MADE:] = (
+            each for each in recent if each.origin.host != event.host or each.origin.at <= event.at
+        )
+        changes.append(Change(Origin(event.at, event.host, "", (), 0, 0), "", None, ""))
+
+
+class _RecordingHost(Host):
+    def __init__(self, settings: frames.HostSettings, recorder: Recorder, ledger: Ledger | None) -> None:
+        self._recorder, self._trail, self._trail_number = recorder, Trail(), len(recorder.trails)
+        recorder.trails.append(self._trail)
+        self._start = recorder.events + 1
+        """The number in the journal of the event that this incarnation begins with."""
+        self._is_on = self._is_shut_down = False
+        self._turn: GreenThread | None = None
+        self._tasks: dict[GreenThread | None, int] = {}
+        """The number of the latest task that each event loop's thread has run."""
+        self._task_numbers = itertools.count(-1, -1)
+        self._owners: dict[GreenThread | None, list[object]] = {}
+        self._early_parts: dict[type, object] = {}
+        """What was built before the recording began, one object of each class."""
+        self._made: dict[int, tuple[object, Origin]] = {}
+        """id -> the latest objects that the code has made, and where it last wrote to them."""
+        self._origins: dict[tuple[type, int], Origin] = {}
+        """(kind, number) of an effect that has not left the host yet -> its origin."""
+        super().__init__(settings, recorder.bundle, ledger)
+        self._values = PlainValues({name for name, module in self.bundle.modules.items() if module.is_server})
+        self._fields = Fields(self._values, self._changed)
+        hooks = {"__owner__": self._owner, "__wrote__": self._wrote, "__made__": self._note_made}
+        self.persister = _NotingPersister(self)
+        self.loader.add_builtins({"__ran__": self._trail.append, **hooks})
+
+    def step(self, now: int, limit: int, inbox: list[frames.InboxItem]) -> Step:
+        recorder = self._recorder
+        self._is_shut_down |= any(type(item) is frames.Control and not item.control for item in inbox)
+        self._is_on = now - self._hurried_ns >= recorder.recording.begin and not (
+            recorder.is_over or self._is_shut_down
+        )
+        if self._is_on and self._early_parts:
+            self.now = max(self.now, now)
+            for part in self._early_parts.values():
+                self._fields.adopt(part)
+            self._early_parts.clear()
+        length, self._turn = len(self._trail), None
+        step = super().step(now, limit, inbox)
+        if not self._is_on:
+            del self._trail[length:]
+        if self._origins:
+            self._hand_over_origins(step.effects)
+        return step
+
+    def _arm(self) -> None:
+        if self.current is not self._turn and self.current is not None:
+            self._turn = self.current
+            self._trail.append(self._tasks.get(self.current, self.current.ident))
+        super()._arm()
+
+    def begin_task_step(self, task: object) -> None:
+        self._tasks[self.current] = number = vars(task).setdefault("_number_in_trail", next(self._task_numbers))
+        self._trail.append(number)
+
+    # -------------------------------------------------------------- what the code calls
+
+    def _owner(self, owner: T) -> T:
+        self._owners.setdefault(self.current, []).append(owner)
+        return owner
+
+    def _wrote(self, value: T, count: int) -> T:
+        pending = self._owners.pop(self.current, [])
+        owners, pending[-count:] = pending[-count:], ()
+        if pending:
+            self._owners[self.current] = pending
+        if self.ended or not (self._is_on or self._starting):
+            return value
+        self.begin_look()  # a key's `__hash__` may have preemption points
+        try:
+            for owner in owners:
+                self._look_at(owner)
+        except RecursionError:
+            pass
+        finally:
+            self.end_look()
+        return value
+
+    def _look_at(self, owner: object) -> None:
+        if not self._is_on:
+            self._early_parts.setdefault(type(owner), owner)
+        elif not self._fields.look_at(owner) and self._values.kind(owner) == OBJECT:
+            if self.is_constructing() or self._runs_in(owner):
+                self._fields.adopt(owner)
+            else:
+                self._note_made(owner)
+
+    def _runs_in(self, owner: object) -> bool:
+        """Whether the running thread began in a method of `owner`."""
+        stack = diagnosis.server_frames(self, self.current) if self.current is not None else []
+        return bool(stack) and stack[0].f_code.co_qualname.startswith(f"{type(owner).__name__}.")
+
+    def _note_made(self, value: T) -> T:
+        if self._is_on and self._values.kind(value) == OBJECT:
+            if len(self._made) >= _MOST_MADE:
+                self._made = dict(list(self._made.items())[_MOST_MADE // 2 :])
+            self._made[id(value)] = value, self._origin()
+        return value
+
+    def _changed(self, field: str, value: str | None, items: str) -> None:
+        change = Change(self._origin(), field, value, items)
+        self._trail.append(change)
+        self._recorder.recording.changes.append(change)
+
+    def _origin(self) -> Origin:
+        stack, sites, files = [], self._recorder.sites, self._files
+        frame: FrameType | None = sys._getframe(1) if self.current is not None else None
+        while frame is not None:
+            code = frame.f_code
+            if code.co_filename in files:
+                key = code, frame.f_lasti
+                stack.append(sites.get(key) or sites.setdefault(key, f"{files[code.co_filename]}:{frame.f_lineno}"))
+            frame = frame.f_back
+        at = self.clock() - self._hurried_ns
+        return Origin(at, self.name, self.running_name(), tuple(stack), self._trail_number, len(self._trail))
+
+    # -------------------------------------------------------------- effects
+
+    def call(self, target: str, method: str, args: Any, timeout: float | None) -> Any | None:
+        self._will_carry(args, frames.Call, self._call_count + 1)
+        return super().call(target, method, args, timeout)
+
+    def copy_of(self, message: Any) -> Any:
+        copy = super().copy_of(message)
+        if self._is_on and self._values.kind(copy) == OBJECT:
+            self._made[id(copy)] = copy, self._made[id(message)][1] if id(message) in self._made else self._origin()
+        return copy
+
+    def _resolve(self, item: frames.Request) -> tuple[Callable[[Any], Any], Any]:
+        handler, argument = super()._resolve(item)
+
+        @functools.wraps(handler)
+        def noting(argument: Any) -> Any:
+            reply = handler(argument)
+            if type(reply) is CoroutineType:
+                reply = run_on_loop(self, reply)
+            self._will_carry(reply, frames.Answer, item.call)
+            return reply
+
+        return noting, argument
+
+    def run_control(self, item: frames.Control) -> bytes:
+        payload = super().run_control(item)
+        self._will_carry(None, frames.Result, item.control)
+        return payload
+
+    def apply(self, message: Any) -> None:
+        super().apply(message)
+        self._will_carry(message, frames.Apply, id(self._effects[-1]))
+
+    def emit(self, effect: frames.Effect) -> None:
+        if type(effect) in (frames.Save, frames.Report):
+            self._will_carry(None, type(effect), id(effect))
+        super().emit(effect)
+
+    def _will_carry(self, value: object, kind: type, number: int) -> None:
+        """Notes the origin of an effect: where `value` was made, or else where the thread is or has just been."""
+        if not self._is_on:
+            return
+        made = self._made.get(id(value))
+        origin = self._origin() if made is None else made[1]
+        if not origin.stack:
+            last = next((each for each in reversed(self._trail) if type(each) is not Change), None)
+            origin.stack = (last,) if type(last) is str else ()
+        if origin.stack:
+            self._origins[kind, number] = origin
+
+    def _hand_over_origins(self, effects: list[frames.Effect]) -> None:
+        for effect in effects:
+            number = getattr(effect, "call", None) or getattr(effect, "control", None) or id(effect)
+            if origin := self._origins.pop((type(effect), number), None):
+                self._recorder.pending[id(effect)] = effect, origin
+
+    def note_read(self) -> None:
+        """The origin of a start is where the code first reads its disk."""
+        origin = self._origin() if self._is_on else None
+        if origin is not None and origin.stack:
+            self._recorder.recording.origins.setdefault(self._start, origin)
+
+
+class _NotingPersister(HostPersister):
+    _host: _RecordingHost
+
+    def read_raft_state(self) -> bytes:
+        self._host.note_read()
+        return super().read_raft_state()

@@ -1,0 +1,25 @@
+"""The version of this lab, as `--version` shows it and as a node of the store tells its clients."""
+
+from __future__ import annotations
+
+import functools
+import platform
+from pathlib import Path
+
+__all__ = ["lab_version", "version_line"]
+
+
+@functools.cache
+def lab_version() -> str:
+    """The version, as "0.1.0"; "unknown" in a checkout that was not installed."""
+    import importlib.metadata  # slow, and few commands need it
+
+    try:
+        return importlib.metadata.version("raftlab")
+    except importlib.metadata.PackageNotFoundError:
+        return "unknown"
+
+
+def version_line() -> str:
+    """The version with what else a report of a bug needs: "raftlab 0.1.0 from /path/to/lab (Python 3.11.2)"."""
+    return f"raftlab {lab_version()} from {Path(__file__).parents[2]} (Python {platform.python_version()})"

@@ -1,0 +1,309 @@
+"""The code under test, compiled once for a whole run.
+
+    CodeBundle: source folders --instrument, compile--> code objects     (sent to child processes as bytes)
+
+`labrpc.hosts.code.loader` executes it afresh for each incarnation.
+"""
+
+from __future__ import annotations
+
+import ast
+import copy
+import functools
+import importlib.util
+import linecache
+import marshal
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
+from types import CodeType
+from typing import Any, NamedTuple, cast
+
+from labrpc.errors import UsageError
+from labrpc.hosts.code.coverage import Coverage, add_probes
+from labrpc.hosts.code.disk_cache import cached
+from labrpc.hosts.code.instrument import instrument, order_sets
+from labrpc.hosts.code.looks import Vocabulary, vocabulary_of
+from labrpc.hosts.code.outline import Outline, helpers_of, outline_of
+from labrpc.hosts.code.project import Project, is_within, modules_in
+from labrpc.hosts.code.recorded_lines import record_lines
+from labrpc.hosts.code.watched_names import watch_assignments
+
+__all__ = ["CodeBundle", "ModuleCode", "library_code", "parent_packages", "precompiled"]
+
+
+class ModuleCode(NamedTuple):
+    """One module's code, or the compile error as (message, line).
+
+    In a child process the code stays in `marshal` form until it is executed, since a child executes only a few modules.
+    For the same reason code with recorded lines is a function that compiles it.
+    """
+
+    path: str
+    is_package: bool
+    is_server: bool
+    code: CodeType | bytes | Callable[[], CodeType] | None
+    error: tuple[str, int] | None
+
+    def unpacked(self) -> CodeType | None:
+        if callable(self.code):
+            return self.code()
+        return marshal.loads(self.code) if isinstance(self.code, bytes) else self.code
+
+    def own_copy(self) -> CodeType | None:
+        """The code with inline caches of its own. Hosts that share them have different classes, and always miss."""
+        return _placed(self.code, self.code.co_filename) if isinstance(self.code, CodeType) else self.unpacked()
+
+
+class CodeBundle:
+    """The compiled server packages and programs.
+
+    Args:
+        modules: code by full module name.
+        files: for each file of the server packages, by full path, the short path to show.
+        sources: their texts, by full path, for tracebacks in processes that cannot read the files.
+        under_test: the packages of which a host never gets the process's own copy, even if they are missing here.
+        project: what it was made of, if not of a solution of the lab.
+    """
+
+    def __init__(
+        self,
+        modules: dict[str, ModuleCode],
+        files: dict[str, str],
+        sources: dict[str, str] | None = None,
+        project: Project | None = None,
+        under_test: tuple[str, ...] = (),
+    ) -> None:
+        self.modules = modules
+        self.files = files
+        self.sources = sources or {}
+        self.project = project
+        self.under_test = under_test
+        self.packages = parent_packages(modules)
+        """The packages that contain the modules."""
+        self.imports: dict[str, list[tuple[str, int, bool, bool]]] = {}
+        """Full path -> (module, line, whether it is used, whether it is nested) of its imports from elsewhere."""
+        self.twins: frozenset[str] = frozenset()
+        """The names that more than one class marked `@message` has."""
+        self.coverage: Coverage | None = None
+        """The probes in the server packages, if they have any. Only hosts in this process can run such code."""
+        self.dataclasses: dict[Any, Any] = {}
+        """What the `dataclass` decorator added to earlier hosts' classes; see `labrpc.hosts.code.dataclasses`."""
+        self.spare_hosts: dict[Any, list[Any]] = {}
+        """Hosts that have ended and can be used again; see `labrpc.virtual.spare_hosts`."""
+        self.lost_hosts: Counter[str] = Counter()
+        """Program -> how many of its hosts in a row could not be kept."""
+        self._recompile: dict[str, Callable[[], CodeType]] = {}
+
+    @functools.cached_property
+    def with_recorded_lines(self) -> CodeBundle:
+        """The same code for hosts that record; see `labrpc.hosts.code.recorded_lines`. Only for hosts in this process."""
+        bundle = copy.copy(self)
+        bundle.modules, bundle.coverage, bundle.dataclasses = dict(self.modules), None, {}
+        for name, make in self._recompile.items():
+            if self.modules[name].code is not None:
+                bundle.modules[name] = self.modules[name]._replace(code=functools.cache(make))
+        return bundle
+
+    @classmethod
+    def build(
+        cls,
+        root: Path,
+        programs: Mapping[str, Path],
+        *,
+        packages: Mapping[str, Path] | None = None,
+        instrumented: bool = True,
+        covers: bool = False,
+        left_out: Sequence[Path] = (),
+    ) -> CodeBundle:
+        """Compiles the server packages in `root`, and the programs around them.
+
+        Args:
+            programs: the program modules, by module name. They get no preemption points.
+            packages: name -> folder of each server package, which may be missing; by default raft/ in `root`.
+                The modules and packages in `root` that they import are server code too.
+            instrumented: whether the server packages get preemption points.
+            covers: whether they also get probes; see `labrpc.hosts.code.coverage`.
+            left_out: folders to leave out because no server needs them.
+
+        Raises:
+            UsageError: `root` contains none of them.
+        """
+        packages = packages or {"raft": root / "raft"}
+        found = (module for package in packages.items() for module in modules_in(*package))
+        wanted = [(name, path) for name, path in found if not any(map(path.is_relative_to, left_out))]
+        if not wanted:
+            names = ", ".join(f"{name}/" for name in packages)
+            raise UsageError(f"there is none of the packages {names} in {root}; --solution names their folder")
+        helpers = helpers_of(root, (path for _, path in wanted), packages)
+        wanted += (module for helper in helpers.items() for module in modules_in(*helper))
+        return cls._of(wanted, programs, instrumented, covers, (*packages, *helpers), None)
+
+    @classmethod
+    def of_project(
+        cls, project: Project, programs: Mapping[str, Path], *, instrumented: bool = True, covers: bool = False
+    ) -> CodeBundle:
+        """As `build`, for the modules of somebody's own project."""
+        return cls._of(project.modules(), programs, instrumented, covers, tuple(dict(project.sources)), project)
+
+    @classmethod
+    def _of(
+        cls,
+        found: Iterable[tuple[str, Path]],
+        programs: Mapping[str, Path],
+        instrumented: bool,
+        covers: bool,
+        under_test: tuple[str, ...],
+        project: Project | None,
+    ) -> CodeBundle:
+        modules: dict[str, ModuleCode] = {}
+        files: dict[str, str] = {}
+        sources: dict[str, str] = {}
+        recompile: dict[str, Callable[[], CodeType]] = {}
+        coverage = Coverage() if covers and instrumented else None
+        paths = dict(found)
+        texts = {name: path.read_bytes() for name, path in paths.items()}
+        outlines = {name: outline_of(text) for name, text in texts.items()}
+        vocabularies = _vocabularies(outlines)
+        for name, path in paths.items():
+            is_package = path.stem == "__init__"
+            files[str(path)] = "/".join(path.parts[-1 - is_package - name.count(".") + path.stem.count(".") :])
+            words = Vocabulary(*(each & outlines[name].names for each in vocabularies[name.partition(".")[0]]))
+            make = functools.partial(_instrumented, file=files[str(path)], coverage=coverage, vocabulary=words)
+            modules[name] = _compile(path, is_package, make if instrumented else _code_of, is_server=True)
+            recompile[name] = functools.partial(make, texts[name], path, coverage=None, records=True)
+            sources[str(path)] = texts[name].decode("utf-8", "replace")
+        for name, path in programs.items():
+            modules[name] = _compile(path, False, _shared_code_of)
+        bundle = cls(modules, files, sources, project, under_test)
+        bundle.coverage, bundle._recompile = coverage, recompile
+        for name, outline in outlines.items():
+            foreign = (each for each in outline.imports if not each.level and not is_within(each.module, under_test))
+            bundle.imports[str(paths[name])] = [(e.module, e.line, e.is_used, e.is_nested) for e in foreign]
+        messages = Counter(message for outline in outlines.values() for message in set(outline.messages))
+        bundle.twins = frozenset(name for name, count in messages.items() if count > 1)
+        return bundle
+
+    def to_bytes(self) -> bytes:
+        """Encodes the bundle for `from_bytes` in a child process of the same interpreter."""
+        modules = {
+            name: tuple(each._replace(code=marshal.dumps(each.unpacked()))) for name, each in self.modules.items()
+        }
+        project: Any = self.project and tuple(self.project)
+        return marshal.dumps((self.files, modules, self.sources, project, self.under_test, self.imports, self.twins))
+
+    @classmethod
+    def from_bytes(cls, data: bytes) -> CodeBundle:
+        files, modules, sources, project, under_test, imports, twins = marshal.loads(data)
+        unpacked = {name: ModuleCode(*module) for name, module in modules.items()}
+        bundle = cls(unpacked, files, sources, project and Project(*project), under_test)
+        bundle.imports, bundle.twins = imports, twins
+        return bundle
+
+    def show_sources(self) -> None:
+        """Lets tracebacks in this process show source lines even if it cannot read the files."""
+        for path, text in self.sources.items():
+            linecache.cache[path] = (len(text), None, text.splitlines(keepends=True), path)
+
+
+def _vocabularies(outlines: Mapping[str, Outline]) -> dict[str, Vocabulary]:
+    """By package, of it and of all that it imports. So a run of Raft does not depend on the store's code."""
+    packages: dict[str, list[Outline]] = {}
+    for name, outline in outlines.items():
+        packages.setdefault(name.partition(".")[0], []).append(outline)
+    found = {}
+    for package in packages:
+        used = [package]
+        for each in used:  # the list grows while it is read
+            named = {i.module.partition(".")[0] for outline in packages[each] for i in outline.imports if not i.level}
+            used += (named & packages.keys()) - {*used}
+        found[package] = vocabulary_of(f for each in used for outline in packages[each] for f in outline.functions)
+    return found
+
+
+def _compile(
+    path: Path, is_package: bool, make: Callable[[bytes, Path], CodeType], *, is_server: bool = False
+) -> ModuleCode:
+    try:
+        return ModuleCode(str(path), is_package, is_server, make(path.read_bytes(), path), None)
+    except SyntaxError as error:
+        return ModuleCode(str(path), is_package, is_server, None, (error.msg or "invalid syntax", error.lineno or 0))
+    except (ValueError, RecursionError, MemoryError) as error:
+        return ModuleCode(str(path), is_package, is_server, None, (f"cannot be compiled: {error}", 0))
+
+
+def _code_of(source: bytes, path: Path, change: Callable[[ast.Module], ast.Module] | None = None) -> CodeType:
+    # Without a change there is no tree: Python 3.11 cannot parse on two threads at once.
+    changed = source if change is None else change(ast.parse(source, str(path)))
+    return compile(changed, str(path), "exec", dont_inherit=True)
+
+
+_shared_code_of = functools.lru_cache(maxsize=128)(_code_of)
+"""For the programs, which are the same in the bundles of all solutions."""
+
+
+def _instrumented(
+    source: bytes, path: Path, *, file: str, coverage: Coverage | None, vocabulary: Vocabulary, records: bool = False
+) -> CodeType:
+    """The code of a server's module for virtual hosts. With `coverage` it has probes, which are added to that."""
+
+    def make() -> bytes:
+        tree = watch_assignments(instrument(ast.parse(source, str(path)), vocabulary))
+        tree = record_lines(tree, file) if records else tree
+        probes = None if coverage is None else add_probes(tree, len(coverage))
+        return marshal.dumps((compile(tree, str(path), "exec", dont_inherit=True), probes))
+
+    first_probe = b"" if coverage is None else b"%d" % len(coverage)
+    words = repr([sorted(each) for each in vocabulary]).encode()
+    code, probes = marshal.loads(cached(make, source, _instrumenter(), first_probe, words, file.encode() * records))
+    if coverage is not None:
+        coverage.add(file, probes)
+    return _placed(code, str(path))
+
+
+def _placed(code: CodeType, path: str) -> CodeType:
+    """`code` as if it had been compiled from the file `path`."""
+    constants = tuple(_placed(each, path) if isinstance(each, CodeType) else each for each in code.co_consts)
+    return code.replace(co_filename=path, co_consts=constants)
+
+
+@functools.cache
+def _instrumenter() -> bytes:
+    """The source of what changes the code under test."""
+    names = "instrument.py", "looks.py", "watched_names.py", "recorded_lines.py", "coverage.py"
+    return b"".join(Path(__file__).with_name(name).read_bytes() for name in names)
+
+
+precompiled: dict[str, ModuleCode] = {}
+"""Library modules with ordered sets, which another process has compiled for this one."""
+
+
+@functools.cache
+def library_code(name: str, *, instrumented: bool, ordered: bool) -> ModuleCode:
+    """The code of installed module `name`, compiled once a process.
+
+    Args:
+        instrumented: with preemption points and ordered sets.
+        ordered: with ordered sets.
+    """
+    if ordered and not instrumented and name in precompiled:
+        return precompiled[name]
+    spec = importlib.util.find_spec(name)
+    if spec is None or spec.origin is None:
+        raise ModuleNotFoundError(f"No module named {name!r}", name=name)
+    is_package = spec.submodule_search_locations is not None
+    if ordered and not instrumented:
+        return _compile(Path(spec.origin), is_package, _with_ordered_sets)
+    change = instrument if instrumented else None
+    return _compile(Path(spec.origin), is_package, functools.partial(_shared_code_of, change=change))
+
+
+def _with_ordered_sets(source: bytes, path: Path) -> CodeType:
+    """It is kept on disk, since `asyncio` alone takes a second."""
+    code = cached(lambda: marshal.dumps(_code_of(source, path, order_sets)), source, bytes(path), _instrumenter())
+    return cast(CodeType, marshal.loads(code))
+
+
+def parent_packages(modules: Iterable[str]) -> frozenset[str]:
+    """All packages that contain `modules`, directly or indirectly."""
+    return frozenset(name[:end] for name in modules for end in range(len(name)) if name[end] == ".")

@@ -1,0 +1,188 @@
+"""Puts modules back as they were right after their import, so that another server can start from them.
+
+    Definitions(modules) --a server runs, and ends--> restore()
+
+That is possible if they hold only functions, classes, constants and tables of constants. Anything else, such as a lock
+or a cache, may have changed without a trace.
+"""
+
+from __future__ import annotations
+
+import enum
+import typing
+from collections.abc import Collection, Iterable
+from itertools import chain
+from operator import attrgetter, is_
+from types import (
+    BuiltinFunctionType,
+    CellType,
+    FunctionType,
+    GenericAlias,
+    GetSetDescriptorType,
+    MemberDescriptorType,
+    MethodDescriptorType,
+    MethodType,
+    ModuleType,
+    UnionType,
+    WrapperDescriptorType,
+)
+from typing import Any
+
+from labrpc.hosts.code.deterministic_builtins import OrderedSet
+
+__all__ = ["Definitions"]
+
+_CONSTANTS = frozenset({type(None), type(...), type(NotImplemented), bool, int, float, complex, str, bytes})
+_TABLES = frozenset({list, dict, set, OrderedSet})
+_BASES = _CONSTANTS | {object, tuple}
+"""What a class may inherit from, so that all that can change in its objects is in their `__dict__`."""
+_field_of_a_tuple = type(attrgetter("field")(typing.NamedTuple("_Sample", [("field", int)])))
+"""Not read through `vars`: that does not hold the class, so the garbage collector might empty it first."""
+_FIXED = (
+    BuiltinFunctionType, GenericAlias, GetSetDescriptorType, MemberDescriptorType, ModuleType, UnionType,
+    MethodDescriptorType, WrapperDescriptorType, _field_of_a_tuple,
+)  # fmt: skip
+_OF_PYTHON = frozenset(
+    {"__future__", "_struct", "dataclasses", "enum", "operator", "re", "struct", "typing", "typing_extensions"}
+)
+"""Modules whose objects hold nothing that a server changes."""
+
+_KEPT_BY_PYTHON = frozenset({"_abc_impl", "__annotate__", "__annotate_func__"})
+"""From Python 3.14 on, annotations are functions that close over their class's names."""
+
+_CACHES = frozenset({"__slotnames__", "__annotations_cache__"})
+"""What Python notes in a class when it first needs it. The codec's `__wire__` is not kept: a new host has none."""
+
+_defaults = attrgetter("__defaults__")
+
+
+class Definitions:
+    """What `modules` hold now. What they import from elsewhere counts as fixed.
+
+    Args:
+        libraries: further modules. Their names are restored, but what these stand for counts as fixed.
+    """
+
+    def __init__(self, modules: Iterable[ModuleType], libraries: Iterable[ModuleType] = ()) -> None:
+        own = list(modules)
+        self._names = {module.__name__ for module in own}
+        self._tables: list[Any] = [vars(module) for module in libraries]
+        """Each list, dict and set of constants, and the names of each module and object."""
+        self._classes: list[tuple[type, dict[str, Any]]] = []
+        self._cells: list[CellType] = []
+        self._functions: list[FunctionType] = []
+        self._seen: set[int] = set()
+        self.are_known = all(self._is_space_known(module) for module in own)
+        """Whether they hold nothing that could change without a trace."""
+        self._empty = [table for table in self._tables if not table]
+        """Most are the attributes of functions."""
+        self._tables = list(filter(None, self._tables))
+        self._copies = [table.copy() for table in self._tables]
+        self._contents = _contents(self._cells)
+        self._defaults = list(map(_defaults, self._functions))
+        self._views = list(map(_values, self._tables))
+        self._parts = list(chain.from_iterable(self._views))
+
+    def restore(self) -> bool:
+        """Undoes all that has changed. Returns whether that was possible."""
+        if not (
+            self.are_known
+            and _are_same(_contents(self._cells), self._contents)
+            and _are_same(list(map(_defaults, self._functions)), self._defaults)
+        ):
+            return False
+        for table in filter(None, self._empty):
+            table.clear()
+        # Identity comes first: then `==` calls none of the code under test, and 1 does not pass for True.
+        if not _are_same(list(chain.from_iterable(self._views)), self._parts) or self._tables != self._copies:
+            for table, copy in zip(self._tables, self._copies, strict=True):
+                if not _are_same(_values(table), _values(copy)) or table != copy:
+                    table.clear()
+                    (table.extend if type(table) is list else table.update)(copy)
+        for cls, names in self._classes:
+            if not _are_same(vars(cls).values(), names.values()) or vars(cls).keys() != names.keys():
+                _restore_class(cls, names)
+        return True
+
+    def _is_space_known(self, owner: ModuleType | type) -> bool:
+        space = vars(owner)
+        if isinstance(owner, type):
+            self._classes.append((owner, dict(space)))
+        else:
+            self._tables.append(space)
+        return all(self._is_known(value) for name, value in space.items() if not _is_pythons(name, value))
+
+    def _is_known(self, value: Any) -> bool:
+        kind = type(value)
+        if kind in _CONSTANTS or isinstance(value, _FIXED) or id(value) in self._seen:
+            return True
+        self._seen.add(id(value))
+        if kind is FunctionType:
+            return value.__module__ not in self._names or self._is_function_known(value)
+        if isinstance(value, type):
+            return value.__module__ not in self._names or self._is_space_known(value)
+        if kind.__module__ in _OF_PYTHON or (isinstance(value, enum.Enum) and kind.__module__ not in self._names):
+            return True
+        if kind is MethodType:
+            return type(value.__self__).__module__ not in self._names
+        if kind is staticmethod or kind is classmethod:
+            return self._is_known(value.__func__)
+        if kind is property:
+            return all(map(self._is_known, (value.fget, value.fset, value.fdel)))
+        if kind.__module__ in self._names and type(getattr(value, "__dict__", None)) is dict:
+            is_plain = all(base.__module__ in (*self._names, "enum") or base in _BASES for base in kind.__mro__)
+            if not (is_plain and self._is_known(kind) and self._is_table_known(vars(value))):
+                return False
+            return all(map(self._is_known, value)) if isinstance(value, tuple) else not hasattr(kind, "__slots__")
+        if isinstance(value, tuple | frozenset):
+            return all(map(self._is_known, value))
+        return kind in _TABLES and self._is_table_known(value)
+
+    def _is_function_known(self, function: FunctionType) -> bool:
+        self._functions.append(function)
+        self._cells += function.__closure__ or ()
+        parts = (*_contents(function.__closure__ or ()), function.__defaults__, function.__kwdefaults__)
+        return all(map(self._is_known, parts)) and self._is_table_known(vars(function))
+
+    def _is_table_known(self, table: Any) -> bool:
+        parts = [*table, *table.values()] if type(table) is dict else table
+        self._tables.append(table)
+        return all(map(self._is_known, parts))
+
+
+def _values(table: Any) -> Collection[Any]:
+    values: Collection[Any] = table.values() if type(table) is dict else table
+    return values
+
+
+def _contents(cells: Iterable[CellType]) -> list[Any]:
+    contents = []
+    for cell in cells:
+        try:
+            contents.append(cell.cell_contents)
+        except ValueError:  # it is empty
+            contents.append(...)
+    return contents
+
+
+def _are_same(found: Collection[Any], expected: Collection[Any]) -> bool:
+    return len(found) == len(expected) and all(map(is_, found, expected))
+
+
+def _restore_class(cls: type, names: dict[str, Any]) -> None:
+    """Gives `cls` the attributes `names` again, past any metaclass. `names` gains its caches, and takes its order."""
+    space = vars(cls)
+    for name in space.keys() - names.keys() - _CACHES:
+        type.__delattr__(cls, name)
+    for name, value in names.items():
+        if space.get(name, space) is not value:
+            type.__setattr__(cls, name, value)
+    names.clear()
+    names.update(space)
+
+
+def _is_pythons(name: str, value: Any) -> bool:
+    """Whether Python itself, or a decorator, keeps `value` under `name`, and code under test has no business there."""
+    return name in _KEPT_BY_PYTHON or (
+        name.startswith("__") and name.endswith("__") and type(value) is not FunctionType
+    )

@@ -1,0 +1,254 @@
+"""Adds preemption points to the code under test, so that the scheduler can preempt it anywhere that matters.
+
+An AST pass inserts a call to `__step__()` before each statement that touches an attribute or a subscript, at the top of
+each loop body, and into each comprehension. Statements that load and store get `__stepped__(value)` in between, so that
+`self.x += 1` can lose an update as it can on real threads. Line numbers stay, so tracebacks show the real source.
+
+Statements that only show something (`labrpc.hosts.code.looks`) get none, and run in a `with __look__:`, where the preemption
+points of what they call take no time. So adding one to look at a failing run does not change the run.
+
+`__del__` gets no preemption points, since the garbage collector may call it anywhere.
+
+The pass also replaces set literals and set operators by insertion-ordered versions (see `deterministic_builtins.py`).
+"""
+
+from __future__ import annotations
+
+import ast
+
+from labrpc.hosts.code.looks import Looks, Vocabulary, functions_in, is_annotating, vocabulary_of
+
+__all__ = ["instrument"]
+
+_NO_STEP = (
+    ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom, ast.Global, ast.Nonlocal,
+    ast.Pass, ast.Break, ast.Continue,
+)  # fmt: skip
+_BODIES = ("body", "orelse", "finalbody")
+_NOT_HEADER = {*_BODIES, "handlers", "cases", "annotation"}
+# These names must differ from methods: in a class body that defines `__sub__`, `__sub__(a, b)` would call that method.
+_SET_OPERATORS: dict[type[ast.operator], str] = {
+    ast.BitAnd: "__set_and__",
+    ast.BitOr: "__set_or__",
+    ast.BitXor: "__set_xor__",
+    ast.Sub: "__set_sub__",
+}
+
+
+def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Module:
+    """Adds preemption points and ordered sets to `tree`, in place. `vocabulary` is that of its whole program."""
+    steps = _Steps(Looks(tree, vocabulary or vocabulary_of(functions_in(tree))))
+    tree = _Expressions(steps=True).visit(tree)
+    tree.body = steps.definitions(tree.body)
+    return ast.fix_missing_locations(tree)
+
+
+def order_sets(tree: ast.Module) -> ast.Module:
+    """Adds ordered sets, but no preemption points, to the `tree` of library code that runs on a host, in place."""
+    ordered: ast.Module = ast.fix_missing_locations(_Expressions(steps=False).visit(tree))
+    return ordered
+
+
+class _Touches(ast.NodeVisitor):
+    """Finds out whether an expression touches an attribute or a subscript. A lambda's body does not count yet."""
+
+    def __init__(self) -> None:
+        self.found = False
+
+    def visit_Attribute(self, node: ast.Attribute) -> None:
+        self.found = True
+
+    def visit_Subscript(self, node: ast.Subscript) -> None:
+        self.found = True
+
+    def visit_Lambda(self, node: ast.Lambda) -> None:
+        pass
+
+
+def _touch(*nodes: ast.AST | None) -> bool:
+    visitor = _Touches()
+    for node in nodes:
+        if node is not None:
+            visitor.visit(node)
+    return visitor.found
+
+
+def _header(statement: ast.stmt) -> list[ast.AST]:
+    """The expressions of `statement`, without its nested blocks."""
+    found: list[ast.AST] = []
+    for name, value in ast.iter_fields(statement):
+        if name in _NOT_HEADER:
+            continue
+        for node in value if isinstance(value, list) else [value]:
+            if isinstance(node, ast.AST):
+                found.append(node)
+    return found
+
+
+def _call(name: str, at: ast.AST, *args: ast.expr) -> ast.Call:
+    call = ast.Call(ast.Name(name, ast.Load()), list(args), [])
+    ast.copy_location(call, at)
+    ast.copy_location(call.func, at)
+    return call
+
+
+def _step_before(statement: ast.stmt) -> ast.stmt:
+    return ast.copy_location(ast.Expr(_call("__step__", statement)), statement)
+
+
+def _split_load_and_store(statement: ast.stmt) -> None:
+    if isinstance(statement, ast.AugAssign):
+        if _touch(statement.target):  # Python loads the target before it evaluates the right side
+            statement.value = _call("__stepped__", statement.value, statement.value)
+    elif isinstance(statement, (ast.Assign, ast.AnnAssign)) and statement.value is not None:
+        targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
+        if _touch(*targets) and _touch(statement.value):
+            statement.value = _call("__stepped__", statement.value, statement.value)
+
+
+class _Steps:
+    """Inserts preemption points between statements."""
+
+    def __init__(self, looks: Looks) -> None:
+        self._looks = looks
+
+    def definitions(self, statements: list[ast.stmt]) -> list[ast.stmt]:
+        """The body of a module or a class. Its own statements run once, at import, and need no preemption points."""
+        for statement in statements:
+            self._descend(statement)
+        return [_looking(each) if each in self._looks else each for each in statements]
+
+    def _descend(self, statement: ast.stmt) -> None:
+        """Instruments the blocks inside `statement`."""
+        if isinstance(statement, (ast.FunctionDef, ast.AsyncFunctionDef)):
+            if statement.name != "__del__":
+                statement.body = self._block(statement.body)
+            return
+        if isinstance(statement, ast.ClassDef):
+            statement.body = self.definitions(statement.body)
+            return
+        loop = isinstance(statement, (ast.For, ast.While, ast.AsyncFor))
+        for name in _BODIES:
+            body = getattr(statement, name, None)
+            if body:
+                # A loop body needs a preemption point: before its first statement that is no look, if there is one.
+                owed = self._first_deed(body) or body[0] if loop and name == "body" else None
+                setattr(statement, name, self._block(body, owed))
+        for part in (*getattr(statement, "handlers", ()), *getattr(statement, "cases", ())):
+            part.body = self._block(part.body)
+
+    def _block(self, statements: list[ast.stmt], owed: ast.stmt | None = None) -> list[ast.stmt]:
+        """`statements` with preemption points. The statement `owed` gets one in any case."""
+        result: list[ast.stmt] = []
+        for statement in statements:
+            if statement is owed or self._wants_step(statement):
+                result.append(_step_before(statement))
+            if is_annotating(statement):
+                for item in statement.items:  # only its header is a look
+                    item.context_expr = _call("__look__", statement, _call("__look__", statement), item.context_expr)
+                statement.body = self._block(statement.body, owed)
+            else:
+                _split_load_and_store(statement)
+                self._descend(statement)
+            result.append(_looking(statement) if statement in self._looks else statement)
+        return result
+
+    def _first_deed(self, statements: list[ast.stmt]) -> ast.stmt | None:
+        """The first statement that is no look, also inside blocks that only annotate."""
+        deeds = (each for each in statements if each not in self._looks)
+        return next(
+            filter(None, (self._first_deed(each.body) if is_annotating(each) else each for each in deeds)), None
+        )
+
+    def _wants_step(self, statement: ast.stmt) -> bool:
+        if isinstance(statement, _NO_STEP) or statement in self._looks or is_annotating(statement):
+            return False
+        return _touch(*_header(statement))
+
+
+def _looking(statement: ast.stmt) -> ast.stmt:
+    look = ast.copy_location(ast.Name("__look__", ast.Load()), statement)
+    return ast.copy_location(ast.With([ast.withitem(look)], [statement]), statement)
+
+
+class _Expressions(ast.NodeTransformer):
+    """Adds preemption points to comprehensions, and ordered sets. Skips annotations: `int | None` is not a set."""
+
+    def __init__(self, *, steps: bool) -> None:
+        self._steps = steps
+
+    def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
+        return node if node.name == "__del__" else self._function(node)
+
+    def visit_AsyncFunctionDef(self, node: ast.AsyncFunctionDef) -> ast.AST:
+        return self._function(node)
+
+    def _function(self, node: ast.FunctionDef | ast.AsyncFunctionDef) -> ast.AST:
+        returns, node.returns = node.returns, None
+        self.generic_visit(node)
+        node.returns = returns
+        return node
+
+    def visit_ListComp(self, node: ast.ListComp) -> ast.AST:
+        return self._comprehension(node)
+
+    def visit_DictComp(self, node: ast.DictComp) -> ast.AST:
+        return self._comprehension(node)
+
+    def visit_GeneratorExp(self, node: ast.GeneratorExp) -> ast.AST:
+        return self._comprehension(node)
+
+    def visit_SetComp(self, node: ast.SetComp) -> ast.AST:
+        self._comprehension(node)
+        # Not a generator expression, which would turn a StopIteration from an element into a RuntimeError.
+        return _call("__ordered_set__", node, ast.copy_location(ast.ListComp(node.elt, node.generators), node))
+
+    def visit_Set(self, node: ast.Set) -> ast.AST:
+        self.generic_visit(node)
+        return _call("__ordered_set__", node, ast.copy_location(ast.List(node.elts, ast.Load()), node))
+
+    def visit_BinOp(self, node: ast.BinOp) -> ast.AST:
+        """Replaces set operators, since those between dict views make plain sets. Leaves arithmetic with numbers."""
+        self.generic_visit(node)
+        helper = _SET_OPERATORS.get(type(node.op))
+        if helper is None or _is_number(node.left) or _is_number(node.right):
+            return node
+        return _call(helper, node, node.left, node.right)
+
+    def visit_AugAssign(self, node: ast.AugAssign) -> ast.AST:
+        """Replaces operators like `keys &= other.keys()`, which makes a plain set if `keys` is a dict view.
+
+        Only plain names are handled as targets.
+        """
+        self.generic_visit(node)
+        helper = _SET_OPERATORS.get(type(node.op))
+        if helper is None or not isinstance(node.target, ast.Name) or _is_number(node.value):
+            return node
+        old = ast.copy_location(ast.Name(node.target.id, ast.Load()), node.target)
+        value = _call(helper.replace("__set_", "__set_i"), node, old, node.value)
+        return ast.copy_location(ast.Assign([node.target], value), node)
+
+    def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
+        annotation, node.annotation = node.annotation, ast.Constant(None)
+        self.generic_visit(node)
+        node.annotation = annotation
+        return node
+
+    def visit_arguments(self, node: ast.arguments) -> ast.AST:
+        node.defaults = [self.visit(value) for value in node.defaults]
+        node.kw_defaults = [self.visit(value) if value is not None else None for value in node.kw_defaults]
+        return node
+
+    def _comprehension(self, node: ast.ListComp | ast.DictComp | ast.GeneratorExp | ast.SetComp) -> ast.AST:
+        self.generic_visit(node)
+        if self._steps:
+            node.generators[-1].ifs.insert(0, _call("__step__", node))
+        return node
+
+
+def _is_number(node: ast.expr) -> bool:
+    if isinstance(node, ast.Constant):
+        return True
+    if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
+        return node.func.id in ("len", "int", "float", "min", "max", "round", "abs")
+    return isinstance(node, ast.BinOp) and (_is_number(node.left) or _is_number(node.right))

@@ -1,0 +1,400 @@
+"""Each incarnation's own copies of the modules under test.
+
+    CodeBundle --Loader: exec under this host's builtins--> this host's own modules
+
+A new incarnation gets new modules, so nothing survives a crash but what was saved, and two servers share nothing, not
+even a class attribute. In these modules `import threading`, `time`, `random` and their like give the host's versions;
+pytest and everything else keep the real ones.
+
+`labrpc.virtual.loader` and `labrpc.real.loader` add what depends on the clock.
+"""
+
+from __future__ import annotations
+
+import builtins
+import importlib
+import linecache
+import marshal
+import operator
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from importlib.machinery import ModuleSpec
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+import labrpc
+from labrpc.hosts.code import dataclasses, stdlib
+from labrpc.hosts.code.allowed_modules import ALLOWED, FOR_PROJECTS, NETWORK, OVERLAYS, PRIVATE, REFUSED
+from labrpc.hosts.code.bundle import CodeBundle, ModuleCode, library_code, parent_packages, precompiled
+from labrpc.hosts.code.host_interface import CodeHost
+from labrpc.hosts.code.project import is_within
+from labrpc.hosts.code.stdlib import breakpoints, file_modules, files, printing
+from labrpc.hosts.code.stdlib.network import AFTER_IMPORT
+from labrpc.hosts.coroutines import end_tasks
+
+__all__ = ["Loader", "packed_library", "unpack_library", "warm"]
+
+_SERVER_NAMES = (
+    "SHARDS", "Annotation", "AsyncClientEnd", "ClientEnd", "CodecError", "Configuration", "Disk", "NoEffect",
+    "Persister", "UsageError", "annotate", "decode", "encode", "host_loop", "message", "rpc", "shard_of",
+)  # fmt: skip
+
+_open = staticmethod(files.open)
+
+_ANY_LOADER: Any = object()
+"""The loader in each module's spec. Without one, Python 3.15 warns when a traceback passes through the module."""
+
+
+class Loader:
+    """The modules of one incarnation.
+
+    Args:
+        host: the host that the modules belong to.
+        bundle: the compiled server packages and programs.
+        private: further modules to execute privately with preemption points, such as CPython's own test suites. A name
+            that ends in ".*" covers a package's submodules.
+        library_builtins: the builtins that differ for library code on this host.
+        server_builtins: the builtins that differ for server code, besides those of `labrpc.hosts.code.stdlib` and imports.
+        ordered: whether sets in library code on this host iterate in insertion order.
+        executing: entered while a module's code is executed.
+    """
+
+    def __init__(
+        self,
+        host: CodeHost,
+        bundle: CodeBundle,
+        private: Sequence[str] = (),
+        *,
+        library_builtins: Mapping[str, Any] | None = None,
+        server_builtins: Mapping[str, Any] | None = None,
+        ordered: bool = False,
+        executing: AbstractContextManager[object] | None = None,
+    ) -> None:
+        self._host = host
+        self._bundle = bundle
+        self._private = tuple(private)
+        self._above_private = parent_packages((*PRIVATE, *private))
+        self._ordered = ordered
+        self._executing = executing or nullcontext()
+        self._for_libraries: set[str] = set()
+        """Modules that a library such as asyncio has imported, and that server code may still be refused."""
+        self.modules: dict[str, ModuleType] = {}
+        """The host's `sys.modules`."""
+        self.dataclasses = bundle.dataclasses
+        self.twins = bundle.twins
+        self.copies_code = False
+        """Whether the modules will be used for so long that code of their own pays; see `ModuleCode.own_copy`."""
+        shared = {**vars(builtins), **_imports(self._import_trusted), "open": _open}
+        self._trusted_builtins = shared
+        self._library_builtins = {**shared, **(library_builtins or {})}
+        self.builtins = ModuleType("builtins")
+        self._server_builtins = vars(self.builtins)
+        self._server_builtins.update(
+            shared,
+            **printing.builtins_for(host),
+            **breakpoints.builtins_for(host),
+            **_imports(self._import_from_server),
+            **(server_builtins or {}),
+        )
+
+    def import_module(self, name: str) -> ModuleType:
+        """Imports module `name` as trusted code on this host would."""
+        return self._get(name, trusted=True)
+
+    def run_as_main(self, name: str) -> None:
+        """Executes module `name` of the code under test as `__main__`. Unlike an import, this can be preempted."""
+        self._execute("__main__", self._bundle.modules[name], package=name.rpartition(".")[0])
+
+    def import_for_server(self, name: str) -> ModuleType:
+        """Imports module `name` as the code under test would."""
+        return self._import(name, {}, ("",), 0, trusted=False)
+
+    def has_own(self, module: str) -> bool:
+        """Whether this host's classes of `module` are others than the process's."""
+        own = (*self._bundle.under_test, "datetime", "pathlib")
+        return module in self._bundle.modules or module.partition(".")[0] in own
+
+    def find(self, module: str, name: str) -> Any:
+        """What has the qualified `name` in `module`, as this host's code sees it.
+
+        Raises:
+            ImportError, AttributeError: there is no such thing.
+        """
+        is_own = self.has_own(module) or module in OVERLAYS or module in PRIVATE
+        return operator.attrgetter(name)(self.import_module(module) if is_own else importlib.import_module(module))
+
+    def clear(self) -> None:
+        """Empties the modules, so that a dead incarnation's memory is freed at once."""
+        if "asyncio.tasks" in self.modules:
+            end_tasks(self.modules)
+        for name, module in self.modules.items():
+            if name in self._bundle.modules or name == "__main__":
+                module.__dict__.clear()
+        self.modules.clear()
+
+    def _overlay(self, full: str) -> ModuleType | None:
+        """A new module `full` for this host; None if Python's own will do."""
+        return stdlib.overlay(full, self._host, self.modules)
+
+    # -------------------------------------------------------------- __import__
+
+    def _import_from_server(
+        self, name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0
+    ) -> ModuleType:
+        return self._import(name, globals, fromlist, level, trusted=False)
+
+    def _import_trusted(
+        self, name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0
+    ) -> ModuleType:
+        return self._import(name, globals, fromlist, level, trusted=True)
+
+    def _import(self, name: str, globals: Any, fromlist: Any, level: int, *, trusted: bool) -> ModuleType:
+        full = _absolute(name, globals, level) if level else name
+        if not trusted and full not in self.modules and self._is_needless(full, globals):
+            return _Unused(full)
+        module = self._get(full, trusted=trusted)
+        if not fromlist:
+            return self._get(full.partition(".")[0], trusted=True) if "." in full else module
+        if "*" in fromlist and hasattr(module, "__path__"):
+            fromlist = getattr(module, "__all__", ())  # may name submodules
+        for child in fromlist:
+            if child in ("*", "") or hasattr(module, child):
+                continue
+            if hasattr(module, "__path__"):
+                try:
+                    self._get(f"{full}.{child}", trusted=trusted)
+                except ModuleNotFoundError as error:
+                    if error.name != f"{full}.{child}":
+                        raise
+            elif (full in OVERLAYS or full == "labrpc") and hasattr(module, "__getattr__"):
+                try:
+                    module.__getattr__(child)  # its error says what to use instead
+                except AttributeError as error:
+                    raise ImportError(str(error), name=full) from None
+        return module
+
+    def _get(self, full: str, *, trusted: bool) -> ModuleType:
+        parent_name, _, child = full.rpartition(".")
+        module = self.modules.get(full)
+        if module is not None:
+            if not trusted and full in self._for_libraries:
+                self._check_allowed(full)
+            package = self.modules.get(parent_name)
+            if package is not None and child not in vars(package):
+                setattr(package, child, module)  # it is half imported: two modules import each other
+            return module
+        if not trusted:
+            self._check_allowed(full)
+        elif full in REFUSED or full in NETWORK:
+            self._for_libraries.add(full)
+        parent = (
+            self._get(parent_name, trusted=trusted or self._has_private_child(parent_name)) if parent_name else None
+        )
+        module = self.modules.get(full)
+        if module is not None:  # importing the parent imported it, and the parent may use its name for another object
+            return module
+        module = self._load(full)
+        if parent is not None and parent_name in self.modules:
+            setattr(parent, child, module)
+        return module
+
+    def _load(self, full: str) -> ModuleType:
+        code = self._bundle.modules.get(full)
+        if code is not None:
+            return self._execute(full, code)
+        if full == "labrpc":
+            self.modules[full] = lab = _server_labrpc()
+            if full in self._bundle.packages:  # some of its modules are under test, such as the write-ahead log
+                lab.__path__ = []
+            return lab
+        if full in self._bundle.packages:  # a folder without an __init__.py, or the package above a program
+            package = ModuleType(full)
+            package.__path__ = []
+            self.modules[full] = package
+            return package
+        project = self._bundle.project
+        if project is not None and is_within(full, project.imports):
+            sys.path += [folder for folder in project.search_path if folder not in sys.path]  # in a child process
+            return importlib.import_module(full)
+        if full.partition(".")[0] in self._bundle.under_test:
+            raise ModuleNotFoundError(f"No module named {full!r}", name=full)
+        if full == "dataclasses":
+            return dataclasses.shared_module()
+        if full == "builtins":
+            self.modules[full] = self.builtins
+            return self.builtins
+        overlay = self._overlay(full)
+        if overlay is not None:
+            self.modules[full] = overlay
+            return overlay
+        if full in PRIVATE or self._is_private(full):
+            ordered = self._ordered and full in PRIVATE
+            return self._execute(full, library_code(full, instrumented=self._is_private(full), ordered=ordered))
+        if self._has_private_child(full):
+            return self._proxy(full)
+        return importlib.import_module(full)
+
+    def _execute(self, full: str, source: ModuleCode, package: str | None = None) -> ModuleType:
+        code = source.own_copy() if self.copies_code else source.unpacked()
+        if code is None:
+            text, line = source.error or ("", 0)
+            raise SyntaxError(text, (source.path, line, None, linecache.getline(source.path, line)))
+        module = ModuleType(full)
+        namespace = module.__dict__
+        instrumented = source.is_server or self._is_private(full)
+        plain = self._library_builtins if full in PRIVATE else self._trusted_builtins
+        namespace["__builtins__"] = self._server_builtins if instrumented else plain
+        namespace["__file__"] = source.path
+        namespace["__package__"] = package or (full if source.is_package else full.rpartition(".")[0])
+        if source.is_package:
+            namespace["__path__"] = [str(Path(source.path).parent)]
+        spec: Any = ModuleSpec(full, _ANY_LOADER, origin=source.path, is_package=source.is_package)
+        spec.has_location = True
+        spec._initializing = True  # makes Python's ImportError say that two modules import each other
+        namespace["__spec__"] = None if full == "__main__" else spec  # a script has none
+        self.modules[full] = module
+        try:
+            with self._executing if package is None else nullcontext():
+                exec(code, namespace)
+        except BaseException:
+            self.modules.pop(full, None)
+            raise
+        finally:
+            spec._initializing = False
+        if full in AFTER_IMPORT and full in PRIVATE:
+            AFTER_IMPORT[full](self._host, module)
+        return module
+
+    def _proxy(self, full: str) -> ModuleType:
+        """A copy of a real package without those submodules of which this host needs its own."""
+        real = importlib.import_module(full)
+        module = ModuleType(full)
+        kept = {
+            name: value
+            for name, value in vars(real).items()
+            if not (isinstance(value, ModuleType) and self._is_covered(f"{full}.{name}"))
+        }
+        module.__dict__.update(kept)
+        module.__dict__.pop("__getattr__", None)
+        self.modules[full] = module
+        return module
+
+    # -------------------------------------------------------------- what may be imported
+
+    def _check_allowed(self, full: str) -> None:
+        """Refuses `full`, and names all other imports that would be refused, so that one run shows them all."""
+        advice = self._refusal(full)
+        if not advice:
+            return
+        others = {
+            f"\n  nor {module} ({self._bundle.files[path]}:{line}): {self._refusal(module)}": None
+            for path, imports in self._bundle.imports.items()
+            for module, line, is_used, is_nested in imports
+            if module != full and is_used and not is_nested and self._refusal(module)
+        }
+        is_there = full.partition(".")[0] in (*sys.stdlib_module_names, "labrpc")
+        kind = ImportError if is_there else ModuleNotFoundError  # so that `try: import orjson` can fall back
+        raise kind(f"server code may not import {full}: {advice}{''.join(others)}", name=full)
+
+    def _refusal(self, full: str) -> str:
+        """What to do instead of importing `full`; "" if the code under test may import it."""
+        top, project = full.partition(".")[0], self._bundle.project
+        if full in self._bundle.modules or top in self._bundle.under_test or full == "labrpc":
+            return ""
+        if top in NETWORK and project is None and full not in (*ALLOWED, "urllib") and not self._is_private(full):
+            return "servers talk through the ClientEnds they are given: end.call(...)"
+        if top in ALLOWED or self._is_covered(full) or full in OVERLAYS:
+            return ""
+        if project is not None and full in FOR_PROJECTS:
+            return ""
+        allowed = (*ALLOWED, *(project.imports if project else ()))
+        if project is not None and full == "ctypes":  # its types only: programs declare structures for other platforms
+            return ""
+        if is_within(full, allowed) or full in parent_packages(allowed):
+            return ""
+        if top == "labrpc":
+            return "import the public names from labrpc itself"
+        if top in sys.stdlib_module_names:
+            advice = REFUSED.get(full) or REFUSED.get(top) or "it is not among the modules a server may use"
+        elif project is None:
+            advice = "only the standard library, labrpc and your own modules"
+        else:
+            advice = "add it to raftlab_packages to simulate it"
+        as_it_is = "; or add it to raftlab_imports in pytest's settings, to allow it as it is"
+        return advice if project is None else advice + as_it_is
+
+    def _is_needless(self, full: str, globals: Any) -> bool:
+        """Whether `full` is refused, but the importing file uses nothing of it."""
+        imports = self._bundle.imports.get((globals or {}).get("__file__", ""), ())
+        uses = [is_used or is_nested for module, _, is_used, is_nested in imports if module == full]
+        return bool(uses) and not any(uses) and bool(self._refusal(full))
+
+    def _is_private(self, full: str) -> bool:
+        return any(full == name or (name.endswith(".*") and full.startswith(name[:-1])) for name in self._private)
+
+    def _is_covered(self, full: str) -> bool:
+        return full in PRIVATE or self._is_private(full) or self._has_private_child(full)
+
+    def _has_private_child(self, full: str) -> bool:
+        return full in self._above_private
+
+
+class _Unused(ModuleType):
+    """Stands for a refused module that a file imports and never uses."""
+
+    def __getattr__(self, name: str) -> None:
+        if name.startswith("__"):
+            raise AttributeError(name)
+
+
+def _imports(function: Callable[..., ModuleType]) -> dict[str, Any]:
+    """The builtins that import statements call.
+
+    Lazy imports of Python 3.15 run at once. Otherwise Python would take a module that this process has already imported
+    instead of the host's own.
+    """
+    return {"__import__": function, "__lazy_import__": function}
+
+
+def _absolute(name: str, globals: Any, level: int) -> str:
+    package = globals.get("__package__") or ""
+    parts = package.rsplit(".", level - 1)
+    if len(parts) < level or not package:
+        raise ImportError("attempted relative import beyond top-level package")
+    return f"{parts[0]}.{name}" if name else parts[0]
+
+
+def _server_labrpc() -> ModuleType:
+    """`labrpc` as code on a host sees it, without the names that reach beyond the host."""
+    module = ModuleType("labrpc")
+    module.__dict__.update({name: getattr(labrpc, name) for name in _SERVER_NAMES})
+
+    def advise(name: str) -> Any:
+        raise AttributeError(f"labrpc.{name} is not for code on a host; there are {', '.join(_SERVER_NAMES)}")
+
+    module.__dict__["__getattr__"] = advise
+    return module
+
+
+def packed_library() -> bytes:
+    """The library modules that `warm` compiles, for a sandbox. It cannot see the cache, and would take a second."""
+    return marshal.dumps({name: tuple(library_code(name, instrumented=False, ordered=True)) for name in PRIVATE})
+
+
+def unpack_library(packed: bytes) -> None:
+    """Uses the result of `packed_library` instead of compiling these modules."""
+    precompiled.update({name: ModuleCode(*fields) for name, fields in marshal.loads(packed).items()})
+
+
+def warm(*, ordered: bool = True) -> None:
+    """Compiles the library modules that hosts execute, so that processes forked from this one need not.
+
+    Args:
+        ordered: whether sets iterate in insertion order, as on virtual hosts.
+    """
+    dataclasses.shared_module()
+    file_modules.warm()
+    for name in PRIVATE:
+        library_code(name, instrumented=False, ordered=ordered)

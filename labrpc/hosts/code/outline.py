@@ -1,0 +1,116 @@
+"""What must be known of each file of the code under test before any is compiled: its imports, messages and functions.
+
+source --parse, once for each text--> Outline --> helper modules, refused imports, looks, messages of one name
+"""
+
+from __future__ import annotations
+
+import ast
+import functools
+import sys
+import warnings
+from collections.abc import Container, Iterable, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+import msgspec
+
+from labrpc.hosts.code.disk_cache import cached
+from labrpc.hosts.code.looks import Function, functions_in
+from labrpc.hosts.code.project import is_installed, modules_in
+
+__all__ = ["Import", "Outline", "helpers_of", "may_be_a_helper", "outline_of"]
+
+_NO_HELPERS = frozenset({"", "labrpc", "raftlab", "tester", "tests", *sys.stdlib_module_names})
+
+
+class Import(NamedTuple):
+    """One name of an import statement. `from . import rpc` has the module "", the name "rpc" and level 1.
+
+    It `is_nested` if it stands in a function or a block, such as a `try`.
+    """
+
+    module: str
+    name: str
+    level: int
+    line: int
+    is_used: bool
+    is_nested: bool
+
+    def full_name(self, importer: str, is_package: bool) -> str:
+        """What may be imported, seen from module `importer`. Its last part may be an attribute, not a module."""
+        start = importer.split(".")[: importer.count(".") + 1 + is_package - self.level] if self.level else []
+        return ".".join(filter(None, (*start, self.module, self.name)))
+
+
+class Outline(NamedTuple):
+    """One file. `messages` are the classes marked `@message`, and `names` all variables and attributes."""
+
+    imports: tuple[Import, ...] = ()
+    messages: tuple[str, ...] = ()
+    functions: tuple[Function, ...] = ()
+    names: frozenset[str] = frozenset()
+
+
+@functools.lru_cache(maxsize=256)
+def outline_of(source: bytes) -> Outline:
+    """The outline of a file with this text; an empty one if it is not valid Python."""
+    return msgspec.msgpack.decode(
+        cached(lambda: msgspec.msgpack.encode(_read(source)), source, _reader()), type=Outline
+    )
+
+
+def may_be_a_helper(name: str) -> bool:
+    """Whether a module or package of this name counts as code under test, if it lies beside such code."""
+    return name not in _NO_HELPERS
+
+
+def helpers_of(root: Path, files: Iterable[Path], known: Container[str]) -> dict[str, Path]:
+    """Name -> file or folder of the modules and packages in `root` that `files` import, directly or not."""
+    found: dict[str, Path] = {}
+    waiting = [] if is_installed(root) else list(files)
+    while waiting:
+        for each in outline_of(waiting.pop().read_bytes()).imports:
+            name = "" if each.level else each.module.partition(".")[0]
+            if may_be_a_helper(name) and name not in found and name not in known:
+                is_file = (root / f"{name}.py").is_file() and not (root / name / "__init__.py").is_file()
+                place = root / (f"{name}.py" if is_file else name)
+                if modules := [path for _, path in modules_in(name, place)]:
+                    found[name] = place
+                    waiting += modules
+    return dict(sorted(found.items()))
+
+
+def _read(source: bytes) -> Outline:
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            tree = ast.parse(source)
+        functions = tuple(functions_in(tree))
+    except (SyntaxError, ValueError, RecursionError, MemoryError):  # the run reports that
+        return Outline()
+    nodes = list(ast.walk(tree))
+    variables = {node.id for node in nodes if isinstance(node, ast.Name)}
+    messages = [
+        node.name
+        for node in nodes
+        if isinstance(node, ast.ClassDef)
+        and any(getattr(each, "id", getattr(each, "attr", "")) == "message" for each in node.decorator_list)
+    ]
+    names = variables | {node.attr for node in nodes if isinstance(node, ast.Attribute)}
+    return Outline(tuple(_imports(nodes, set(tree.body), variables)), tuple(messages), functions, frozenset(names))
+
+
+def _imports(nodes: list[ast.AST], top: set[ast.stmt], variables: set[str]) -> Iterator[Import]:
+    for node in nodes:
+        for alias in node.names if isinstance(node, ast.Import | ast.ImportFrom) else ():
+            is_used = alias.name == "*" or (alias.asname or alias.name.partition(".")[0]) in variables
+            if isinstance(node, ast.ImportFrom):
+                yield Import(node.module or "", alias.name, node.level, alias.lineno, is_used, node not in top)
+            else:
+                yield Import(alias.name, "", 0, alias.lineno, is_used, node not in top)
+
+
+@functools.cache
+def _reader() -> bytes:
+    """The source of what makes outlines."""
+    return b"".join(Path(__file__).with_name(name).read_bytes() for name in ("outline.py", "looks.py"))

@@ -1,0 +1,114 @@
+"""The AST pass that shows each statement, and each write, to `labrpc.analysis.recording`.
+
+    self.term = 3            -->   __ran__("raft/raft.py:88"); __owner__(self).term = 3; __wrote__(None, 1)
+    self.log.append(entry)   -->   __ran__("raft/raft.py:89"); __wrote__(__owner__(self.log).append(entry), 1)
+    return Reply(term)       -->   __ran__("raft/raft.py:90"); return __made__(Reply(term))
+
+`__owner__` notes an object that is about to change, and `__wrote__` looks at the last so many of them. All return their
+first argument, so everything is evaluated once and in Python's order. None of these calls is a preemption point.
+"""
+
+from __future__ import annotations
+
+import ast
+
+__all__ = ["record_lines"]
+
+_CHANGING_METHODS = frozenset({
+    "add", "append", "appendleft", "clear", "difference_update", "discard", "extend", "extendleft", "insert",
+    "intersection_update", "move_to_end", "pop", "popitem", "popleft", "remove", "reverse", "rotate", "setdefault",
+    "sort", "subtract", "symmetric_difference_update", "update",
+})  # fmt: skip
+_CHANGING_FUNCTIONS = frozenset(
+    {"delattr", "heapify", "heappop", "heappush", "heappushpop", "heapreplace", "insort", "setattr", "shuffle"}
+)
+"""These change their first argument."""
+_COPYING = frozenset({"replace", "_replace"})
+
+
+def record_lines(tree: ast.Module, file: str) -> ast.Module:
+    """Adds the calls to `tree`, in place. It must have its preemption points already. `file` is its short path."""
+    _Lines(file).visit(tree)
+    return ast.fix_missing_locations(tree)
+
+
+class _Lines(ast.NodeTransformer):
+    def __init__(self, file: str) -> None:
+        self._file = file
+        self._is_in_function = False
+
+    def visit(self, node: ast.AST) -> ast.AST | list[ast.stmt]:
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            return self._definition(node)
+        if isinstance(node, ast.With) and _is_ours(node.items[0].context_expr):  # a look changes nothing
+            return node
+        self.generic_visit(node)
+        if not self._is_in_function:
+            return node
+        if isinstance(node, ast.Call):
+            return _recorded_call(node)
+        return self._statement(node) if isinstance(node, ast.stmt) else node
+
+    def _definition(self, node: ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef) -> ast.AST:
+        if node.name != "__del__":
+            before, self._is_in_function = self._is_in_function, not isinstance(node, ast.ClassDef)
+            node.body = self.generic_visit(ast.Module(node.body, [])).body  # type: ignore[attr-defined]
+            self._is_in_function = before
+        return node
+
+    def _statement(self, node: ast.stmt) -> list[ast.stmt]:
+        if isinstance(node, ast.Global | ast.Nonlocal | ast.Try | ast.Pass):
+            return [node]
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):  # a docstring has to stay first
+            return [node]
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and _name(node.value) in _HOOKS:
+            return [node]
+        ran = ast.copy_location(ast.Expr(_call("__ran__", node, ast.Constant(f"{self._file}:{node.lineno}"))), node)
+        owners = sum(map(_note_owners, _targets(node)))
+        if not owners:
+            return [ran, node]
+        wrote = _call("__wrote__", node, ast.Constant(None), ast.Constant(owners))
+        return [ran, node, ast.copy_location(ast.Expr(wrote), node)]
+
+
+_HOOKS = frozenset({"__step__", "__assigned__"})
+
+
+def _targets(node: ast.stmt) -> list[ast.expr]:
+    if isinstance(node, ast.Assign | ast.Delete):
+        return node.targets
+    return [node.target] if isinstance(node, ast.AugAssign | ast.AnnAssign) and node.value else []
+
+
+def _note_owners(target: ast.expr) -> int:
+    """Has the objects noted that a store into `target` changes. Returns their number."""
+    if isinstance(target, ast.Tuple | ast.List):
+        return sum(map(_note_owners, target.elts))
+    if not isinstance(target, ast.Attribute | ast.Subscript):
+        return 0
+    above = _note_owners(target.value) if isinstance(target.value, ast.Subscript) else 0  # it may be a defaultdict
+    target.value = _call("__owner__", target.value, target.value)
+    return above + 1
+
+
+def _recorded_call(call: ast.Call) -> ast.expr:
+    name = _name(call)
+    if name in _CHANGING_METHODS and isinstance(call.func, ast.Attribute):
+        return _call("__wrote__", call, call, ast.Constant(_note_owners(call.func)))
+    if name in _CHANGING_FUNCTIONS and call.args and not isinstance(call.args[0], ast.Starred):
+        call.args[0] = _call("__owner__", call, call.args[0])
+        return _call("__wrote__", call, call, ast.Constant(1))
+    return _call("__made__", call, call) if name.lstrip("_")[:1].isupper() or name in _COPYING else call
+
+
+def _name(call: ast.Call) -> str:
+    function = call.func
+    return function.id if isinstance(function, ast.Name) else getattr(function, "attr", "")
+
+
+def _is_ours(node: ast.expr) -> bool:
+    return isinstance(node, ast.Name) and node.id == "__look__"
+
+
+def _call(name: str, at: ast.AST, *args: ast.expr) -> ast.Call:
+    return ast.copy_location(ast.Call(ast.Name(name, ast.Load()), list(args), []), at)

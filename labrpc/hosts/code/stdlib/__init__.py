@@ -1,0 +1,203 @@
+"""The parts of the standard library that are the same on virtual and on real hosts, but differ from Python's own.
+
+    import sys --Loader--> overlay("sys", host, modules): a new module for this host
+
+Each host gets its own copy, so what server code sets on a module affects no other host.
+"""
+
+from __future__ import annotations
+
+import importlib
+import importlib.util
+import operator
+import sys
+import typing
+import weakref
+from collections import ChainMap
+from collections.abc import Callable, MutableMapping
+from types import FunctionType, ModuleType, SimpleNamespace
+from typing import Any
+
+from labrpc.errors import UsageError
+from labrpc.hosts.code.allowed_modules import REFUSED
+from labrpc.hosts.code.deterministic_builtins import OrderedSet
+from labrpc.hosts.code.host_interface import CodeHost
+from labrpc.hosts.code.stdlib import (
+    breakpoints,
+    fcntl,
+    file_modules,
+    mmap,
+    network,
+    os_and_sys,
+    pickling,
+    printing,
+    sqlite,
+)
+
+__all__ = ["Modules", "overlay"]
+
+Modules = MutableMapping[str, ModuleType]
+"""A host's modules by full name: its `sys.modules`."""
+
+_Fill = Callable[[CodeHost, Modules, ModuleType], dict[str, Any]]
+"""Returns the contents of the module, which is its last argument."""
+
+
+def _atexit(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    """`atexit` never calls anything: a host ends as if its power failed."""
+    return {"register": lambda function, *args, **kwargs: function, "unregister": lambda function: None}
+
+
+def _idle(name: str, *functions: str) -> _Fill:
+    """Module `name` with its constants, and with `functions` that do nothing: they would affect the whole process."""
+
+    def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+        real = vars(importlib.import_module(name))
+        constants = {key: value for key, value in real.items() if key[0].isupper()}
+        advise = os_and_sys.advising(name, {}, "it belongs to the whole process, not to one server")
+        constants |= {key: real[key] for key in real.keys() & {"valid_signals"}}
+        return {**constants, **dict.fromkeys(functions, lambda *args, **kwargs: 0), "__getattr__": advise}
+
+    return fill
+
+
+def _only(name: str, advice: str, **contents: Any) -> _Fill:
+    """Module `name` with nothing but `contents`."""
+    return lambda host, modules, module: {**contents, "__getattr__": os_and_sys.advising(name, {}, advice)}
+
+
+def _of_files(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    return file_modules.namespace(module.__name__)
+
+
+def _shelve(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    return file_modules.shelve_namespace(module, host.loader.import_module("pickle"))
+
+
+def _ctypes(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    """The types of `ctypes`, without anything that loads a library."""
+    real = vars(importlib.import_module("ctypes"))
+    types = {
+        name: real[name] for name in real if name.startswith("c_") or name.endswith(("Structure", "Union", "sizeof"))
+    }
+    return _only("ctypes", REFUSED["ctypes"], **types)(host, modules, module)
+
+
+def _importlib(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    def import_module(name: str, package: str | None = None) -> Any:
+        return host.loader.import_for_server(importlib.util.resolve_name(name, package))
+
+    return _only("importlib", "use an import statement", import_module=import_module, __path__=[])(
+        host, modules, module
+    )
+
+
+def _metadata(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    """What is installed. An entry point loads the host's own copy of its module."""
+    real = importlib.import_module("importlib.metadata")
+
+    def own(point: Any) -> Any:
+        def load() -> Any:
+            found = host.loader.import_for_server(point.module)
+            return operator.attrgetter(point.attr)(found) if point.attr else found
+
+        return SimpleNamespace(name=point.name, value=point.value, group=point.group, load=load)
+
+    def entry_points(**selection: str) -> list[Any]:
+        return [own(point) for point in real.entry_points().select(**selection)]
+
+    contents = {name: getattr(real, name) for name in ("PackageNotFoundError", "metadata", "version")}
+    return _only(module.__name__, "it is not simulated", entry_points=entry_points, **contents)(host, modules, module)
+
+
+class WeakSet(weakref.WeakSet[Any]):
+    """Iterates in insertion order. Python's own order depends on addresses."""
+
+    def __init__(self, data: Any = None) -> None:
+        super().__init__()
+        self.data = OrderedSet()
+        self.update(data or ())
+
+
+def _typing_extensions(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    """The host's `typing`, and what newer versions add to it that does nothing at run time."""
+    newer = {"override": lambda method: method, "deprecated": lambda *args, **kwargs: lambda thing: thing}
+    return {"TypeIs": typing.TypeGuard, "ReadOnly": typing.Required, **_typing(host, modules, module), **newer}
+
+
+def _no_pool(name: str) -> _Fill:
+    """A submodule of `concurrent.futures` whose executor `name` refuses to be made.
+
+    The package imports these submodules by itself, so the import must succeed.
+    """
+
+    class Executor:
+        def __init__(self, *args: object, **kwargs: object) -> None:
+            raise UsageError(f"no {name} on a host: {REFUSED['concurrent.futures.process']}")
+
+    Executor.__name__ = Executor.__qualname__ = name
+    return lambda host, modules, module: {name: Executor}
+
+
+def _missing(reason: str) -> _Fill:
+    """A module that the standard library can do without."""
+
+    def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+        raise ImportError(reason)
+
+    return fill
+
+
+def _typing(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
+    """The real `typing`, except that `get_type_hints` looks for a class's module among the host's modules first."""
+    host_sys = SimpleNamespace(modules=ChainMap(modules, sys.modules))
+    real = typing.get_type_hints
+    hints = FunctionType(real.__code__, {**vars(typing), "sys": host_sys}, real.__name__, real.__defaults__)
+    hints.__kwdefaults__ = real.__kwdefaults__
+    return {**vars(typing), "get_type_hints": hints}
+
+
+_FILLS: dict[str, _Fill] = {
+    **dict.fromkeys(("bz2", "configparser", "dbm.dumb", "glob", "lzma", "pathlib", "shutil"), _of_files),
+    "_asyncio": _missing("its tasks and its running loop belong to the whole process"),
+    "_warnings": _missing("it has one list of filters for the whole process"),
+    "atexit": _atexit,
+    "concurrent.futures.interpreter": _no_pool("InterpreterPoolExecutor"),
+    "concurrent.futures.process": _no_pool("ProcessPoolExecutor"),
+    "ctypes": _ctypes,
+    "dbm": lambda host, modules, module: file_modules.dbm_namespace(),
+    "faulthandler": _idle(
+        "faulthandler", "cancel_dump_traceback_later", "disable", "dump_traceback", "dump_traceback_later", "enable",
+        "is_enabled", "register", "unregister",
+    ),
+    "fcntl": lambda host, modules, module: fcntl.namespace(),
+    "gc": _idle("gc", "collect", "disable", "enable", "freeze", "isenabled", "set_threshold"),
+    "importlib": _importlib,
+    "importlib.metadata": _metadata,
+    "io": lambda host, modules, module: file_modules.io_namespace(),
+    "mmap": lambda host, modules, module: mmap.namespace(),
+    "pathlib._local": _of_files,  # where Python 3.13 defines the classes
+    "pdb": lambda host, modules, module: breakpoints.pdb_namespace(host),
+    "pickle": lambda host, modules, module: pickling.namespace(host),
+    "shelve": _shelve,
+    "signal": _idle("signal", "default_int_handler", "getsignal", "set_wakeup_fd", "siginterrupt", "signal"),
+    "ssl": _missing("TLS is not simulated"),
+    "subprocess": _only("subprocess", REFUSED["subprocess"], **network.subprocess_namespace()),
+    "sqlite3": lambda host, modules, module: sqlite.namespace(),
+    "sys": os_and_sys.sys_namespace,
+    "tempfile": lambda host, modules, module: file_modules.tempfile_namespace(module),
+    "traceback": lambda host, modules, module: printing.traceback_namespace(),
+    "typing": _typing,
+    "typing_extensions": _typing_extensions,
+    "weakref": lambda host, modules, module: {**vars(weakref), "WeakSet": WeakSet},
+}  # fmt: skip
+
+
+def overlay(name: str, host: CodeHost, modules: Modules) -> ModuleType | None:
+    """A new module `name` for `host`; None if Python's own serves every host."""
+    fill = _FILLS.get(name)
+    if fill is None:
+        return None
+    module = ModuleType(name)
+    module.__dict__.update(fill(host, modules, module))
+    return module

@@ -1,0 +1,35 @@
+"""`breakpoint()` and `pdb.set_trace()` on a host: the host says what happens there, or leaves it to Python's own."""
+
+from __future__ import annotations
+
+import os
+import pdb
+import sys
+from sys import _getframe
+from typing import Any
+
+from labrpc.hosts.code.host_interface import CodeHost
+
+__all__ = ["builtins_for", "pdb_namespace"]
+
+
+def builtins_for(host: CodeHost) -> dict[str, object]:
+    """The builtin `breakpoint` on `host`."""
+
+    def host_breakpoint(*args: Any, **kwargs: Any) -> None:
+        chosen = os.environ.get("PYTHONBREAKPOINT")  # Python's own setting: another debugger, or none
+        if chosen or not host.stop_for_debugger(_getframe(1)):
+            sys.breakpointhook(*args, **kwargs)
+
+    host_breakpoint.__name__ = host_breakpoint.__qualname__ = "breakpoint"
+    return {"breakpoint": host_breakpoint}
+
+
+def pdb_namespace(host: CodeHost) -> dict[str, Any]:
+    """The contents of a host's `pdb`."""
+
+    def set_trace(*args: Any, **kwargs: Any) -> None:
+        if not host.stop_for_debugger(_getframe(1)):
+            pdb.set_trace(*args, **kwargs)
+
+    return {**vars(pdb), "set_trace": set_trace}

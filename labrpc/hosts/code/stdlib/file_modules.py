@@ -1,0 +1,204 @@
+"""CPython's own modules for files, executed on the simulated system calls.
+
+    pathlib, shutil, tempfile, glob, … --> os, posixpath --> `posix`: the system calls of the running host
+
+They keep no state, so a process executes each once, when a host first needs it, and hosts get copies of its namespace.
+"""
+
+from __future__ import annotations
+
+import builtins
+import functools
+import importlib
+import importlib.util
+import io
+import itertools
+import os
+import sys
+import threading
+import weakref
+from types import ModuleType, SimpleNamespace
+from typing import Any
+
+from labrpc.hosts.code.stdlib import files
+from labrpc.storage.file_system import constants
+from labrpc.storage.file_system.folder import SYSTEM_CALLS, DirEntry
+
+__all__ = [
+    "dbm_namespace",
+    "io_namespace",
+    "namespace",
+    "os_functions",
+    "path_functions",
+    "shelve_namespace",
+    "tempfile_namespace",
+    "warm",
+]
+
+_EXECUTED = ("bz2", "configparser", "dbm.dumb", "genericpath", "glob", "lzma", "os", "pathlib", "posixpath", "shutil")
+_MISSING = ("_winapi", "fcntl", "grp", "nt", "pwd", "tarfile", "zipfile")
+"""Modules by which those would reach the real system."""
+
+_OF_OS = (
+    "fdopen", "makedirs", "removedirs", "renames", "supports_dir_fd", "supports_fd", "supports_follow_symlinks", "walk",
+)  # fmt: skip
+_OF_PATH = (
+    "abspath", "exists", "expanduser", "getatime", "getctime", "getmtime", "getsize", "isdir", "isfile", "islink",
+    "ismount", "lexists", "realpath", "relpath", "samefile", "sameopenfile", "samestat",
+)  # fmt: skip
+_SYSTEM = {
+    **{name: files.on_host(name) for name in SYSTEM_CALLS},
+    **{name: value for name, value in vars(constants).items() if name.isupper()},
+    "DirEntry": DirEntry,
+    "stat_result": os.stat_result,
+}
+
+_modules: dict[str, ModuleType] = {}
+_mu = threading.RLock()
+"""Real hosts import on threads of their own."""
+
+
+def namespace(name: str) -> dict[str, Any]:
+    """The contents of a host's module `name`."""
+    hidden = ("__builtins__", "__name__", "__path__")
+    return {key: value for key, value in vars(_module(name)).items() if key not in hidden}
+
+
+@functools.cache
+def os_functions() -> dict[str, Any]:
+    """What a host's `os` has for files."""
+    return {**_SYSTEM, **{name: getattr(_module("os"), name) for name in _OF_OS}}
+
+
+@functools.cache
+def path_functions() -> dict[str, Any]:
+    """What a host's `os.path` has for files."""
+    return {name: getattr(_module("os").path, name) for name in _OF_PATH}
+
+
+def io_namespace() -> dict[str, Any]:
+    """The contents of a host's `io`."""
+    public = {name: value for name, value in vars(io).items() if not name.startswith("_") and name != "open_code"}
+    own = {"FileIO": files.FileIO, "open": staticmethod(files.open)}
+    return {**public, **own, "__all__": [name for name in io.__all__ if name in public]}
+
+
+def tempfile_namespace(module: ModuleType) -> dict[str, Any]:
+    """Executes `tempfile` in a host's `module`, since it has state. Its names are numbered, and so need no seed."""
+    contents = vars(_execute("tempfile", module))
+    names = map("{:08x}".format, itertools.count())
+    contents.update(_get_candidate_names=lambda: names, tempdir="/tmp")
+    contents.update(_get_default_tempdir=lambda: "/tmp", _weakref=SimpleNamespace(finalize=_finalize))
+    contents.update(_warnings=SimpleNamespace(warn=lambda *args, **options: None))
+    return contents
+
+
+def dbm_namespace() -> dict[str, Any]:
+    """The contents of a host's `dbm`, which has only the kind of database that is written in Python."""
+    dumb = _module("dbm.dumb")
+    return {
+        "__path__": [],
+        "error": (dumb.error,),
+        "open": lambda file, flag="r", mode=0o666: dumb.open(file, flag, mode),
+    }
+
+
+def shelve_namespace(module: ModuleType, pickle: ModuleType) -> dict[str, Any]:
+    """Executes `shelve` in a host's `module`, with the host's `pickle`."""
+    contents = vars(_execute("shelve", module))
+    return contents | {
+        name: getattr(pickle, name) for name in ("Pickler", "Unpickler", "dumps", "loads") if name in contents
+    }
+
+
+def warm() -> None:
+    """Executes the modules that most hosts import, so that processes forked from this one need not."""
+    for name in ("pathlib", "shutil"):
+        _module(name)
+    _code("tempfile")
+
+
+def _finalize(*args: Any, **options: Any) -> Any:
+    finalizer: Any = weakref.finalize(*args, **options)
+    finalizer.atexit = False  # no host runs then
+    return finalizer
+
+
+def _module(name: str) -> ModuleType:
+    with _mu:
+        if not _modules:
+            _modules.update(_lowest_layer())
+        if name in _modules:
+            return _modules[name]
+        if name in _MISSING:
+            raise ModuleNotFoundError(f"a server's modules for files have no {name}", name=name)
+        if name == "dbm":
+            vars(_modules.setdefault(name, ModuleType(name))).update(dbm_namespace())
+            return _modules[name]
+        if name not in _EXECUTED and not name.startswith("pathlib."):
+            return importlib.import_module(name)
+        if name.startswith("pathlib.") and "pathlib" not in _modules:
+            _module("pathlib")
+            return _module(name)
+        _modules[name] = module = ModuleType(name)
+        try:
+            _execute(name, module)
+        except BaseException:  # a Python may lack the part of `lzma` that is in C
+            del _modules[name]
+            raise
+        if name.startswith("pathlib."):
+            setattr(_modules["pathlib"], name.partition(".")[2], module)
+        elif name == "os":
+            vars(module).update(PathLike=os.PathLike)
+        return module
+
+
+def _lowest_layer() -> dict[str, ModuleType]:
+    contents: dict[str, dict[str, Any]] = {
+        "builtins": {**vars(builtins), "open": staticmethod(files.open), "__import__": _import},
+        "io": io_namespace(),
+        "posix": {
+            **_SYSTEM,
+            "_have_functions": [],
+            "cpu_count": lambda: 1,
+            "environ": {b"HOME": b"/"},
+            "fspath": os.fspath,
+            "getpid": lambda: 1,
+            "strerror": os.strerror,
+            "terminal_size": os.terminal_size,
+        },
+        "sys": {
+            **vars(sys),
+            "audit": lambda *args: None,
+            "builtin_module_names": ("posix",),
+            "modules": _modules,
+            "platform": "linux",
+        },
+    }
+    contents["builtins"]["__lazy_import__"] = _import
+    modules = {name: ModuleType(name) for name in contents}
+    for name, module in modules.items():
+        vars(module).update(contents[name])
+    return modules
+
+
+def _execute(name: str, module: ModuleType) -> ModuleType:
+    code, is_package = _code(name)
+    vars(module).update(__builtins__=vars(_module("builtins")), __package__=name.partition(".")[0] * is_package)
+    exec(code, vars(module))
+    return module
+
+
+@functools.cache
+def _code(name: str) -> tuple[Any, bool]:
+    """The code of a module, and whether it is a package or a part of one."""
+    spec: Any = importlib.util.find_spec(name)
+    return spec.loader.get_code(name), bool(spec.parent)
+
+
+def _import(name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0) -> ModuleType:
+    full = importlib.util.resolve_name("." * level + name, globals["__package__"]) if level else name
+    module = _module(full)
+    if full not in _modules:
+        return __import__(full, fromlist=fromlist or ())
+    return module if fromlist else _module(full.partition(".")[0])

@@ -1,0 +1,222 @@
+"""`open`, and the way from any function on files to the running host's folder.
+
+    open("log", "a") --> TextIOWrapper --> BufferedWriter --> FileIO --system calls--> Folder
+
+The buffers are Python's own, so a crash loses what is in them. In a folder that does not survive, as in the graded
+parts, nothing is buffered: a failure keeps a copy of those files, up to the last line.
+"""
+
+from __future__ import annotations
+
+import errno
+import functools
+import gc
+import io
+import os
+import threading
+from collections.abc import Callable
+from typing import Any
+
+from labrpc.base import context
+from labrpc.storage.file_system.constants import O_APPEND, O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY
+from labrpc.storage.file_system.folder import Folder
+from labrpc.storage.file_system.open_files import failure
+
+__all__ = ["FileIO", "current_folder", "is_running", "on_host", "open"]
+
+_BUFFER_SIZE = 8192
+"""The same on every version of Python."""
+_FLAGS = {"r": 0, "w": O_CREAT | O_TRUNC, "a": O_CREAT | O_APPEND, "x": O_CREAT | O_EXCL}
+
+
+class _Collector(threading.local):
+    """Knows whether this thread is collecting garbage. A finalizer then runs on no host, or on a foreign one."""
+
+    is_at_work = False
+    nowhere: Folder | None = None
+
+    def note(self, phase: str, info: object) -> None:
+        self.is_at_work, self.nowhere = phase == "start", None
+
+
+_collector = _Collector()
+
+
+@functools.cache
+def _watch_collector() -> None:
+    gc.callbacks.append(_collector.note)
+
+
+class _Nowhere(Folder):
+    """The folder of finalizers that the garbage collector calls. What they do is not part of a run."""
+
+    def __init__(self) -> None:
+        super().__init__(self, b"")  # type: ignore[arg-type]
+
+    def unlink(self, *args: Any, **options: Any) -> None:
+        pass
+
+    remove = copy_change = output = unlink
+
+
+def current_folder(what: str) -> Folder:
+    """The folder of the host whose code calls the function `what`."""
+    if _collector.is_at_work:
+        _collector.nowhere = _collector.nowhere or _Nowhere()
+        return _collector.nowhere
+    _watch_collector()
+    host: Any = context.require(what)
+    folder: Folder = host.folder
+    if folder.mappings:
+        folder.store_mappings()
+    return folder
+
+
+def is_running(folder: Folder) -> bool:
+    """Whether the caller is code of the incarnation that has `folder`."""
+    return folder is (_collector.nowhere if _collector.is_at_work else getattr(context.here(), "used_folder", None))
+
+
+def on_host(name: str) -> Callable[..., Any]:
+    """The system call `name` of the running host, as a function. Like a built-in one, it never becomes a method."""
+
+    def call(*args: Any, **options: Any) -> Any:
+        folder = current_folder(name)
+        with folder.mu:
+            return getattr(folder, name)(*args, **options)
+
+    call.__name__ = call.__qualname__ = name
+    return staticmethod(call)
+
+
+_close, _ftruncate, _read = map(on_host, ("close", "ftruncate", "read"))
+
+
+class FileIO(io.RawIOBase):
+    """See the standard library's `io.FileIO`."""
+
+    __module__ = "io"
+    closefd = False
+
+    def __init__(self, file: Any, mode: str = "r", closefd: bool = True, opener: Any = None) -> None:
+        way = mode.replace("b", "", 1).replace("+", "", 1)
+        if way not in _FLAGS:
+            raise ValueError("Must have exactly one of create/read/write/append mode and at most one plus")
+        self._reads, self._writes = way == "r" or "+" in mode, way != "r" or "+" in mode
+        self._folder = folder = current_folder("open")
+        if isinstance(file, int):
+            self._fd = file
+        elif not closefd:
+            raise ValueError("Cannot use closefd=False with file name")
+        else:
+            flags = _FLAGS[way] | (O_RDWR if "+" in mode else O_WRONLY if self._writes else O_RDONLY)
+            file = os.fspath(file)
+            if opener is not None:
+                self._fd = opener(file, flags)
+            else:
+                with folder.mu:
+                    self._fd = folder.open(file, flags, 0o666)
+        self._file = folder.file(self._fd)
+        if self._file.inode.is_directory:
+            if not isinstance(file, int):
+                _close(self._fd)
+            raise failure(errno.EISDIR, None if isinstance(file, int) else file)
+        if way == "a":
+            self._file.place = len(self._file.inode.data)
+        self.name, self.closefd = file, closefd
+        self.mode = f"{way}b" + "+" * ("+" in mode)
+
+    def __repr__(self) -> str:
+        return f"<io.FileIO name={self.name!r} mode={self.mode!r}>"
+
+    def fileno(self) -> int:
+        if self.closed:
+            raise ValueError("I/O operation on closed file")
+        return self._fd
+
+    def readable(self) -> bool:
+        return self.fileno() >= 0 and self._reads
+
+    def writable(self) -> bool:
+        return self.fileno() >= 0 and self._writes
+
+    def seekable(self) -> bool:
+        return self.fileno() >= 0
+
+    def seek(self, offset: int, whence: int = os.SEEK_SET, /) -> int:
+        fd = self.fileno()
+        return self._folder.lseek(fd, offset, whence) if is_running(self._folder) else 0
+
+    def tell(self) -> int:
+        self.fileno()
+        return self._file.place
+
+    def readall(self) -> bytes:
+        return self.read(len(self._file.inode.data))
+
+    def read(self, size: int | None = -1, /) -> bytes:
+        if not self.readable():
+            raise io.UnsupportedOperation("File not open for reading")
+        return self.readall() if size is None or size < 0 else bytes(_read(self._fd, size))
+
+    def readinto(self, buffer: Any, /) -> int:
+        with memoryview(buffer) as view, view.cast("B") as target:
+            data = self.read(len(target))
+            target[: len(data)] = data
+        return len(data)
+
+    def write(self, data: Any, /) -> int:
+        if (self.closed or not self._writes) and not self.writable():
+            raise io.UnsupportedOperation("File not open for writing")
+        folder = self._folder
+        if not is_running(folder):
+            return memoryview(data).nbytes
+        with folder.mu:
+            if folder.mappings:
+                folder.store_mappings()
+            return folder.write(self._fd, data)
+
+    def truncate(self, size: int | None = None, /) -> int:
+        if not self.writable():
+            raise io.UnsupportedOperation("File not open for writing")
+        size = self.tell() if size is None else size
+        _ftruncate(self._fd, size)
+        return size
+
+    def close(self) -> None:
+        if not self.closed:
+            super().close()
+            if self.closefd and is_running(self._folder):
+                with self._folder.mu:
+                    self._folder.close(self._fd)
+
+
+def open(
+    file: Any,
+    mode: str = "r",
+    buffering: int = -1,
+    encoding: str | None = None,
+    errors: str | None = None,
+    newline: str | None = None,
+    closefd: bool = True,
+    opener: Any = None,
+) -> Any:
+    """See the built-in `open`. Text is in UTF-8 and has the line ends of Linux, unless the caller names others."""
+    letters = set(mode)
+    if len(letters) < len(mode) or not letters.issubset("rwaxbt+") or ("b" in mode and "t" in mode):
+        raise ValueError(f"invalid mode: {mode!r}")
+    is_wrong = (encoding, errors, newline) != (None, None, None) if "b" in mode else not buffering
+    if is_wrong and current_folder("open").survives:
+        raise ValueError("binary mode takes no encoding, errors or newline, and text mode must be buffered")
+    stream: Any = FileIO(file, mode.replace("t", ""), closefd, opener)
+    survives = stream._folder.survives
+    if survives and buffering:
+        kind: Any = io.BufferedRandom if "+" in mode else io.BufferedReader if "r" in mode else io.BufferedWriter
+        stream = kind(stream, buffering if buffering > 1 else _BUFFER_SIZE)
+    if "b" in mode:
+        return stream
+    encoding = "utf-8" if encoding in (None, "locale") else encoding
+    newline = "\n" if newline is None and "r" not in mode else newline  # also on Windows
+    text = io.TextIOWrapper(stream, encoding, errors, newline, buffering == 1, write_through=not survives)
+    text.mode = mode  # type: ignore[misc]
+    return text

@@ -1,0 +1,93 @@
+"""What the standard library's network modules need on any host, and what keeps them from the real network."""
+
+from __future__ import annotations
+
+import weakref
+from collections.abc import Callable
+from types import ModuleType
+from typing import Any, NoReturn
+
+from labrpc.errors import UsageError
+from labrpc.hosts.code.deterministic_builtins import OrderedSet
+from labrpc.hosts.code.host_interface import CodeHost
+from labrpc.hosts.coroutines import watch_for_missing_awaits
+
+__all__ = ["AFTER_IMPORT", "refusing", "socket_constants", "subprocess_namespace"]
+
+_PURE = """
+    AddressFamily SocketIO SocketKind _GLOBAL_DEFAULT_TIMEOUT errno error gaierror herror htonl htons inet_aton
+    inet_ntoa inet_ntop inet_pton ntohl ntohs timeout
+    """.split()  # noqa: SIM905 - a table of words
+
+
+def socket_constants() -> dict[str, Any]:
+    """What `socket` has that only computes."""
+    import os
+    import socket
+
+    constants = {name: value for name, value in vars(socket).items() if name.isupper() and isinstance(value, int)}
+    facts = {"has_ipv6": False, "has_dualstack_ipv6": lambda: False, "os": os, "_socket": None}
+    return {"AF_UNIX": 1, **constants, **{name: getattr(socket, name) for name in _PURE}, **facts}
+
+
+def refusing(advice: str) -> type:
+    """A class of which no object can be made."""
+
+    class Refused:
+        def __init__(self, *args: object, **kwargs: object) -> NoReturn:
+            raise UsageError(advice)
+
+    return Refused
+
+
+def subprocess_namespace() -> dict[str, Any]:
+    """What `asyncio` gets for `subprocess`."""
+    popen = refusing("a server is one process; use threading")
+    return {"PIPE": -1, "STDOUT": -2, "DEVNULL": -3, "Popen": popen}
+
+
+def _adapt_tasks(host: Any, module: ModuleType) -> None:
+    """`all_tasks()` must not depend on addresses, and the host learns which task runs."""
+    for value in vars(module).values():
+        if isinstance(value, weakref.WeakSet):
+            value.data = OrderedSet()  # type: ignore[attr-defined]
+    enter_task = module._enter_task
+
+    def entering(loop: Any, task: Any) -> None:
+        host.begin_task_step(task)
+        enter_task(loop, task)
+
+    vars(module).update(_enter_task=entering, _py_enter_task=entering)  # Python 3.14 calls the second
+
+
+def _note_loops(host: CodeHost, module: ModuleType) -> None:
+    """Keeps the loops that have run in `host.stdlib`, for `labrpc.hosts.coroutines`."""
+    set_running_loop = module._set_running_loop
+
+    def noting(loop: Any) -> None:
+        if loop is not None:
+            host.stdlib.setdefault("loops", {})[loop] = None
+        set_running_loop(loop)
+
+    vars(module)["_set_running_loop"] = noting
+
+
+def _note_turns(host: Any, module: ModuleType) -> None:
+    """The host learns of each iteration of a loop."""
+    run_once = module.BaseEventLoop._run_once
+
+    def noting(loop: Any) -> None:
+        host.begin_loop_turn(loop._ready)
+        run_once(loop)
+
+    module.BaseEventLoop._run_once = noting
+
+
+AFTER_IMPORT: dict[str, Callable[[CodeHost, ModuleType], None]] = {
+    "asyncio": lambda host, module: watch_for_missing_awaits(),
+    "asyncio.base_events": _note_turns,
+    "asyncio.events": _note_loops,
+    "asyncio.tasks": _adapt_tasks,
+    "urllib.request": lambda host, module: vars(module).update(getproxies=dict),  # not those of this machine
+}
+"""What is done to a host's own copy of a module."""

@@ -1,0 +1,86 @@
+"""`pickle` on a host: Python's own, except that it finds the classes of the code under test in the host's modules.
+
+Only hosts unpickle. To the tester these are bytes like any others.
+"""
+
+from __future__ import annotations
+
+import io
+import pickle
+from types import FunctionType
+from typing import Any
+
+from labrpc.hosts.code.host_interface import CodeHost, current_host
+
+__all__ = ["namespace"]
+
+_PROTOCOL = 4
+"""The default in every version of Python, so that runs are the same."""
+
+
+def _own(module: str, name: str) -> Any:
+    """A pickle names the host's own classes and functions by a call of this one."""
+    return current_host().loader.find(module, name)
+
+
+class Pickler(pickle.Pickler):
+    """See the standard library's `pickle.Pickler`."""
+
+    def __init__(self, file: Any, protocol: int | None = None, **options: Any) -> None:
+        super().__init__(file, _PROTOCOL if protocol is None else protocol, **options)
+
+    def dump(self, obj: Any, /) -> None:
+        super().dump(obj)  # called from here, it imports as the lab does
+
+    def reducer_override(self, obj: Any) -> Any:
+        if not isinstance(obj, type | FunctionType) or not current_host().loader.has_own(obj.__module__):
+            return NotImplemented
+        try:
+            _own(obj.__module__, obj.__qualname__)
+        except AttributeError:
+            raise pickle.PicklingError(f"cannot pickle {obj.__qualname__}: define it at the top of a module") from None
+        return _own, (obj.__module__, obj.__qualname__)
+
+
+class Unpickler(pickle.Unpickler):
+    """See the standard library's `pickle.Unpickler`."""
+
+    def find_class(self, module: str, name: str, /) -> Any:
+        return _own(module, name) if current_host().loader.has_own(module) else super().find_class(module, name)
+
+
+def _find_class(unpickler: Any, module: str, name: str) -> Any:
+    return Unpickler(io.BytesIO()).find_class(module, name)
+
+
+def load(file: Any, **options: Any) -> Any:
+    return Unpickler(file, **options).load()
+
+
+def loads(data: bytes, /, **options: Any) -> Any:
+    return load(io.BytesIO(data), **options)
+
+
+def dump(obj: Any, file: Any, protocol: int | None = None, **options: Any) -> None:
+    Pickler(file, protocol, **options).dump(obj)
+
+
+def dumps(obj: Any, protocol: int | None = None, **options: Any) -> bytes:
+    file = io.BytesIO()
+    dump(obj, file, protocol, **options)
+    return file.getvalue()
+
+
+def namespace(host: CodeHost) -> dict[str, Any]:
+    """The contents of a host's `pickle`."""
+    host.registry.intern_keys()
+    public = {name: getattr(pickle, name) for name in pickle.__all__}
+    own = {each.__name__: each for each in (Pickler, Unpickler, dump, dumps, load, loads)}
+    in_python: Any = vars(pickle)["_Unpickler"]  # programs change its table to read old pickles
+    changeable = type("_Unpickler", (in_python,), {"dispatch": dict(in_python.dispatch), "find_class": _find_class})
+    private = {
+        "_Unpickler": changeable,
+        "_load": lambda file, **options: changeable(file, **options).load(),
+        "_loads": lambda data, **options: changeable(io.BytesIO(data), **options).load(),
+    }
+    return {**public, **own, **private, "DEFAULT_PROTOCOL": _PROTOCOL}

@@ -1,0 +1,266 @@
+"""Joins a host's RPCs, which are threads, with its `asyncio`.
+
+    request --> its thread --> the `async def` handler, as a task on the host's loop --> its thread --> reply
+    await end.acall(…) --> a thread that waits for the reply --> the future's result
+
+It uses only the host's own `asyncio` and `threading`, so it is the same on virtual and on real hosts.
+"""
+
+from __future__ import annotations
+
+import builtins
+import contextlib
+import functools
+import inspect
+import warnings
+from collections.abc import Callable, Coroutine
+from types import FrameType, FunctionType, MethodType, TracebackType
+from typing import Any, NamedTuple
+
+from labrpc.base import context
+
+__all__ = [
+    "BLOCKED_LOOP", "BlockedLoop", "blocked_loop", "call_on_thread", "end_tasks", "host_loop", "next_site",
+    "run_on_loop", "waiting_tasks", "watch_for_missing_awaits",
+]  # fmt: skip
+
+BLOCKED_LOOP = "blocked-loop"
+"""The kind of a warning."""
+
+_PATIENCE_S, _LOOK_EVERY_S = 1.0, 0.001
+"""How long a handler waits for the server's own loop to run, before it takes `host_loop()`."""
+
+_UNSEEN_S = 1.0
+"""How long a task's exception may wait for somebody to take it."""
+
+
+def host_loop() -> Any:
+    """This server's `asyncio` event loop. The first call starts it, on a thread that ends with the server.
+
+    `async def` handlers run on it. Start a task from a constructor, or from any other thread, with
+    `asyncio.run_coroutine_threadsafe(coroutine, host_loop())`. As for a thread, the run fails if a callback ends with
+    an exception, or a task whose exception nobody takes within a second.
+    """
+    host: Any = context.require("host_loop()")
+    if "loop" not in host.stdlib:
+        asyncio, threading = map(host.loader.import_module, ("asyncio", "threading"))
+        loop = asyncio.SelectorEventLoop()
+        if host.stdlib.setdefault("loop", loop) is loop:
+            _report_failures(host, loop, asyncio.Task)
+            loop.set_default_executor(_executor(host))
+            threading.Thread(target=loop.run_forever, name="lab asyncio", daemon=True).start()
+    return host.stdlib["loop"]
+
+
+def _executor(host: Any) -> Any:
+    """Runs each job of `asyncio.to_thread` on a new thread. A pool's idle threads would outlast `kill()`."""
+    futures, threading = map(host.loader.import_module, ("concurrent.futures", "threading"))
+
+    def work(future: Any, function: Callable[[], Any]) -> None:
+        if future.set_running_or_notify_cancel():
+            try:
+                result = function()
+            except Exception as error:
+                future.set_exception(error)
+            else:
+                future.set_result(result)
+
+    def submit(function: Callable[..., Any], *args: Any) -> Any:
+        future = futures.Future()
+        threading.Thread(target=work, args=(future, lambda: function(*args)), name="to_thread", daemon=True).start()
+        return future
+
+    executor = futures.ThreadPoolExecutor(1)  # a loop accepts no other class
+    executor.submit = submit
+    return executor
+
+
+def _report_failures(host: Any, loop: Any, base: Any) -> None:
+    """Makes it fail the run if a callback on `loop` fails, or a task whose exception nobody takes."""
+
+    class Task(base):  # type: ignore[misc]
+        copy: Any = None
+        """The future that `run_coroutine_threadsafe` has returned for this task."""
+
+        def add_done_callback(self, callback: Any, **options: Any) -> None:
+            if getattr(callback, "__qualname__", "").startswith("_chain_future."):
+                self.copy = inspect.getclosurevars(callback).nonlocals["destination"]
+            super().add_done_callback(callback, **options)
+
+    def on_done(task: Any) -> None:
+        if task._exception is not None:
+            loop.call_later(_UNSEEN_S, report_if_unseen, task, task._exception.__traceback__)
+
+    def report_if_unseen(task: Any, traceback: TracebackType) -> None:
+        is_unseen = task._log_traceback
+        if task.copy is not None:  # copying counts as a look. Only `copy.result()` makes the traceback longer
+            is_unseen = task.copy._exception is None or task.copy._exception.__traceback__ in (None, traceback)
+        if is_unseen:
+            host.report_death(_name_of(task), task.exception())
+
+    def make(loop: Any, coroutine: Any, **options: Any) -> Any:
+        task = Task(coroutine, loop=loop, **options)
+        task.add_done_callback(on_done)
+        return task
+
+    def on_error(loop: Any, facts: dict[str, Any]) -> None:
+        if "handle" in facts and "exception" in facts:
+            if isinstance(facts["exception"], context.HostEnded):
+                raise context.HostEnded
+            host.report_death("callback of the event loop", facts["exception"])
+        else:
+            loop.default_exception_handler(facts)
+
+    loop.set_task_factory(make)
+    loop.set_exception_handler(on_error)
+
+
+def run_on_loop(host: Any, coroutine: Coroutine[Any, Any, Any]) -> Any:
+    """Runs `coroutine` on the loop that the server runs, and waits for its result. It raises what that raises."""
+    asyncio, time = map(host.loader.import_module, ("asyncio", "time"))
+    for _ in range(round(_PATIENCE_S / _LOOK_EVERY_S)):
+        own = (each for each in list(host.stdlib.get("loops", ())) if each.is_running())
+        if (loop := host.stdlib.get("loop") or next(own, None)) is not None:
+            break
+        time.sleep(_LOOK_EVERY_S)
+
+    async def outcome() -> tuple[Any, Exception | None]:
+        try:
+            return await coroutine, None
+        except Exception as error:
+            return None, error
+
+    task = outcome()
+    task.__qualname__ = coroutine.__qualname__  # type: ignore[attr-defined]
+    result, error = asyncio.run_coroutine_threadsafe(task, loop or host_loop()).result()
+    if error is not None:
+        raise error
+    return result
+
+
+async def call_on_thread(host: Any, name: str, function: Callable[[], Any]) -> Any:
+    """Awaits the result of `function`, which blocks a new thread with this `name`."""
+    asyncio, threading = map(host.loader.import_module, ("asyncio", "threading"))
+    loop = asyncio.get_running_loop()
+    future = loop.create_future()
+
+    def work() -> None:
+        try:
+            tell, outcome = future.set_result, function()
+        except Exception as error:
+            tell, outcome = future.set_exception, error
+        if not loop.is_closed():
+            loop.call_soon_threadsafe(lambda: future.done() or tell(outcome))
+
+    threading.Thread(target=work, name=name, daemon=True).start()
+    return await future
+
+
+def end_tasks(modules: dict[str, Any]) -> None:
+    """Ends the coroutines of a host that has ended, so that the garbage collector runs none of their code later."""
+    for name, module in modules.items():
+        if name.startswith("asyncio."):
+            for cls in vars(module).values():
+                if issubclass(type(cls), type) and cls.__module__ == name and "__del__" in vars(cls):
+                    cls.__del__ = lambda *_: None
+    for task in _tasks(modules):
+        with contextlib.suppress(BaseException):
+            task.get_coro().close()
+
+
+def waiting_tasks(host: Any) -> list[tuple[str, list[FrameType]]]:
+    """The name of each task that waits on a running loop, and its frames in the code under test, outermost first."""
+    running = (task for task in _tasks(host.loader.modules) if task.get_loop().is_running())
+    return [(_name_of(task), frames) for task in running if (frames := _suspended_frames(host, task))]
+
+
+def _suspended_frames(host: Any, task: Any) -> list[FrameType]:
+    coroutine, frames = task.get_coro(), []
+    while not getattr(coroutine, "cr_running", True) and (frame := coroutine.cr_frame) is not None:
+        if host.is_server_file(frame.f_code.co_filename):
+            frames.append(frame)
+        coroutine = coroutine.cr_await
+    return frames
+
+
+def next_site(host: Any, handle: Any) -> str:
+    """The line under test at which a loop's `handle` resumes its task, or begins its callback; "" if there is none."""
+    callback = handle._callback
+    if type(callback) is MethodType and hasattr(type(callback.__self__), "get_coro"):
+        frames = _suspended_frames(host, callback.__self__)
+        return f"{host.short_path(frames[-1].f_code.co_filename)}:{frames[-1].f_lineno}" if frames else ""
+    code = getattr(callback, "__code__", None) if type(callback) in (FunctionType, MethodType) else None
+    return (
+        f"{host.short_path(code.co_filename)}:{code.co_firstlineno}"
+        if code and host.is_server_file(code.co_filename)
+        else ""
+    )
+
+
+class BlockedLoop(NamedTuple):
+    """A wait inside a task or a callback of an event loop.
+
+    Attributes:
+        culprit: such as "coroutine Raft.tick".
+        site: its line, as file:line.
+        inner: the line that waits, if that is in a function which the culprit calls; otherwise "".
+    """
+
+    culprit: str
+    site: str
+    inner: str
+
+    def text(self, wait: str) -> str:
+        """The warning, which its site will follow. `wait` is a phrase such as "sleeps"."""
+        return (
+            f"{self.culprit} blocks the event loop while it {wait}{self.inner and f' ({self.inner})'}; "
+            "await asyncio.sleep, acall or asyncio.to_thread instead of the blocking call"
+        )
+
+
+def blocked_loop(host: Any, frame: FrameType | None) -> BlockedLoop | None:
+    """Describes a wait in `frame`; None unless an event loop has called the code under test that waits there."""
+    stack = []
+    while frame is not None and frame.f_code.co_qualname != "Handle._run":
+        if host.is_server_file(frame.f_code.co_filename):
+            stack.append(frame)
+        frame = frame.f_back
+    if frame is None or not stack or host.is_server_file(frame.f_code.co_filename):
+        return None
+    coroutines = [each for each in stack if each.f_code.co_flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR)]
+    culprit = coroutines[0] if coroutines else stack[-1]
+    site, inner = (f"{host.short_path(each.f_code.co_filename)}:{each.f_lineno}" for each in (culprit, stack[0]))
+    name = culprit.f_code.co_qualname.rpartition("<locals>.")[2]
+    return BlockedLoop(f"{'coroutine' if coroutines else 'callback'} {name}", site, "" if inner == site else inner)
+
+
+def _tasks(modules: dict[str, Any]) -> list[Any]:
+    names = vars(modules["asyncio.tasks"]) if "asyncio.tasks" in modules else {}
+    tasks = names.get("_all_tasks", names.get("_scheduled_tasks"))
+    references = list(getattr(tasks and tasks.data, "_order", ()))  # in one step: a real loop adds tasks meanwhile
+    return [task for each in references if (task := each()) is not None]
+
+
+def _name_of(task: Any) -> str:
+    return f"task {task.get_coro().__qualname__.rpartition('<locals>.')[2]}"
+
+
+@functools.cache
+def watch_for_missing_awaits() -> None:
+    """From now on, a coroutine that a live host drops without awaiting it is a warning of the run.
+
+    Python would also warn of each coroutine that had not begun when its host crashed.
+    """
+    warn_as_python = warnings._warn_unawaited_coroutine  # type: ignore[attr-defined]
+
+    def warn(coroutine: Any) -> None:
+        host: Any = context.here()
+        frame = coroutine.cr_frame
+        module = frame.f_globals.get("__name__", "")
+        is_of_lab = module in (__name__, "labrpc.hosts.host_base")
+        if frame.f_builtins is vars(builtins) and not is_of_lab:
+            warn_as_python(coroutine)
+        elif host is not None and not host.ended and module and (site := host.running_site()):
+            host.report("never-awaited", f"{coroutine.__qualname__}() is never awaited, so it does not run", site)
+
+    warnings._warn_unawaited_coroutine = warn  # type: ignore[attr-defined]

@@ -1,0 +1,489 @@
+"""The process that child processes are forked from. It imports the lab once, then forks one child per incarnation.
+
+    supervisor --control socket--> fork server --fork--> child (one host, virtual or real)
+      \\------------- a socket pair for each child ----------/
+
+It never imports or receives the code under test. The code, settings and random keys of a host are in a file that only
+that host's child reads, so no child can find another's in memory. The fork server runs in a session of its own, so
+Ctrl-C does not reach it. When the supervisor's end of the control socket closes, for whatever reason, the fork server
+kills all children, removes the folders that it was told to remove, and exits. `ForkServer` is the supervisor's handle
+on it.
+
+In a sandbox (see `labrpc.hosts.sandbox`) the fork server sees only the files it needs, and has process numbers of its own.
+Its children give up all further rights before they read their file.
+"""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import ctypes
+import faulthandler
+import gc
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import IO, Any
+
+import msgspec
+
+import labrpc
+from labrpc.errors import HarnessError, UsageError
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.code.loader import packed_library, unpack_library, warm
+from labrpc.hosts.sandbox import audit_hook, bubblewrap, modules_in_memory
+from labrpc.hosts.sandbox.confinement import PROTECTIONS, Confinement
+from labrpc.wire.frames import HostSettings
+from labrpc.wire.socket_messages import Splitter, frame, receive, send
+
+__all__ = ["READY", "ForkServer", "describe_status", "innermost_site", "main", "shared_fork_server"]
+
+_START = "import sys; sys.path.insert(0, {root!r}); from labrpc.hosts.fork_server import main; main({descriptor})"
+_START_SANDBOXED = "import sys; sys.path.append({root!r}); from labrpc.hosts.fork_server import main; main({descriptor}, view={view!r})"
+
+READY = b"ready"
+"""The first message of a child in a sandbox: it is confined, and has not run any code under test yet."""
+
+_SIGNAL_NAMES = {each.value: each.name for each in signal.Signals}
+
+_PR_SET_PDEATHSIG = 1
+
+_encode = msgspec.msgpack.Encoder().encode
+_decode_brief = msgspec.msgpack.Decoder(tuple[HostSettings, bytes, list[Any]]).decode
+
+
+class ForkServer:
+    """The process that children are forked from. Any thread may use it.
+
+    Args:
+        sandboxed: whether to confine it and its children, as far as this machine allows; see `missing`.
+    """
+
+    def __init__(self, *, sandboxed: bool = False) -> None:
+        self.sandboxed = sandboxed
+        self.missing: dict[str, str] = {}
+        """In a sandbox: the `PROTECTIONS` that this machine does not allow, each with the reason."""
+        self.no_namespaces = ""
+        """In a sandbox: why the children have no namespaces of their own, or "" if they have."""
+        self._mu = threading.Lock()
+        self._pinned = 0
+        self._affinity: set[int] = set()
+        if not sandboxed:
+            root = str(Path(labrpc.__file__).parent.parent)
+            self._start(lambda descriptor: [sys.executable, "-c", _START.format(root=root, descriptor=descriptor)])
+        else:
+            self._start_sandboxed()
+        self.pid = self._process.pid
+        """The process to kill in order to end the fork server and all its children."""
+        atexit.register(self.close)
+
+    def _start(
+        self, command: Callable[[int], list[str]], environment: dict[str, str] | None = None, *, errors: Any = None
+    ) -> None:
+        ours, theirs = socket.socketpair()
+        self._process = subprocess.Popen(
+            command(theirs.fileno()),
+            pass_fds=[theirs.fileno()],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=errors,
+            env=environment,
+            start_new_session=True,
+        )
+        theirs.close()
+        self._connection = ours
+
+    def _start_sandboxed(self) -> None:
+        """Starts it with bubblewrap if this machine has it, else without."""
+        reason = bubblewrap.unavailable()
+        if not reason:
+
+            def confined(descriptor: int) -> list[str]:
+                return bubblewrap.command(_START_SANDBOXED.format(root=bubblewrap.LAB, descriptor=descriptor, view=""))
+
+            with tempfile.TemporaryFile() as errors:
+                self._start(confined, bubblewrap.environment(), errors=errors)
+                if self._hears_of_its_sandbox():
+                    return
+                self._connection.close()
+                self._process.wait()
+                errors.seek(0)
+                lines = errors.read().decode("utf-8", "replace").strip().splitlines() or ["it says nothing"]
+                reason = f"bubblewrap does not work here: {lines[-1].partition(', likely')[0]}"
+        root = str(Path(labrpc.__file__).parent.parent)
+
+        def open_to_view(descriptor: int) -> list[str]:
+            code = _START_SANDBOXED.format(root=root, descriptor=descriptor, view=reason)
+            return [sys.executable, "-c", code]
+
+        self._start(open_to_view, bubblewrap.environment())
+        if not self._hears_of_its_sandbox():
+            raise HarnessError("the process that forks the servers does not start; see its standard error above")
+
+    def _hears_of_its_sandbox(self) -> bool:
+        try:
+            send(self._connection, packed_library())
+            data = receive(self._connection)
+        except OSError:
+            return False
+        if data is None:
+            return False
+        missing, self.no_namespaces = msgspec.msgpack.decode(data, type=tuple[dict[str, str], str])
+        self.missing = {name: missing[name] for name in PROTECTIONS if missing.get(name)}
+        return True
+
+    def fork(
+        self, role: str, settings: HostSettings, bundle: bytes, errors: IO[bytes], arguments: tuple[Any, ...] = ()
+    ) -> tuple[int, socket.socket]:
+        """Forks a child that runs a host of `role`. Returns its pid, and a socket to it.
+
+        The child's standard error goes to `errors`. In a sandbox only the fork server knows the child by this pid.
+        """
+        ours, theirs = socket.socketpair()
+        with contextlib.ExitStack() as on_failure, theirs:
+            on_failure.enter_context(ours)
+            with _memory_file() as brief:
+                brief.write(_encode((settings, bundle, arguments)))
+                brief.flush()
+                pid = self._demand("fork", role, files=[theirs.fileno(), errors.fileno(), brief.fileno()])
+            if isinstance(pid, str):
+                raise UsageError(
+                    f"no process can be made for {settings.name}: {pid}; raise the limit (ulimit -u, memory)"
+                )
+            on_failure.pop_all()
+        return int(pid), ours
+
+    def end(self, pid: int, *, patience_s: float = 0.0, answer: bool = False) -> int | None:
+        """Ends child `pid`. With `answer` it returns the exit status; a negative one is the signal that killed it.
+
+        Args:
+            patience_s: how long the child may take to end by itself. If it takes longer, None is returned.
+        """
+        try:
+            status: int | None = self._ask("end", pid, patience_s, answer=answer)
+            return status
+        except OSError:
+            if not self.sandboxed:  # in a sandbox the child ends with the fork server, and its pid is another's here
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+            return None
+
+    def end_with_stack(self, pid: int) -> None:
+        """Has child `pid` write its stack to its standard error, then ends it."""
+        self.signal(pid, signal.SIGUSR1)  # faulthandler writes its stack, even from inside C code
+        time.sleep(0.2)
+        self.end(pid, answer=True)
+
+    def signal(self, pid: int, number: int) -> None:
+        """Sends signal `number` to child `pid`, if it is still there."""
+        with contextlib.suppress(OSError):
+            self._ask("signal", pid, number, answer=False)
+
+    def stop(self, pid: int) -> None:
+        """Stops child `pid` by SIGSTOP, and returns once it stands still. SIGCONT lets it go on."""
+        with contextlib.suppress(OSError):
+            self._ask("stop", pid, answer=True)
+
+    def remove_at_end(self, folder: str) -> None:
+        """Has the fork server remove `folder` when this process has ended, for whatever reason."""
+        self._demand("remove_at_end", folder)
+
+    @property
+    def is_gone(self) -> bool:
+        """Whether the fork server has died. Its children have died with it."""
+        return self._connection.fileno() < 0 or self._process.poll() is not None
+
+    def _demand(self, method: str, *arguments: Any, files: list[int] | None = None) -> Any:
+        """As `_ask`, for an answer that the run cannot do without. Raises: HarnessError."""
+        try:
+            return self._ask(method, *arguments, answer=True, files=files)
+        except OSError as error:
+            raise HarnessError(f"the process that forks the servers is gone: {error}") from None
+
+    def _ask(self, method: str, *arguments: Any, answer: bool, files: list[int] | None = None) -> Any:
+        """Has the fork server "fork", or call a method of its `_Children`. Returns the result, if `answer` asks for it.
+
+        Raises:
+            OSError: the fork server is gone; its standard error says why.
+        """
+        with self._mu:
+            try:
+                send(self._connection, _encode((method, arguments, answer, len(files or ()))), files)
+                received = receive(self._connection) if answer else b""
+            except BaseException:  # also of Ctrl-C: else the next question would get this one's answer
+                self._connection.close()
+                raise
+        if received is None:
+            raise ConnectionResetError("it closed its connection; see its standard error above")
+        return msgspec.msgpack.decode(received) if answer else None
+
+    def pin(self, cpu: int) -> None:
+        """Restricts this process and future children to `cpu`, until `unpin` is called as many times as this."""
+        self._pinned += 1
+        if self._pinned == 1:
+            self._affinity = os.sched_getaffinity(0)
+            self._set_affinity({cpu})
+
+    def unpin(self) -> None:
+        self._pinned -= 1
+        if not self._pinned:
+            self._set_affinity(self._affinity)
+
+    def _set_affinity(self, cpus: set[int]) -> None:
+        os.sched_setaffinity(0, cpus)
+        with contextlib.suppress(OSError):
+            self._ask("set_affinity", sorted(cpus), answer=False)
+
+    def close(self) -> None:
+        """Ends the fork server and all its children."""
+        atexit.unregister(self.close)
+        self._connection.close()
+        try:
+            self._process.wait(timeout=10)
+        except subprocess.TimeoutExpired:
+            self._process.kill()
+            self._process.wait()
+
+
+_shared: dict[bool, ForkServer] = {}
+
+
+def shared_fork_server(*, sandboxed: bool = False) -> ForkServer:
+    """The fork server that all runs of this process use. It is made when there is none, or when it has died."""
+    fork_server = _shared.get(sandboxed)
+    if fork_server is None or fork_server.is_gone:
+        fork_server = _shared[sandboxed] = ForkServer(sandboxed=sandboxed)
+    return fork_server
+
+
+def _memory_file() -> IO[bytes]:
+    """An empty file without a name."""
+    if hasattr(os, "memfd_create"):
+        return os.fdopen(os.memfd_create("brief"), "w+b")
+    return tempfile.TemporaryFile()
+
+
+def describe_status(status: int) -> str:
+    """Describes an exit status, as from `os.waitstatus_to_exitcode`, in words."""
+    if status < 0:
+        return f"killed by {_SIGNAL_NAMES.get(-status, f'signal {-status}')}"
+    return f"exit status {status}"
+
+
+def innermost_site(written: str, files: dict[str, str]) -> str:
+    """Finds the innermost line of `files` in the output of faulthandler or in a traceback.
+
+    `files` maps full paths to short ones. Returns the short path and the line as file:line, or "" if there is none.
+    """
+    sites = []
+    for line in written.splitlines():
+        text = line.strip()
+        if text.startswith('File "') and '", line ' in text:
+            path, _, rest = text[6:].partition('", line ')
+            number = rest.partition(" ")[0].rstrip(",")
+            if path in files:
+                sites.append(f"{files[path]}:{number}")
+    if not sites:
+        return ""
+    return sites[0] if "most recent call first" in written else sites[-1]
+
+
+# ------------------------------------------------------------------ the fork server's own process
+
+
+class _Control:
+    """The fork server's end of the control socket. Messages may carry open files."""
+
+    def __init__(self, connection: socket.socket) -> None:
+        self.connection = connection
+        self._splitter = Splitter()
+        self._messages: list[bytes] = []
+        self._files: list[int] = []
+
+    def next(self) -> tuple[Any, list[int]] | None:
+        while not self._messages:
+            data, files, _, _ = socket.recv_fds(self.connection, 1 << 20, 16)
+            if not data:
+                return None
+            self._messages += self._splitter.feed(data)
+            self._files += files
+        *message, count = msgspec.msgpack.decode(self._messages.pop(0))
+        files, self._files = self._files[:count], self._files[count:]
+        return message, files
+
+    def answer(self, value: Any) -> None:
+        self.connection.sendall(frame(_encode(value)))
+
+
+class _Children:
+    """The running children, and the exit statuses of children that ended unasked, and the folders of their disks."""
+
+    def __init__(self) -> None:
+        self._running: set[int] = set()
+        self._ended: dict[int, int] = {}
+        self._folders: list[str] = []
+
+    def add(self, pid: int) -> None:
+        self._running.add(pid)
+
+    def signal(self, pid: int, number: int) -> None:
+        if pid in self._running:
+            os.kill(pid, number)
+
+    def stop(self, pid: int) -> None:
+        if pid in self._running:
+            os.kill(pid, signal.SIGSTOP)
+            _, status = os.waitpid(pid, os.WUNTRACED)
+            if not os.WIFSTOPPED(status):
+                self._running.discard(pid)
+                self._ended[pid] = os.waitstatus_to_exitcode(status)
+
+    def end(self, pid: int, patience_s: float) -> int | None:
+        """Ends a child. Returns its exit status, or None if it was to end by itself within `patience_s` and did not."""
+        if pid not in self._running:
+            return self._ended.pop(pid, 0)
+        self._running.discard(pid)
+        deadline = time.monotonic() + patience_s
+        while patience_s:
+            ended, status = os.waitpid(pid, os.WNOHANG)
+            if ended:
+                return os.waitstatus_to_exitcode(status)
+            if time.monotonic() > deadline:
+                break
+            time.sleep(0.005)
+        os.kill(pid, signal.SIGKILL)
+        status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+        return None if patience_s else status
+
+    def set_affinity(self, cpus: list[int]) -> None:
+        os.sched_setaffinity(0, cpus)  # future children inherit it
+
+    def remove_at_end(self, folder: str) -> None:
+        self._folders.append(folder)
+
+    def end_all(self) -> None:
+        for pid in tuple(self._running):
+            self.end(pid, 0.0)
+        for folder in self._folders:
+            shutil.rmtree(folder, ignore_errors=True)
+
+
+def main(descriptor: int, *, view: str | None = None) -> None:
+    """Serves the control socket `descriptor` until it closes.
+
+    Args:
+        view: in a sandbox, the reason why this process sees more files than it should, or "" if it does not. None if
+            there is no sandbox.
+    """
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    control = _Control(socket.socket(fileno=descriptor))
+    confinement = None if view is None else Confinement(view)
+    children = _Children()
+    roles = _import_roles()
+    if confinement is not None and (library := receive(control.connection)):
+        unpack_library(library)
+    warm()
+    if confinement is not None and not confinement.has_files:
+        modules_in_memory.install()
+    gc.disable()
+    gc.freeze()
+    if confinement is not None:
+        control.answer((confinement.missing, confinement.no_namespaces))
+    try:
+        while (received := control.next()) is not None:
+            (method, arguments, wants_answer), files = received
+            if method == "fork":
+                try:
+                    pid = os.fork() if confinement is None else confinement.fork()
+                except OSError as error:
+                    control.answer(str(error))
+                else:
+                    if pid == 0:
+                        _become_child(control, files, roles[arguments[0]], confinement)
+                    children.add(pid)
+                    control.answer(pid)
+                for file in files:
+                    os.close(file)
+            else:
+                result = getattr(children, method)(*arguments)
+                if wants_answer:
+                    control.answer(result)
+    finally:
+        children.end_all()
+        os._exit(0)
+
+
+def _import_roles() -> dict[str, Callable[..., None]]:
+    """The function that runs each kind of host: `serve(connection, settings, bundle, *arguments)`.
+
+    `labrpc.hosts.host_program` is imported for the programs around the code under test. A child may see no files to import
+    it from.
+    """
+    import labrpc.hosts.host_program  # noqa: F401
+    from labrpc.real import child as real
+    from labrpc.virtual import child as virtual
+
+    return {"virtual": virtual.serve, "real": real.serve}
+
+
+def _become_child(
+    control: _Control, files: list[int], serve: Callable[..., None], confinement: Confinement | None
+) -> None:
+    """Runs one host until its socket closes. Never returns: nothing of the fork server may run in the child."""
+    status = 1
+    try:
+        _die_with_parent()
+        control.connection.close()
+        connection = socket.socket(fileno=files[0])
+        null = os.open(os.devnull, os.O_RDWR)
+        os.dup2(null, 0)
+        os.dup2(null, 1)
+        os.dup2(files[1], 2)
+        faulthandler.enable(2)
+        faulthandler.register(signal.SIGUSR1, 2)
+        brief = _read_all(files[2])
+        for file in files[1:]:
+            os.close(file)
+        if confinement is not None:
+            confinement.enter(keep=files[0])
+            send(connection, READY)
+        settings, bundle, arguments = _decode_brief(brief)
+        code = CodeBundle.from_bytes(bundle)
+        if confinement is not None:
+            code.show_sources()
+            audit_hook.watch()
+        serve(connection, settings, code, *arguments)
+        status = 0
+    except MemoryError:
+        if confinement is not None:
+            audit_hook.end("memory")
+    except BaseException:
+        import traceback
+
+        traceback.print_exc()
+    finally:
+        sys.stderr.flush()
+        os._exit(status)
+
+
+def _read_all(descriptor: int) -> bytes:
+    with os.fdopen(descriptor, "rb", closefd=False) as file:
+        file.seek(0)
+        return file.read()
+
+
+def _die_with_parent() -> None:
+    """Has the kernel kill this child when the fork server dies, even if the child is stopped at that moment.
+
+    On systems that cannot do this, a child ends when its socket closes.
+    """
+    with contextlib.suppress(AttributeError, OSError):
+        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)

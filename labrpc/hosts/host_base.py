@@ -1,0 +1,389 @@
+"""What virtual and real hosts have in common: they run handlers and calls from the test, and report output.
+
+    inbox item --Host, RealHost--> thread --HostBase--> handler or call from the test --> effect
+
+The two kinds of host differ in their time and their threads.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import posixpath
+import traceback
+from collections.abc import Callable, Sequence
+from types import CoroutineType, FrameType
+from typing import Any, NoReturn
+
+from labrpc.base import context
+from labrpc.base.random_streams import Streams
+from labrpc.errors import HarnessError, UsageError
+from labrpc.hosts.coroutines import call_on_thread, run_on_loop
+from labrpc.hosts.sandbox import audit_hook
+from labrpc.hosts.server_api import Handler, handlers_of, service_name, undecorated
+from labrpc.hosts.thread_states import ThreadState, described
+from labrpc.storage.file_system.folder import Folder
+from labrpc.wire import frames
+from labrpc.wire.codec import CodecError, Registry, decode, encode
+
+__all__ = ["HostBase", "HostEnd"]
+
+
+class HostBase:
+    """One incarnation of one server or clerk.
+
+    Args:
+        settings: the host's name, and how it is disturbed.
+        files: the short path to show for each file of the code under test.
+        streams: the host's random streams.
+    """
+
+    loader: Any
+    """Makes the host's own copies of the modules under test."""
+
+    def __init__(self, settings: frames.HostSettings, files: dict[str, str], streams: Streams) -> None:
+        self.settings = settings
+        self.name = settings.name
+        self.streams = streams
+        self.registry: context.MessageTypes = Registry(lambda module, name: self.loader.find(module, name))
+        self.used_folder: Folder | None = None
+        """Its `folder`, once code has used a file."""
+        self.has_mappings = False
+        """Whether code may store into files through `mmap`; then `emit` must call `store_mappings` first."""
+        self._stored_files = b""
+        self.ends: list[HostEnd] = []
+        self.config: Any = None
+        self._files = files
+        self._handlers: dict[str, Handler] | None = None
+        self.services: tuple[object, ...] = ()
+        self._early: list[frames.Request] = []
+        self._controls: object | None = None
+        self._early_controls: list[frames.Control] = []
+        self.threads_may_die = False
+        """Whether an exception that ends a thread is only a warning."""
+        self._output_bytes = 0
+        self._annotation_count = 0
+        self._warned: set[tuple[str, str]] = set()
+
+    # -------------------------------------------------------------- implemented by each kind of host
+
+    def emit(self, effect: frames.Effect) -> None:
+        """Sends `effect` to the coordinator."""
+        raise NotImplementedError
+
+    def instant(self) -> int:
+        """The instant of an effect that happens now, in ns."""
+        raise NotImplementedError
+
+    def running_name(self) -> str:
+        """The name of the running thread, or "" outside the host's threads."""
+        raise NotImplementedError
+
+    def running_site(self) -> str:
+        """The line of the code under test that the running thread is in, as file:line, or ""."""
+        raise NotImplementedError
+
+    def call(self, target: str, method: str, args: Any, timeout: float | None) -> Any | None:
+        """See `ClientEnd.call`."""
+        raise NotImplementedError
+
+    def charge_for_file(self, size: int) -> None:
+        """Charges the running thread for writing `size` bytes to a file."""
+
+    def wait_for_sync(self) -> None:
+        """Blocks the running thread for as long as an `fsync` takes."""
+
+    def import_program(self, name: str) -> Any:
+        """Imports the program, and with it the modules under test."""
+        return self.loader.import_module(name)
+
+    def begin_task_step(self, task: object) -> None:
+        """No-op: the running thread goes on with this `asyncio` task. A host that records notes that."""
+
+    def begin_loop_turn(self, ready: object) -> None:
+        """No-op: the running thread's event loop begins an iteration. A virtual host watches its loops."""
+
+    def copy_of(self, message: Any) -> Any:
+        """A copy of `message`, to be sent in its place."""
+        return decode(encode(message))
+
+    # -------------------------------------------------------------- the program and its handlers
+
+    def start_program(self, item: frames.Boot) -> bool:
+        """Boots the program on the running thread. Returns whether it has started. A failure is reported."""
+        self._stored_files = item.files
+        try:
+            controls = self.import_program(item.program).boot(self)
+        except (Exception, SystemExit) as error:
+            if not self._report_missing(error):
+                text = f"{_outgrown(error)}it did not start: {_describe(error)}"
+                self._report_error("boot", text, error, is_import_error=isinstance(error, SyntaxError | ImportError))
+            return False
+        self._controls = controls
+        return True
+
+    def respond(self, item: frames.Request) -> tuple[bytes | None, str]:
+        """Runs the handler that `item` asks for, on the running thread.
+
+        Returns the encoded reply, or None if there is none, and what the caller did wrong, or "".
+        """
+        try:
+            function, argument = self._resolve(item)
+        except UsageError as error:
+            return None, str(error)
+        try:
+            reply = function(argument)
+            if type(reply) is CoroutineType:
+                reply = run_on_loop(self, reply)
+            payload = encode(reply)
+        except Exception as error:
+            self.report_death(self.running_name(), error)
+            return None, ""
+        handler = self._handlers[item.method]  # type: ignore[index]
+        if handler.reply_type is not None and not isinstance(reply, handler.reply_type):
+            code = undecorated(function).__code__
+            returned = "nothing (is a return missing?)" if reply is None else type(reply).__name__
+            self.report(
+                "misuse",
+                f"handler {item.method} returned {returned}, its annotation says {handler.reply_type.__name__}",
+                f"{self.short_path(code.co_filename)}:{code.co_firstlineno}",
+            )
+            return None, ""
+        return payload, ""
+
+    def _resolve(self, item: frames.Request) -> tuple[Callable[[Any], Any], Any]:
+        handlers = self._handlers or {}
+        handler = handlers.get(item.method)
+        if handler is None:
+            service, _, method = item.method.partition(".")
+            for unmarked in (getattr(each, method, None) for each in self.services if service_name(each) == service):
+                if code := getattr(undecorated(unmarked), "__code__", None):
+                    site = f"{self.short_path(code.co_filename)}:{code.co_firstlineno}"
+                    raise UsageError(f"{item.method} is no handler: put @rpc above its definition ({site})")
+            known = sorted({name.partition(".")[0] for name in handlers})
+            if service not in known:
+                raise UsageError(f"{self.name} has no service {service}; it has {', '.join(known) or 'none'}")
+            methods = ", ".join(sorted(name for name in handlers if name.startswith(f"{service}.")))
+            raise UsageError(f"{self.name} has no method {item.method}; it has {methods}")
+        try:
+            argument = decode(item.payload)
+        except CodecError as error:
+            raise UsageError(f"{self.name} cannot read the argument of {item.method}: {error}") from None
+        if handler.argument_type is not None and not isinstance(argument, handler.argument_type):
+            raise UsageError(f"{item.method} takes {handler.argument_type.__name__}, not {type(argument).__name__}")
+        return handler.function, argument
+
+    def run_control(self, item: frames.Control) -> bytes:
+        """Calls the method that `item` names, on the running thread. Returns its encoded result."""
+        function = getattr(self._controls, item.name, None)
+        if function is None:
+            raise HarnessError(f"the program of {self.name} has no method {item.name}")
+        try:
+            result = function(*decode(item.payload))
+            return encode(run_on_loop(self, result) if type(result) is CoroutineType else result)
+        except UsageError as error:
+            if self._site_of(error):  # raised by the code under test
+                raise
+            self.misuse(str(error))
+            return encode(None)
+
+    # -------------------------------------------------------------- the program's side (`ProgramHost`)
+
+    def serve(self, *services: object) -> None:
+        """Opens the handlers of `services` to the network. Requests that arrived earlier are handled now."""
+        handlers: dict[str, Handler] = {}
+        for service in services:
+            handlers.update(handlers_of(service))
+        self._handlers, self.services = handlers, services
+
+    def apply(self, message: Any) -> None:
+        """Tells the judge that the server handed `message` to its service."""
+        self.emit(frames.Apply(self.instant(), encode(message)))
+
+    # -------------------------------------------------------------- files
+
+    @property
+    def folder(self) -> Folder:
+        if self.used_folder is None:
+            made = Folder(self, self._stored_files)  # type: ignore[arg-type]
+            self.used_folder = self.used_folder or made  # a real host's threads may race here
+        return self.used_folder
+
+    def has_source_in(self, directory: str) -> bool:
+        """Whether a file of the code under test lies in `directory` of the real machine."""
+        return posixpath.normpath(directory) in {posixpath.dirname(path) for path in self._files}
+
+    # -------------------------------------------------------------- output
+
+    def annotate(self, tag: str, text: str) -> int:
+        """See `labrpc.annotate`. Returns the annotation's number, or 0 if there was too much output to make one."""
+        tag, text = _sendable(tag), _sendable(text)
+        if not self.has_room_for(len(tag) + len(text) + 2):
+            return 0
+        self._annotation_count += 1
+        self.emit(frames.Annotation(self.instant(), self._annotation_count, tag, text))
+        return self._annotation_count
+
+    def end_annotation(self, number: int) -> None:
+        if number:
+            self.emit(frames.AnnotationEnd(self.instant(), number))
+
+    def output(self, text: str) -> None:
+        """Takes a line that server code printed or logged."""
+        if self.has_room_for(len(text) + 1):
+            self.emit(frames.Output(self.instant(), _sendable(self.running_name()), _sendable(text)))
+
+    def copy_change(self, path: str, offset: int, data: bytes) -> None:
+        """Sends a `frames.FileChange`, as output."""
+        if (data or offset < 0) and self.has_room_for(len(data)):
+            self.emit(frames.FileChange(self.instant(), _sendable(path)[-frames.LONGEST_PATH :], offset, data))
+
+    def has_room_for(self, size: int) -> bool:
+        """Whether `size` more bytes of output are within the limit. A last line says where the output is cut."""
+        limit = self.settings.output_limit
+        if self._output_bytes > limit:
+            return False
+        self._output_bytes += max(size, frames.LEAST_OUTPUT)
+        if self._output_bytes > limit:
+            self.emit(frames.Output(self.instant(), "", f"(the output is cut here: it has more than {limit} bytes)"))
+        return self._output_bytes <= limit
+
+    # -------------------------------------------------------------- debugging
+
+    has_terminal = True
+    """Whether this process has a terminal, which a debugger needs."""
+
+    def stop_for_debugger(self, frame: FrameType) -> bool:
+        """See `CodeHost.stop_for_debugger`. Without a terminal, asking for a debugger is reported."""
+        if not self.has_terminal:
+            self.misuse("it asks for a debugger, but has no terminal: run with --servers threads -n 0")
+        return not self.has_terminal
+
+    # -------------------------------------------------------------- reports
+
+    def report(self, kind: str, text: str, site: str = "", detail: str = "", *, thread: str = "", **facts: Any) -> None:
+        """Sends a diagnosis; the arguments are the fields of `frames.Report`."""
+        texts = map(_sendable, (text, site, detail, thread))
+        self.emit(frames.Report(self.instant(), kind, *texts, **facts))  # type: ignore[arg-type]
+
+    def warn(self, kind: str, text: Callable[[], str], site: str = "") -> None:
+        """Reports `text()` once for each line of the code under test: `site`, or that of the running thread."""
+        site = site or self.running_site()
+        if site and (kind, site) not in self._warned:
+            self._warned.add((kind, site))
+            self.report(kind, text(), site)
+
+    def misuse(self, text: str) -> None:
+        """Reports that server code misuses the lab. This fails the test, even if the code catches the exception."""
+        self.report("misuse", text, self.running_site())
+
+    def report_death(self, thread: str, error: BaseException) -> None:
+        """Reports that thread `thread` died of `error`."""
+        if not self._report_missing(error):
+            thread = thread or "main"
+            title = thread if thread.startswith(("task ", "callback ")) else f"thread {thread}"
+            text = f"{_outgrown(error)}{title} died: {_describe(error)}"
+            self._report_error("error" if self.threads_may_die else "died", text, error, thread=thread)
+
+    def exit(self, status: object, error: BaseException | None) -> NoReturn:
+        """Crashes this host, whose code wants to end its process. `error` is the exception behind that, if any."""
+        text = f"it exits with status {status or 0}{f' after {_describe(error)}' if error else ''}"
+        site = (error and self._site_of(error)) or self.running_site()
+        self.report("exit", text, site, self._traceback(error) if error else "")
+        self.loader.import_module("threading").Event().wait()
+        raise context.HostEnded
+
+    def _report_error(self, kind: str, text: str, error: BaseException, **facts: Any) -> None:
+        self.report(kind, text, self._site_of(error), self._traceback(error), error_type=type(error).__name__, **facts)
+
+    def report_threads(self, item: frames.Dump, threads: Sequence[ThreadState], objects: str = "") -> None:
+        """Answers `item`. Threads named `lab …` belong to the lab. `objects` is shown above the threads."""
+        detail = "\n".join(filter(None, (objects, described(threads))))
+        called = next((each for each in threads if each.name.removeprefix("test calls ") == item.overdue), None)
+        main = next((each for each in threads if each.name in ("main", "MainThread") and each.stack), None)
+        site, in_constructor = "", False
+        if not item.overdue:
+            text = "\n".join(each.name for each in threads if not each.name.startswith("lab "))
+        elif called is not None:
+            text = f"its thread {called.state}"
+            if called.stack:
+                text, site = f"{text} at {called.stack[-1]}", called.stack[-1].site
+        elif main is not None:
+            line = main.stack[0]
+            text = f"its constructor has not returned: it is at {line}; what goes on for ever needs a thread of its own"
+            site, in_constructor = line.site, True
+        else:
+            text = "its thread has ended without an answer"
+        self.report("threads", text, site, detail, in_constructor=in_constructor)
+
+    def _report_missing(self, error: BaseException) -> bool:
+        """If `error` says that a function under test is not implemented yet, reports that and returns True."""
+        frames_below = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+        if not isinstance(error, NotImplementedError) or not frames_below:
+            return False
+        code = frames_below[-1].f_code
+        if not self.is_server_file(code.co_filename):
+            return False
+        text = str(error)
+        what = f"{code.co_qualname} is not implemented yet"
+        self.report("missing", f"{what}; {text}" if text else what, self._site_of(error))
+        return True
+
+    def is_server_file(self, filename: str) -> bool:
+        return filename in self._files
+
+    def short_path(self, filename: str) -> str:
+        return self._files.get(filename, filename)
+
+    def _site_of(self, error: BaseException) -> str:
+        """The innermost line of the code under test in `error`'s traceback, as file:line, or ""."""
+        if isinstance(error, SyntaxError) and error.filename:
+            return f"{self.short_path(error.filename)}:{error.lineno}"
+        site = ""
+        for frame, line in traceback.walk_tb(error.__traceback__):
+            if self.is_server_file(frame.f_code.co_filename):
+                site = f"{self.short_path(frame.f_code.co_filename)}:{line}"
+        return site
+
+    def _traceback(self, error: BaseException) -> str:
+        shown = [entry for entry in traceback.extract_tb(error.__traceback__) if self.is_server_file(entry.filename)]
+        lines = traceback.format_list(shown) + traceback.format_exception_only(error)
+        return "".join(lines).rstrip()
+
+
+class HostEnd:
+    """The `ClientEnd` of a host to `target`."""
+
+    __slots__ = ("_host", "target")
+
+    def __init__(self, host: HostBase, target: str) -> None:
+        self._host = host
+        self.target = target
+
+    def call(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
+        return self._host.call(self.target, method, args, timeout)
+
+    async def acall(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
+        with contextlib.suppress(CodecError):  # `call` reports that
+            args = self._host.copy_of(args)  # other tasks may change it before the thread runs
+        name = f"lab calls {method}"
+        return await call_on_thread(self._host, name, lambda: self._host.call(self.target, method, args, timeout))
+
+    def __repr__(self) -> str:
+        return f"<end to {self.target}>"
+
+
+def _sendable(text: str) -> str:
+    """Escapes lone surrogates in `text`, which UTF-8 cannot encode."""
+    return text.encode("utf-8", "backslashreplace").decode("utf-8")
+
+
+def _outgrown(error: BaseException) -> str:
+    """What an error text begins with if a sandbox's memory limit caused the error; else ""."""
+    if isinstance(error, MemoryError) and audit_hook.is_watching():
+        return f"its process {audit_hook.DEEDS['memory']}: "
+    return ""
+
+
+def _describe(error: BaseException) -> str:
+    text = str(error)
+    return f"{type(error).__name__}: {text}" if text else type(error).__name__

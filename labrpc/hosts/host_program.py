@@ -1,0 +1,42 @@
+"""What a program is: the harness's code on a host, which starts the code under test.
+
+A program is a module with `boot(host) -> controls`. `boot` builds the server, opens its handlers with `host.serve`, and
+returns an object whose public methods the test may call by name. One of them is `kill`, for a shutdown. In every mode
+the program runs on the host, with the host's clock and threads. The names of its own threads begin with `lab `.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Protocol
+
+from labrpc.hosts.server_api import AsyncClientEnd
+from labrpc.storage.persister import Persister
+from labrpc.wire.codec import Registry
+
+__all__ = ["ProgramHost"]
+
+
+class ProgramHost(Protocol):
+    """The host as its program sees it."""
+
+    name: str
+    config: Any
+    """The configuration that the test passed to this program."""
+    threads_may_die: bool
+    """Whether an exception that ends a thread is only a warning."""
+    registry: Registry
+    """The classes of the messages that this host can decode."""
+
+    @property
+    def ends(self) -> Sequence[AsyncClientEnd]:
+        """One `ClientEnd` for each host that this one may call, in order."""
+
+    @property
+    def persister(self) -> Persister: ...
+
+    def serve(self, *services: object) -> None:
+        """Opens the `@rpc` handlers of `services` to the network. Requests that arrived earlier are handled now."""
+
+    def apply(self, message: Any) -> None:
+        """Tells the judge that the server handed `message` to its service."""

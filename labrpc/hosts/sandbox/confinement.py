@@ -1,0 +1,155 @@
+"""The rights that a child gives up before the submission's code runs, and which of these steps this machine supports.
+
+    fork into namespaces -> ids -> mounts -> descriptors -> limits -> capabilities -> no new privileges -> system calls
+    fork without them --------> descriptors -> limits -> a user of its own -> Landlock -> ... -> fewer system calls
+
+Each step takes something away for good, so no step depends on a later one. Where the kernel refuses namespaces, the
+list of system calls stands in for them: a child cannot open any file, and imports modules from memory.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import os
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+from labrpc.hosts.sandbox import landlock, namespaces, own_user, seccomp
+from labrpc.hosts.sandbox.libc import call
+
+if sys.platform != "win32":
+    import resource
+
+__all__ = ["CPU_SECONDS", "MEMORY_BYTES", "PROTECTIONS", "Confinement"]
+
+MEMORY_BYTES = 1 << 30
+"""Address space of a child."""
+
+CPU_SECONDS = 600
+"""CPU time of a child. This is a backstop: the wall time limits of its steps and its run end it long before."""
+
+_FILE_BYTES = 4 << 20
+"""The size of each file that a child writes, including its standard error."""
+
+_OPEN_FILES = 64
+
+PROTECTIONS = {
+    "view": "it sees Python's own files and labrpc, to read, and no other file",
+    "namespaces": "it sees no process, network or memory but its own, and what it starts ends with it",
+    "limits": "its memory, its CPU time, its files and its processes are limited",
+    "capabilities": "it has no privileges, and cannot gain any",
+    "system calls": "it cannot make processes, threads or sockets, execute files, or signal or look into anybody",
+}
+"""The parts of a sandbox, and what each part ensures."""
+
+_PR_SET_DUMPABLE, _PR_CAPBSET_DROP, _PR_SET_NO_NEW_PRIVS = 4, 24, 38
+_CAPABILITIES_VERSION = 0x20080522
+_FIRST_TO_GO = "1000"
+
+
+class Confinement:
+    """Confines the children of this process. The fork server makes it once, and tries what this machine supports.
+
+    Args:
+        view: why this process sees more files than it should, or "" if it does not.
+    """
+
+    def __init__(self, view: str) -> None:
+        self._user, self._group = os.getuid(), os.getgid()
+        self.no_namespaces = view or namespaces.unavailable()
+        """Why children have no namespaces of their own, or "" if they have."""
+        self.has_files = not self.no_namespaces or bool(seccomp.unavailable())
+        """Whether children may open files, and so import modules as usual."""
+        self._changes_user = not self.has_files and own_user.is_available()
+        self.missing = self._try_steps()
+        """Protection -> why this machine cannot enforce it, or "" if it can."""
+        substitute = self.missing["system calls"] and self.no_namespaces
+        self.missing.update(view=substitute, namespaces=substitute)
+
+    def fork(self) -> int:
+        """As `os.fork`. The child must call `enter`."""
+        return os.fork() if self.no_namespaces else namespaces.fork()
+
+    def enter(self, keep: int) -> None:
+        """Called in the child: gives up all rights, and all descriptors except 0 to 2 and `keep`.
+
+        Raises:
+            OSError: a step failed, although it had worked when it was tried.
+        """
+        os.setsid()  # a signal to its process group must not reach its siblings
+        with contextlib.suppress(OSError):
+            Path("/proc/self/oom_score_adj").write_text(_FIRST_TO_GO)  # should the machine run out of memory
+        if not self.no_namespaces:
+            namespaces.map_ids(self._user, self._group)
+            namespaces.cover_mounts()
+        os.umask(0o077)
+        os.chdir("/")
+        os.closerange(3, keep)
+        os.closerange(keep + 1, 1 << 16)
+        for name, step in self._steps().items():
+            if not self.missing[name]:
+                step()
+
+    def _steps(self) -> dict[str, Callable[[], None]]:
+        return {
+            "limits": _set_limits,
+            "capabilities": self._drop_privileges,
+            "system calls": lambda: seccomp.refuse_the_rest(has_files=self.has_files),
+        }
+
+    def _try_steps(self) -> dict[str, str]:
+        """Tries the steps in a child, one after the other. Returns why each cannot be enforced, or ""."""
+        failed = {"limits": "", "capabilities": "", "system calls": seccomp.unavailable()}
+        reading, writing = os.pipe()
+        pid = self.fork()
+        if pid == 0:
+            try:
+                if not self.no_namespaces:
+                    namespaces.map_ids(self._user, self._group)
+                for name, step in self._steps().items():
+                    if not failed[name]:
+                        try:
+                            step()
+                        except (OSError, ValueError, AttributeError) as error:
+                            os.write(writing, f"{name}\t{error}\n".encode())
+            finally:
+                os._exit(0)
+        os.close(writing)
+        with os.fdopen(reading) as file:
+            for line in file:
+                name, _, reason = line.rstrip("\n").partition("\t")
+                failed[name] = reason
+        os.waitpid(pid, 0)
+        return failed
+
+    def _drop_privileges(self) -> None:
+        """Drops all capabilities, also in the child's own namespaces. No file that it executes can give any back."""
+        capability = 0
+        with contextlib.suppress(OSError):  # raised after the last capability, or if there are none to drop
+            while True:
+                call("prctl", _PR_CAPBSET_DROP, capability, 0, 0, 0)
+                capability += 1
+        if self._changes_user:
+            own_user.take()
+        header = (ctypes.c_uint32 * 2)(_CAPABILITIES_VERSION, 0)
+        call("capset", header, (ctypes.c_uint32 * 6)())
+        call("prctl", _PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
+        call("prctl", _PR_SET_DUMPABLE, 0, 0, 0, 0)
+        if not self.has_files:
+            with contextlib.suppress(OSError):  # a second layer, where the kernel has it
+                landlock.refuse_everything()
+
+
+def _set_limits() -> None:
+    for limit, value in (
+        (resource.RLIMIT_AS, MEMORY_BYTES),
+        (resource.RLIMIT_CPU, CPU_SECONDS),
+        (resource.RLIMIT_FSIZE, _FILE_BYTES),
+        (resource.RLIMIT_NOFILE, _OPEN_FILES),
+        (resource.RLIMIT_CORE, 0),
+        (resource.RLIMIT_MEMLOCK, 0),
+        (resource.RLIMIT_NPROC, 0),
+    ):
+        resource.setrlimit(limit, (value, value))

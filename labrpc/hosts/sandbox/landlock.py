@@ -1,0 +1,44 @@
+"""Landlock, by which the kernel refuses a process all files, TCP connections, and signals to others.
+
+It needs no privileges, and Linux 5.13. Later versions refuse more.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import struct
+
+from labrpc.hosts.sandbox.libc import call
+
+__all__ = ["refuse_everything"]
+
+_CREATE_RULES, _RESTRICT_SELF = 444, 446
+_ASK_VERSION = 1
+_FILE_RIGHTS = (0, 13, 14, 15, 15, 16)
+"""How many rights on files each version knows, from version 1 on; the last one's hold for later versions."""
+_ALL_TCP, _ALL_SCOPES = 0b11, 0b11
+_TCP_SINCE, _SCOPES_SINCE = 4, 6
+
+
+def refuse_everything() -> None:
+    """From now on, and for good, this process can open no file. What it has open it keeps.
+
+    Raises:
+        OSError: the kernel has no Landlock, or this process may still gain privileges.
+    """
+    version = _system_call(_CREATE_RULES, None, 0, _ASK_VERSION)
+    files = (1 << _FILE_RIGHTS[min(version, len(_FILE_RIGHTS) - 1)]) - 1
+    handled = struct.pack("=Q", files)
+    if version >= _TCP_SINCE:
+        handled += struct.pack("=Q", _ALL_TCP)
+    if version >= _SCOPES_SINCE:
+        handled += struct.pack("=Q", _ALL_SCOPES)
+    rules = _system_call(_CREATE_RULES, handled, len(handled), 0)  # without any rule, nothing is allowed
+    _system_call(_RESTRICT_SELF, rules, 0)
+    os.close(rules)
+
+
+def _system_call(number: int, *arguments: int | bytes | None) -> int:
+    passed = [ctypes.c_long(each) if isinstance(each, int) else each for each in arguments]
+    return call("syscall", ctypes.c_long(number), *passed)

@@ -1,0 +1,567 @@
+"""One run: hosts, the network, the disks and the journal, driven by the test.
+
+    the test --boot, crash, call--> coordinator --inbox items--> clock --> hosts
+                  journal <--events--  coordinator <---effects----- clock <-- hosts
+
+What a test may do, what follows from each effect and what the journal records of it are the same in all modes. How
+time passes, and how items and effects travel, is up to the run's clock (`labrpc.simulation.clock`).
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from labrpc.base import code_rules
+from labrpc.base.host_names import host_order, host_title
+from labrpc.base.random_streams import Streams
+from labrpc.base.verdict import Fact, Verdict
+from labrpc.errors import CodeFault, HarnessError, UsageError
+from labrpc.simulation.clock import Clock
+from labrpc.simulation.disturbance import Disturbance
+from labrpc.simulation.event_loop import EventLoop, HarnessTask
+from labrpc.simulation.network import Network
+from labrpc.simulation.packets import Packets
+from labrpc.simulation.rpcs import Rpcs
+from labrpc.simulation.run_state import Node, Rpc
+from labrpc.simulation.shutdown import SHUTDOWN_NS, Shutdown
+from labrpc.storage.file_system.disks import Disks
+from labrpc.storage.persister import MemoryPersister
+from labrpc.wire import frames
+from labrpc.wire.codec import decode_record, encode
+from labrpc.wire.journal import (
+    Annotated,
+    AnnotationEnded,
+    Applied,
+    Booted,
+    Controlled,
+    Faulted,
+    Journal,
+    Printed,
+    Reported,
+    Returned,
+    Saved,
+    Saving,
+    Stopped,
+)
+
+__all__ = ["Coordinator"]
+
+CONTROL_LIMIT_NS = 10_000_000_000
+"""How long a call from the test may take before the test fails."""
+
+WARNINGS = code_rules.WARNINGS | {"error", "exit"}
+"""The last two kinds come only from servers of one's own."""
+
+_NOT_ITS_FAULT = frozenset({"disk", "lab"})
+"""Kinds of report that accuse the machine or the lab, not the code under test."""
+
+_BROKEN = {
+    "boot": code_rules.STARTS,
+    "missing": code_rules.IS_IMPLEMENTED,
+    "died": code_rules.THREADS_SURVIVE,
+    "deadlock": code_rules.NO_DEADLOCK,
+    "spin": code_rules.NO_SPIN,
+    "misuse": code_rules.NO_MISUSE,
+}
+"""Kind of report -> the rule that it says is broken. Any other kind comes from a process that does not work."""
+
+_NOTES = (frames.Output, frames.FileChange, frames.Annotation, frames.AnnotationEnd, frames.Report)
+
+
+class Coordinator(EventLoop):
+    """One run.
+
+    Args:
+        streams: the run's random streams.
+        clock: the run's time, virtual or real, with the hosts that live in it. The coordinator closes it.
+        disturbance: preemption and disk speed.
+        network: the network's policy; None makes one from `streams`.
+        limit_ns: how long the run may take on its own clock.
+        output_limit: bytes that each incarnation may print, annotate and write into files. The rest is cut.
+    """
+
+    def __init__(
+        self,
+        streams: Streams,
+        clock: Clock,
+        *,
+        disturbance: Disturbance | None = None,
+        network: Network | None = None,
+        limit_ns: int = 120_000_000_000,
+        output_limit: int = 1 << 20,
+    ) -> None:
+        super().__init__(limit_ns)
+        self.clock = clock
+        clock.happen = self._happen
+        self.streams = streams
+        self.journal = Journal()
+        self.network = network or Network(streams)
+        self.send = self.network.send
+        """Decides the fate of the message that the journal has just got. A test may put its own in between."""
+        self.is_fatal: Callable[[str, frames.Effect], bool] | None = None
+        """If a test sets it: whether a host crashes in place of an effect."""
+        self.disturbance = disturbance or Disturbance(streams)
+        self.warnings: list[str] = []
+        self.breaches: list[Verdict] = []
+        """The first breach of `code_rules.FIGURE_2` in each line of code. Their texts are among the warnings."""
+        self.breaches_fail = False
+        """Whether a breach ends the run instead."""
+        self._warned: set[tuple[str, str]] = set()
+        self._output_limit = output_limit
+        self.files: dict[tuple[str, int, str], bytearray] = {}
+        """(host, incarnation, path) -> a copy of a file that the code under test has written, without `disks`."""
+        self.disks: Disks | None = None
+        """If a test sets it before the first start, files survive crashes."""
+        self._nodes: dict[str, Node[Any]] = {}
+        """The last incarnation of each host."""
+        self._ghosts: list[Node[Any]] = []
+        """Incarnations that were shut down and still run."""
+        self._incarnations: dict[str, int] = {}
+        self._crash_streams = streams.sub("crash")
+        if streams.ledger is not None:
+            streams.ledger.clock = lambda: self.clock.now
+        self.calls_wait_until_ns = 0
+        """The limit of a call from the test counts from this time on, if the call is older."""
+        self._disturbed: dict[str, dict[str, frames.Disturb]] = {}
+        self.messages = 0
+        """How many messages have been sent."""
+        self._control_count = 0
+        self._controls: dict[int, _PendingControl] = {}
+        self._dumps: dict[int, Callable[[frames.Report], None]] = {}
+        self._clocks: dict[str, tuple[int, int]] = {}
+        """Offset (ns) and drift (parts per million) of each host whose clock the test has set."""
+        self.rpcs = Rpcs(self, self._nodes)
+        self.packets = Packets(self, self._nodes)
+        self._perform = {
+            frames.Packet: self.packets.send,
+            frames.Call: self.rpcs.call,
+            frames.Answer: self.rpcs.answer,
+            frames.Save: self._on_save,
+            frames.Saved: self._on_saved,
+            frames.Apply: self._on_apply,
+            frames.Result: self._on_result,
+            frames.Output: self._on_output,
+            frames.FileChange: self._on_file_change,
+            frames.DiskChange: self._on_disk_change,
+            frames.Annotation: self._on_annotation,
+            frames.AnnotationEnd: self._on_annotation_end,
+            frames.Report: self._on_report,
+        }
+        self.network.listeners.append(lambda kind, detail: self.journal.append(Faulted(self.clock.now, kind, detail)))
+        self.network.pause_listeners.append(self._set_paused)
+        self.network.clock_listeners.append(self._set_clock)
+
+    # -------------------------------------------------------------- hosts
+
+    def boot(self, name: str, program: str, ends: list[str], config: Any = None) -> None:
+        """Starts the next incarnation of host `name`, from what its disk holds.
+
+        Raises:
+            UsageError: it is running.
+        """
+        self._check_usable()
+        old = self._nodes.get(name)
+        if old is not None and old.alive and not old.detached:
+            raise UsageError(f"server {name} is running; crash or shut it down first")
+        incarnation = self._incarnations.get(name, 0) + 1
+        self._incarnations[name] = incarnation
+        contents = old.disk.durable if old is not None else MemoryPersister().durable
+        node = self.clock.start(self.settings(name, incarnation, program), MemoryPersister(*contents))
+        self._nodes[name] = node
+        self.network.add_server(name)
+        self.journal.append(Booted(self.clock.now, name, incarnation, len(contents.raft_state), len(contents.snapshot)))
+        if name in self._clocks:
+            self.clock.at(self.clock.now, self.clock.deliver, node, frames.SetClock(*self._clocks[name]))
+        files = b"" if self.disks is None else self.disks.of(name).mount()
+        boot = frames.Boot(program, ends, encode(config), contents.raft_state, contents.snapshot, files)
+        self.clock.at(self.clock.now, self.clock.deliver, node, boot)
+        for item in self._disturbed.get(name, {}).values():
+            self.clock.at(self.clock.now, self.clock.deliver, node, item)
+
+    def settings(self, name: str, incarnation: int, program: str = "") -> frames.HostSettings:
+        """Everything that makes one incarnation. Its random key does not reveal that of another."""
+        streams = self.streams.sub(f"host/{name}").sub(str(incarnation))
+        disturbance = self.disturbance
+        return frames.HostSettings(
+            name, incarnation, streams.key, streams.path, streams.overrides(), disturbance.mean_gap_of(name),
+            disturbance.longest_stall_ns, disturbance.longest_async_save_ns, self._output_limit, streams.calm,
+            disturbance.longest_sync_save_ns, disturbance.stretch_steps, disturbance.changes,
+            disturbance.locks_between_stalls, disturbance.stalls_calls_only, disturbance.is_stormy, program,
+        )  # fmt: skip
+
+    def is_up(self, name: str) -> bool:
+        """Whether host `name` runs and is not shut down."""
+        node = self._nodes.get(name)
+        return node is not None and node.alive and not node.detached
+
+    def is_paused(self, name: str) -> bool:
+        """Whether host `name` is up and paused."""
+        return self.is_up(name) and self._nodes[name].paused
+
+    @property
+    def hosts(self) -> list[str]:
+        """All hosts that have ever been started: servers by number, then clerks by number."""
+        return sorted(self._nodes, key=host_order)
+
+    def threads_of(self, name: str) -> str:
+        """The threads of host `name` after the run has ended and before it is closed, one block each; "" if it is down.
+
+        Raises:
+            UsageError: the clock is real.
+        """
+        if self._failure is None or self._closed:
+            raise HarnessError("only a run that has ended may be asked for its threads: asking lets a host run on")
+        return self.clock.threads_of(self._nodes[name]) if self.is_up(name) else ""
+
+    def disk(self, name: str) -> MemoryPersister:
+        """The disk of host `name`."""
+        return self._nodes[name].disk
+
+    def written_files(self) -> Mapping[tuple[str, int, str], bytes | bytearray]:
+        """As `files`. Those that survive crashes belong to the last incarnation."""
+        if self.disks is None:
+            return self.files
+        files = ((node, self.disks.of(name).files()) for name, node in self._nodes.items())
+        return {(node.name, node.incarnation, path): data for node, each in files for path, data in each.items()}
+
+    def crash(self, name: str, *, before_effect: int = 0) -> None:
+        """Ends host `name` at this instant. None of its later effects happens.
+
+        Args:
+            before_effect: if it is k > 0, the host ends later instead: in place of its k-th next effect.
+        """
+        self._check_usable()
+        if before_effect % 1:
+            raise UsageError(f"before_effect {before_effect} must be a whole number; draw it with random.below")
+        if before_effect < 0:
+            raise UsageError(f"before_effect {before_effect} must be 0 or more")
+        node = self._nodes.get(name)
+        if node is None or not node.alive or node.detached:
+            raise UsageError(f"server {name} is not running")
+        if before_effect:
+            node.crash_after = before_effect
+        else:
+            self._crash(node)
+
+    def disturb(self, name: str, kind: str, seconds: float, choice: int = 0) -> None:
+        """Causes a fault within host `name` of a storm, on the virtual clock.
+
+        Args:
+            kind: "slow disk": each save takes `seconds` longer; "stall": threads stall so long before each lock in some
+                functions, which `choice` selects; "race": they stall at some steps at which they hold no lock. These
+                outlast a restart, and 0 seconds end them. "hurry": the host's time jumps ahead,
+                as after a pause that nobody else notices.
+        """
+        ns, node = round(seconds * 1e9), self._nodes[name]
+        self.journal.append(Faulted(self.clock.now, kind if ns else f"end of {kind}", f"{name} {seconds:g} s"))
+        item = frames.Disturb(kind, ns, choice)
+        if kind == "hurry":
+            node.ahead_ns += ns
+        else:
+            self._disturbed.setdefault(name, {})[kind] = item
+        self.clock.at(self.clock.now, self.clock.deliver, node, item)
+
+    def skip_to_timer(self, name: str) -> bool:
+        """As the fault "hurry", up to the host's next timer, and without an event. Returns whether it has a timer."""
+        node = self._nodes[name]
+        if node.wake is None:
+            return False
+        ns = max(node.wake - self.clock.now, 1)
+        node.ahead_ns += ns
+        self.clock.at(self.clock.now, self.clock.deliver, node, frames.Disturb("hurry", ns))
+        return True
+
+    def shutdown(self, name: str) -> Shutdown:
+        """Cuts host `name` off, detaches its disk and calls its program's `kill`. It runs on for `SHUTDOWN_NS`."""
+        self._check_usable()
+        if not self.is_up(name):
+            raise UsageError(f"server {name} is not running")
+        node = self._nodes[name]
+        if node.paused:
+            self.network.resume(name)  # else kill() would not reach it
+        node.crash_after = 0
+        node.detached = True
+        node.disk = self._surviving_disk(node)
+        self.network.delete_server(name)
+        self.journal.append(Stopped(self.clock.now, name, node.incarnation, "shutdown"))
+        self.packets.stopped(node, has_power=False)
+        self.rpcs.stopped(node)
+        self._abandon_controls(node)
+        self._ghosts.append(node)
+        self.clock.at(self.clock.now, self.clock.deliver, node, frames.Control(0, "kill", encode(())))
+        due = self.clock.now + SHUTDOWN_NS
+        handle = Shutdown(self, name, due)
+        self.clock.at(due - 1, self._finish_shutdown, node, handle)
+        return handle
+
+    def _finish_shutdown(self, node: Node[Any], handle: Shutdown) -> None:
+        def finish(report: frames.Report) -> None:
+            handle.finish(report.text.split("\n") if report.text else [], report.detail)
+            node.alive = False
+            node.machine.end()
+            self._ghosts.remove(node)
+
+        self._ask_for_threads(node, finish)
+
+    def _ask_for_threads(self, node: Node[Any], then: Callable[[frames.Report], None], call: str = "") -> None:
+        self._dumps[id(node)] = then
+        self.clock.dump(node, call)
+
+    def _crash(self, node: Node[Any]) -> None:
+        node.alive = False
+        node.crash_after = 0
+        node.machine.end()
+        node.disk = self._surviving_disk(node)
+        self.journal.append(Stopped(self.clock.now, node.name, node.incarnation, "crash"))
+        losses = self.disks and self.disks.crash(self.clock.now, node.name, node.incarnation, self._crash_streams)
+        for loss in losses or ():
+            self.journal.append(loss)
+        self.packets.stopped(node, has_power=losses is None)
+        self.rpcs.stopped(node)
+        self._abandon_controls(node)
+
+    def _surviving_disk(self, node: Node[Any]) -> MemoryPersister:
+        """The disk after a crash. If only the coordinator keeps it, a drawn number of the pending saves survive."""
+        try:
+            own = self.clock.surviving_disk(node)
+        except HarnessError as error:
+            self.fail(error)
+            raise
+        if own is not None:
+            return own
+        disk = node.disk
+        if disk.pending:
+            disk.crash(self._crash_streams.weather(f"{node.name}/survive").at(node.incarnation, disk.pending + 1))
+        return MemoryPersister(*disk.durable)
+
+    def _abandon_controls(self, node: Node[Any]) -> None:
+        for number, pending in list(self._controls.items()):
+            if pending.node is node:
+                del self._controls[number]
+                self.clock.at(self.clock.now, self._resume, pending.task, pending.wait, None)
+
+    def _set_paused(self, name: str, paused: bool) -> None:
+        node = self._nodes.get(name)
+        if node is None or not node.alive or node.detached:
+            raise UsageError(f"server {name} is not running")
+        node.paused = paused
+        self.clock.pause(node, paused)
+
+    def _set_clock(self, name: str, offset_ns: int, drift_ppm: int) -> None:
+        if self.clock.is_real:
+            raise UsageError("a server's clock can be set with --clock virtual only")
+        self._clocks[name] = (offset_ns, drift_ppm)
+        node = self._nodes.get(name)
+        if node is not None and node.alive:
+            self.clock.at(self.clock.now, self.clock.deliver, node, frames.SetClock(offset_ns, drift_ppm))
+
+    # -------------------------------------------------------------- calls from the test
+
+    def control(self, name: str, function: str, *args: Any, limit_ns: int = CONTROL_LIMIT_NS) -> Any:
+        """Calls method `function` of host `name` and waits for its result, in which messages are `Record`s.
+
+        Returns None if the host is down or goes down meanwhile.
+
+        Raises:
+            CodeFault: it did not answer within `limit_ns`. The text names the thread that blocks.
+        """
+        task, wait = self._begin_wait()
+        node = self._nodes.get(name)
+        if node is None or not node.alive or node.detached:
+            return None
+        self._control_count += 1
+        number = self._control_count
+        payload = encode(args)
+        self._controls[number] = _PendingControl(task, wait, node, function, limit_ns)
+        self.journal.append(Controlled(self.clock.now, name, number, function, payload))
+        self.clock.at(self.clock.now, self.clock.deliver, node, frames.Control(number, function, payload))
+        self.clock.at(self.clock.now + limit_ns, self._control_overdue, number)
+        return self._wait()
+
+    def _control_overdue(self, number: int) -> None:
+        pending = self._controls.get(number)
+        if pending is None:
+            return
+        if self.clock.now < self.calls_wait_until_ns + pending.limit_ns:
+            due = min(self.calls_wait_until_ns, self.clock.now) + pending.limit_ns
+            self.clock.at(due, self._control_overdue, number)
+            return
+        host, call = pending.node.name, pending.name
+
+        def fail(report: frames.Report) -> None:
+            text = f"{host_title(host)} did not answer {call}() within {pending.limit_ns / 1e9:g} s: {report.text}"
+            verdict = code_rules.CALLS_RETURN.broken(
+                text, host, place=report.site, call=call, in_constructor=report.in_constructor
+            )
+            self._fail(verdict.error(CodeFault, report.detail, is_overdue=True))
+
+        if pending.node.paused:
+            text = f"{host_title(host)} is paused and cannot answer {call}()"
+            self._fail(code_rules.NOT_PAUSED.broken(text, host, call=call).error(CodeFault))
+        self._ask_for_threads(pending.node, fail, call)
+
+    def unanswered(self, messages: int) -> list[Rpc]:
+        """The requests among the run's first `messages` whose handlers still run."""
+        nodes = (node for node in self._nodes.values() if node.alive)
+        return [rpc for node in nodes for rpc in node.answering.values() if rpc.message <= messages]
+
+    def blame_handler(self, messages: int, waited: float) -> None:
+        """Ends the run because of the first of `unanswered(messages)`, after the test has `waited` seconds."""
+        rpc = self.unanswered(messages)[0]
+
+        def fail(report: frames.Report) -> None:
+            text = (
+                f"{host_title(rpc.target)} has not answered {rpc.method} of {host_title(rpc.source.name)} after "
+                f"{waited:g} s without any fault: {report.text}"
+            )
+            verdict = code_rules.HANDLERS_RETURN.broken(text, rpc.target, place=report.site, call=rpc.method)
+            self._fail(verdict.error(CodeFault, report.detail, is_overdue=True))
+
+        self.clock.at(self.clock.now, self._ask_for_threads, self._nodes[rpc.target], fail, rpc.method)
+        self.sleep_ns(CONTROL_LIMIT_NS)
+
+    # -------------------------------------------------------------- effects
+
+    def _happen(self, node: Node[Any], effect: frames.Effect) -> None:
+        if not node.alive:
+            return
+        if node.crash_after and not isinstance(effect, _NOTES):
+            node.crash_after -= 1
+            if not node.crash_after:
+                self._crash(node)
+                return
+        if self.is_fatal is not None and self.is_fatal(node.name, effect):
+            self._crash(node)
+            return
+        self._perform[type(effect)](node, effect)  # type: ignore[operator]
+
+    # -------------------------------------------------------------- the other effects
+
+    def _on_save(self, node: Node[Any], effect: frames.Save) -> None:
+        if node.detached:
+            return
+        snapshot_size = -1 if effect.snapshot is None else len(effect.snapshot)
+        checksum = zlib.crc32(effect.snapshot or b"", zlib.crc32(effect.raft_state))
+        self.journal.append(
+            Saving(self.clock.now, node.name, effect.number, len(effect.raft_state), snapshot_size, checksum)
+        )
+        node.disk.begin(effect.raft_state, effect.snapshot)
+
+    def _on_saved(self, node: Node[Any], effect: frames.Saved) -> None:
+        if not node.detached:
+            node.disk.complete(effect.number)
+            self.journal.append(Saved(self.clock.now, node.name, effect.number))
+
+    def _on_apply(self, node: Node[Any], effect: frames.Apply) -> None:
+        if node.detached:
+            return
+        self.journal.append(Applied(self.clock.now, node.name, effect.payload))
+
+    def _on_result(self, node: Node[Any], effect: frames.Result) -> None:
+        pending = self._controls.get(effect.control)
+        if pending is None or pending.node is not node:
+            return
+        del self._controls[effect.control]
+        self.journal.append(Returned(self.clock.now, node.name, effect.control, effect.payload))
+        self.clock.at(self.clock.now, self._resume, pending.task, pending.wait, decode_record(effect.payload))
+
+    def _on_output(self, node: Node[Any], effect: frames.Output) -> None:
+        self.journal.append(Printed(self.clock.now, node.name, effect.thread, effect.text))
+
+    def _on_file_change(self, node: Node[Any], effect: frames.FileChange) -> None:
+        key = node.name, node.incarnation, effect.path
+        if effect.offset < 0:
+            self.files.pop(key, None)
+        else:
+            self.files.setdefault(key, bytearray())[effect.offset : effect.offset + len(effect.data)] = effect.data
+
+    def _on_disk_change(self, node: Node[Any], effect: frames.DiskChange) -> None:
+        if self.disks is not None and not node.detached:
+            self.journal.append(self.disks.apply(self.clock.now, node.name, effect))
+
+    def _on_annotation(self, node: Node[Any], effect: frames.Annotation) -> None:
+        # The annotations of a server that was shut down may be in the next incarnation's lane, so they are instants.
+        number, lasts = (0, False) if node.detached else (effect.number, effect.lasts)
+        self.journal.append(Annotated(self.clock.now, node.name, effect.tag, effect.text, number, lasts))
+
+    def _on_annotation_end(self, node: Node[Any], effect: frames.AnnotationEnd) -> None:
+        if not node.detached:
+            self.journal.append(AnnotationEnded(self.clock.now, node.name, effect.number))
+
+    def _on_report(self, node: Node[Any], effect: frames.Report) -> None:
+        if effect.kind == "threads":
+            then = self._dumps.pop(id(node), None)
+            if then is not None:
+                then(effect)
+            return
+        if effect.kind == "breach" and node.detached:
+            return  # after kill() a server may clear its state
+        self.journal.append(Reported(self.clock.now, node.name, effect.kind, effect.text, effect.site, effect.detail))
+        place = f" at {effect.site}" if effect.site else ""
+        text = f"{host_title(node.name)}: {effect.text}{place}"
+        if effect.kind not in WARNINGS:
+            self._fail(_fault(effect, node.name, text))
+        if (effect.kind, effect.site) not in self._warned:  # the same line of code warns on every server
+            self._warned.add((effect.kind, effect.site))
+            self.warnings.append(
+                self._breach(node.name, effect) if effect.kind == "breach" else f"{effect.text}{place}"
+            )
+        if effect.kind == "exit" and not node.detached:
+            self._crash(node)
+
+    def _breach(self, host: str, report: frames.Report) -> str:
+        """Keeps the breach that the journal's last event tells of, and returns its warning."""
+        now = self.clock.now
+        text = f"{host_title(host)} at {now / 1e9:.3f} s: {report.text} at {report.site}, which Figure 2 does not allow"
+        facts: dict[str, Any] = {"variable": report.variable, "old": report.old, "new": report.new, "at_ns": now}
+        self.breaches.append(
+            code_rules.FIGURE_2.broken(text, host, events=[len(self.journal)], place=report.site, **facts)
+        )
+        if self.breaches_fail:
+            self._fail(self.breaches[-1].error(CodeFault))
+        return text
+
+    # -------------------------------------------------------------- the end
+
+    def close(self) -> None:
+        """Ends every host and frees what the run holds. Twice is fine.
+
+        Raises:
+            UsageError: a spawned task calls it.
+        """
+        if not self._begin_close():
+            return
+        for node in (*self._nodes.values(), *self._ghosts):
+            if node.alive:
+                node.alive = False
+                node.machine.end()
+        self._end_tasks()
+        self.warnings += self.clock.close()
+
+
+class _PendingControl:
+    """A call to a host that a task of the test waits for."""
+
+    __slots__ = ("limit_ns", "name", "node", "task", "wait")
+
+    def __init__(self, task: HarnessTask, wait: int, node: Node[Any], name: str, limit_ns: int) -> None:
+        self.task, self.wait, self.node, self.name, self.limit_ns = task, wait, node, name, limit_ns
+
+
+def _fault(report: frames.Report, host: str, text: str) -> Exception:
+    """The error that ends the run because of `report` by `host`. `text` describes the report."""
+    if report.kind in _NOT_ITS_FAULT:
+        return HarnessError(f"{text}\n{report.detail}".rstrip())
+    if report.kind == "missing":  # the same for all servers, whichever came to it first
+        text = f"{report.text}{report.site and f' ({report.site})'}"
+    facts: dict[str, Fact] = {
+        "thread": report.thread,
+        "type": report.error_type,
+        "is_import_error": report.is_import_error,
+        "in_constructor": report.in_constructor,
+    }
+    rule = _BROKEN.get(report.kind, code_rules.PROCESS_WORKS)
+    given: dict[str, Any] = {name: fact for name, fact in facts.items() if fact}
+    return rule.broken(text, host, place=report.site, **given).error(CodeFault, report.detail)

@@ -1,0 +1,210 @@
+"""Carries what sockets send: datagrams as they are, and the segments of a TCP connection reliably and in order.
+
+    host --Packet--> Flow: one direction of a connection --Network: delay, lose, double--> reassembled --Packet--> host
+
+A lost segment is sent again after 0.2 s, then after twice as long each time. Until it has arrived, later ones wait.
+
+Deviation: acknowledgements are no messages. A segment counts as lost if the way back is closed. The pause between
+attempts stops growing at 1.6 s, so that a connection goes on soon after a long partition.
+
+When a process is killed, its machine closes its connections and resets what arrives for it. A machine without power
+does neither, and its peers' connections stay half open.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from labrpc.simulation.run_state import Node
+from labrpc.wire.codec import encode
+from labrpc.wire.frames import Packet
+from labrpc.wire.journal import Delivered, Dropped, Sent
+
+if TYPE_CHECKING:
+    from labrpc.simulation.coordinator import Coordinator
+
+__all__ = ["Packets"]
+
+_FIRST_PAUSE_NS = 200_000_000
+_MOST_DOUBLINGS = 3
+_CONNECT_LIMIT_NS, _SEND_LIMIT_NS = 127_000_000_000, 924_000_000_000
+"""After so long Linux gives up, by default; see tcp_syn_retries and tcp_retries2 in tcp(7)."""
+
+
+class _Flow:
+    """What one incarnation sends on one connection."""
+
+    def __init__(self, source: Node[Any], target: str, name: str) -> None:
+        self.source, self.target, self.name = source, target, name
+        self.waiting: deque[Packet] = deque()
+        """Segments that have not been sent, since an earlier one is lost."""
+        self.sent = self.handed = 0
+        """How many segments it has sent, and how many of them the target has been given."""
+        self.lost: set[int] = set()
+        self.early: dict[int, Packet] = {}
+        """Segments that have overtaken another, by number."""
+        self.is_closed = self.is_dead = False
+
+
+class Packets:
+    """The sockets' traffic of one run.
+
+    Args:
+        nodes: the last incarnation of each host.
+    """
+
+    def __init__(self, coordinator: Coordinator, nodes: Mapping[str, Node[Any]]) -> None:
+        self._coordinator, self._nodes = coordinator, nodes
+        self._flows: dict[tuple[Node[Any], str], _Flow] = {}
+        self._numbers: dict[str, int] = {}
+        """The name of a connection -> its number in the journal."""
+        self._owners: dict[tuple[bool, int], str] = {}
+        """(whether of UDP, port) -> the host that has bound it last. That is where `localhost` leads."""
+        self._unpowered: set[Node[Any]] = set()
+
+    def send(self, node: Node[Any], packet: Packet) -> None:
+        """Takes a packet from a host."""
+        if node.detached:
+            return
+        if packet.kind in ("listen", "bind"):
+            self._owners[packet.kind == "bind", packet.port] = node.name
+            return
+        flow = self._flows.get((node, packet.flow))
+        target = flow.target if flow else packet.peer or self._owners.get((packet.kind == "datagram", packet.port), "")
+        if packet.kind == "datagram":
+            if target:
+                self._transmit(node.name, node.incarnation, target, packet, self._hand, lambda: None)
+        elif not target:
+            self._hand_later(node, Packet(0, "", "reset", packet.flow))
+        elif flow is not None and packet.kind == "reset" and not flow.handed and flow.lost:
+            self._end(flow)  # nothing has arrived, so the peer need not know
+        else:
+            self._queue(flow or self._open(node, target, packet.flow), packet)
+
+    def stopped(self, node: Node[Any], *, has_power: bool) -> None:
+        """Must be called when a host has crashed or is shut down."""
+        if not has_power:
+            self._unpowered.add(node)
+        for flow in [each for each in self._flows.values() if each.source is node]:
+            if not has_power:
+                self._end(flow)
+            elif not flow.is_closed:
+                self._queue(flow, Packet(0, flow.target, "close", flow.name))
+
+    # -------------------------------------------------------------- TCP
+
+    def _open(self, source: Node[Any], target: str, name: str) -> _Flow:
+        self._numbers.setdefault(name, len(self._numbers) + 1)
+        flow = self._flows[source, name] = _Flow(source, target, name)
+        return flow
+
+    def _end(self, flow: _Flow) -> None:
+        flow.is_dead = True
+        self._flows.pop((flow.source, flow.name), None)
+
+    def _queue(self, flow: _Flow, packet: Packet) -> None:
+        flow.is_closed |= packet.kind in ("close", "reset")
+        flow.waiting.append(packet)
+        self._flush(flow)
+
+    def _flush(self, flow: _Flow) -> None:
+        while flow.waiting and not flow.lost:
+            packet = flow.waiting.popleft()
+            if packet.kind == "data" and (
+                cut := self._coordinator.network.split(flow.source.name, flow.target, len(packet.data))
+            ):
+                flow.waiting.appendleft(Packet(0, packet.peer, "data", packet.flow, data=packet.data[cut:]))
+                packet = Packet(0, packet.peer, "data", packet.flow, data=packet.data[:cut])
+            flow.sent += 1
+            self._attempt(flow, flow.sent - 1, packet, 0, self._coordinator.now)
+
+    def _attempt(self, flow: _Flow, number: int, packet: Packet, attempts: int, since: int) -> None:
+        clock = self._coordinator.clock
+        if flow.is_dead or number < flow.handed or number in flow.early:
+            return
+        if clock.now - since > (_CONNECT_LIMIT_NS if packet.kind == "connect" else _SEND_LIMIT_NS):
+            self._end(flow)
+            self._hand_later(flow.source, Packet(0, flow.target, "timeout", flow.name))
+            return
+
+        def arrived(source: str, target: Node[Any], packet: Packet) -> None:
+            flow.lost.discard(number)
+            if number >= flow.handed and not flow.is_dead:
+                flow.early[number] = packet
+                self._reassemble(flow, target)
+
+        def lost() -> None:
+            flow.lost.add(number)
+            due = clock.now + (_FIRST_PAUSE_NS << min(attempts, _MOST_DOUBLINGS))
+            clock.at(due, self._attempt, flow, number, packet, attempts + 1, since)
+
+        self._transmit(flow.source.name, flow.source.incarnation, flow.target, packet, arrived, lost)
+
+    def _reassemble(self, flow: _Flow, target: Node[Any]) -> None:
+        while (packet := flow.early.pop(flow.handed, None)) is not None:
+            flow.handed += 1
+            if target.alive and not target.detached:
+                self._hand(flow.source.name, target, packet)
+            elif packet.kind in ("connect", "accept", "data"):
+                back = self._flows.get((target, flow.name)) or self._open(target, flow.source.name, flow.name)
+                self._queue(back, Packet(0, flow.source.name, "reset", flow.name))
+        self._flush(flow)
+        if flow.is_closed and flow.handed == flow.sent and not flow.waiting:
+            self._end(flow)
+
+    # -------------------------------------------------------------- single packets
+
+    def _transmit(
+        self,
+        source: str,
+        incarnation: int,
+        target: str,
+        packet: Packet,
+        arrived: Callable[[str, Node[Any], Packet], None],
+        lost: Callable[[], None],
+    ) -> None:
+        """Sends one message. Calls `arrived` for each copy of it that arrives, or `lost` if none does."""
+        coordinator, is_tcp = self._coordinator, packet.kind != "datagram"
+        clock, journal, network = coordinator.clock, coordinator.journal, coordinator.network
+        coordinator.messages = message = coordinator.messages + 1
+        payload = encode((self._numbers[packet.flow] if is_tcp else 0, packet.port, packet.data))
+        journal.append(Sent(clock.now, message, 0, source, incarnation, target, f"Socket.{packet.kind}", payload))
+        fate = coordinator.send(source, target, len(payload))
+        copies = len(fate.delays)
+
+        def arrive() -> None:
+            nonlocal copies
+            node = self._nodes.get(target)
+            if not network.is_open(source, target):
+                drop("cut while in flight")
+            elif is_tcp and not network.is_open(target, source):
+                drop("the way back is cut")
+            elif node is None or node in self._unpowered or not (is_tcp or node.alive):
+                drop("server is down")
+            else:
+                copies = -1
+                journal.append(Delivered(clock.now, message))
+                arrived(source, node, packet)
+
+        def drop(reason: str) -> None:
+            nonlocal copies
+            copies -= 1
+            if copies == 0:
+                journal.append(Dropped(clock.now, message, reason))
+                lost()
+
+        for delay in fate.delays:
+            clock.at(clock.now + delay, arrive)
+        if fate.reason:
+            copies = 1
+            drop(fate.reason)
+
+    def _hand(self, source: str, target: Node[Any], packet: Packet) -> None:
+        given = Packet(0, source, packet.kind, packet.flow, packet.port, packet.data, packet.sender)
+        self._hand_later(target, given)
+
+    def _hand_later(self, node: Node[Any], packet: Packet) -> None:
+        clock = self._coordinator.clock
+        clock.at(clock.now, clock.deliver, node, packet)

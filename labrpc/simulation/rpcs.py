@@ -1,0 +1,129 @@
+"""Carries requests and their replies between hosts.
+
+    caller --Call--> Network: delay, lose, double --Request--> handler --Answer--> Network --Reply--> caller
+
+A caller gets at most one `Reply` for each call. If the request or its reply is lost, that comes later and is empty.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from labrpc.simulation.run_state import Node, Rpc
+from labrpc.wire import frames
+from labrpc.wire.journal import Delivered, Dropped, Sent
+
+if TYPE_CHECKING:
+    from labrpc.simulation.coordinator import Coordinator
+
+__all__ = ["Rpcs"]
+
+
+class Rpcs:
+    """The RPCs of one run.
+
+    Args:
+        nodes: the last incarnation of each host.
+    """
+
+    def __init__(self, coordinator: Coordinator, nodes: Mapping[str, Node[Any]]) -> None:
+        self._coordinator, self._nodes = coordinator, nodes
+        self._clock, self._journal, self._network = coordinator.clock, coordinator.journal, coordinator.network
+        self._delivery_count = 0
+
+    def call(self, node: Node[Any], effect: frames.Call) -> None:
+        """Sends a request of `node`."""
+        coordinator = self._coordinator
+        coordinator.messages = message = coordinator.messages + 1
+        rpc = Rpc(node, effect.call, effect.target, effect.method, effect.payload, message)
+        if node.detached:
+            self._clock.at(
+                self._clock.now + self._network.latency_ns, self._clock.deliver, node, frames.Reply(effect.call, None)
+            )
+            return
+        self._journal.append(
+            Sent(self._clock.now, message, 0, node.name, node.incarnation, effect.target, effect.method, effect.payload)
+        )
+        fate = coordinator.send(node.name, effect.target, len(effect.payload))
+        rpc.link_number = fate.number
+        if fate.reason:
+            self.drop(rpc, message, fate.reason)
+        rpc.copies = len(fate.delays)
+        for delay in fate.delays:
+            self._clock.at(self._clock.now + delay, self._arrive, rpc)
+
+    def _arrive(self, rpc: Rpc) -> None:
+        node = self._nodes.get(rpc.target)
+        rpc.copies -= 1
+        is_open = self._network.is_open(rpc.source.name, rpc.target)
+        if is_open and node is not None and node.alive and not node.detached:
+            rpc.arrived = True
+            self._journal.append(Delivered(self._clock.now, rpc.message))
+            self._delivery_count = delivery = self._delivery_count + 1
+            node.answering[delivery] = rpc
+            self._clock.deliver(node, frames.Request(delivery, rpc.method, rpc.payload))
+        elif not rpc.copies and not rpc.arrived:  # a request is lost when its last copy is lost
+            self.drop(rpc, rpc.message, "server is down" if is_open else "cut while in flight")
+
+    def answer(self, node: Node[Any], effect: frames.Answer) -> None:
+        """Sends the reply of a handler on `node`."""
+        rpc = node.answering.pop(effect.call, None)
+        if rpc is None:
+            return
+        if effect.error:
+            text = f"{node.name} refused {rpc.method} of {rpc.source.name}: {effect.error}"
+            self._clock.at(self._clock.now, self._finish, rpc, frames.Reply(rpc.call, None, text))
+            return
+        if effect.payload is None:
+            self._lose(rpc, closed=False)
+            return
+        coordinator = self._coordinator
+        coordinator.messages = message = coordinator.messages + 1
+        source = rpc.source.name
+        self._journal.append(
+            Sent(self._clock.now, message, rpc.message, node.name, node.incarnation, source, rpc.method, effect.payload)
+        )
+        fate = coordinator.send(node.name, source, len(effect.payload), is_reply=True)
+        if fate.reason:
+            self.drop(rpc, message, fate.reason)
+        for delay in fate.delays:
+            self._clock.at(self._clock.now + delay, self._reply_arrives, rpc, node, message, effect.payload)
+
+    def _reply_arrives(self, rpc: Rpc, node: Node[Any], message: int, payload: bytes) -> None:
+        if not node.alive or node.detached:
+            self.drop(rpc, message, "its server is gone")
+        elif not self._network.is_open(node.name, rpc.source.name):
+            self.drop(rpc, message, "cut while in flight")
+        elif not rpc.source.alive or rpc.source.detached:
+            self._journal.append(Dropped(self._clock.now, message, "its caller is gone"))
+        elif rpc.done:
+            self._journal.append(Dropped(self._clock.now, message, "its caller has gone on"))
+        else:
+            self._journal.append(Delivered(self._clock.now, message))
+            self._finish(rpc, frames.Reply(rpc.call, payload))
+
+    def message_of(self, action: Callable[..., None], args: tuple[Any, ...]) -> int:
+        """The number of the message that arrives by this event of the clock; 0: none. `args[0]` is its `Rpc`."""
+        return int(args[0].message if action == self._arrive else args[2] if action == self._reply_arrives else 0)
+
+    def drop(self, rpc: Rpc, message: int, reason: str) -> None:
+        """Loses `message`, which is `rpc` or its reply."""
+        self._journal.append(Dropped(self._clock.now, message, reason))
+        self._lose(rpc, closed=reason != "lost")
+
+    def _lose(self, rpc: Rpc, *, closed: bool) -> None:
+        """Tells the caller, after a while, that no reply will come."""
+        delay = self._network.notice(rpc.source.name, rpc.target, rpc.link_number, closed=closed)
+        self._clock.at(self._clock.now + delay, self._finish, rpc, frames.Reply(rpc.call, None))
+
+    def _finish(self, rpc: Rpc, reply: frames.Reply) -> None:
+        if not rpc.done:
+            rpc.done = True
+            self._clock.deliver(rpc.source, reply)
+
+    def stopped(self, node: Node[Any]) -> None:
+        """Loses the requests that `node` has not answered."""
+        for rpc in node.answering.values():
+            self._lose(rpc, closed=True)
+        node.answering.clear()

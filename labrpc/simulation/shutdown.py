@@ -1,0 +1,46 @@
+"""A server that was shut down: it is cut off and told to end, and the test can check that all its threads return."""
+
+from __future__ import annotations
+
+from labrpc.base.code_rules import ENDS_AFTER_KILL
+from labrpc.errors import CodeFault
+from labrpc.simulation.event_loop import EventLoop
+
+__all__ = ["SHUTDOWN_NS", "Shutdown"]
+
+SHUTDOWN_NS = 11_000_000_000
+"""How long a server that was shut down keeps running, so that everything in it can return."""
+
+
+class Shutdown:
+    """A server that was shut down and still has `SHUTDOWN_NS` to return from everything."""
+
+    def __init__(self, coordinator: EventLoop, name: str, due: int) -> None:
+        self.name = name
+        self._coordinator = coordinator
+        self._due = due
+        self._threads: list[str] | None = None
+        self._detail = ""
+
+    def finish(self, threads: list[str], detail: str) -> None:
+        self._threads, self._detail = threads, detail
+
+    def remaining_threads(self) -> list[str]:
+        """Waits until `SHUTDOWN_NS` are over. Returns the names of the threads that still run then."""
+        while self._threads is None:
+            self._coordinator.sleep_ns(max(1, self._due - self._coordinator.now))
+        return self._threads
+
+    def assert_all_returned(self) -> None:
+        """Waits as `remaining_threads`, and fails the test if a thread of the dead server still runs.
+
+        Raises:
+            CodeFault: names each thread and where it stands.
+        """
+        threads = self.remaining_threads()
+        if threads:
+            seconds = SHUTDOWN_NS // 1_000_000_000
+            text = (
+                f"server {self.name} still runs {len(threads)} threads {seconds} s after kill(): {', '.join(threads)}"
+            )
+            raise ENDS_AFTER_KILL.broken(text, self.name).error(CodeFault, self._detail, is_overdue=True)

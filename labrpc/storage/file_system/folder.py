@@ -1,0 +1,325 @@
+"""A host's whole file system, with the system calls on names. There are no symbolic links, owners or permissions."""
+
+from __future__ import annotations
+
+import errno
+import os
+import posixpath
+import stat
+from collections.abc import Iterator
+from types import GenericAlias, SimpleNamespace
+from typing import Any
+
+from labrpc.storage.file_system.constants import O_CREAT, O_DIRECTORY, O_EXCL, O_TRUNC, O_WRONLY, X_OK
+from labrpc.storage.file_system.open_files import FileHost, OpenFile, OpenFiles, failure
+from labrpc.storage.file_system.tree import DIRECTORY, Inode
+
+__all__ = ["SYSTEM_CALLS", "DirEntry", "Folder"]
+
+SYSTEM_CALLS = (
+    "access", "chdir", "chmod", "close", "dup", "fchmod", "fdatasync", "fstat", "fsync", "ftruncate", "get_blocking",
+    "get_inheritable", "getcwd", "getcwdb", "isatty", "link", "listdir", "lseek", "lstat", "mkdir", "open",
+    "posix_fallocate", "pread", "pwrite", "pwritev", "read", "readlink", "remove", "rename", "replace", "rmdir",
+    "scandir", "set_blocking", "set_inheritable", "stat", "statvfs", "symlink", "sync", "truncate", "umask", "unlink",
+    "utime", "write", "writev",
+)  # fmt: skip
+"""The methods of `Folder` that stand for functions of `os`."""
+
+_BLOCK = 4096
+_LONGEST_NAME = 255
+
+
+class Folder(OpenFiles):
+    """One incarnation's files; see `OpenFiles`. If they do not survive, a file can be created in any directory."""
+
+    def __init__(self, host: FileHost, stored: bytes) -> None:
+        super().__init__(host, stored)
+        self._cwd = self.tree.root
+        self._umask = 0o022
+
+    def open(self, path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> int:
+        fd = self._free_descriptor()
+        text = os.fsdecode(path)
+        inode = self._null if text in ("/dev/null", os.devnull) else None
+        if inode is None and flags & O_CREAT:
+            directory, name, inode = self._place(path, dir_fd, creates=True)
+            if inode is not None and flags & O_EXCL:
+                raise failure(errno.EEXIST, path)
+            if text.endswith("/"):
+                raise failure(errno.EISDIR, path)
+            inode = inode or self._create(directory, name, stat.S_IFREG | mode & 0o7777 & ~self._umask)
+        file = OpenFile(inode or self._find(path, dir_fd), flags)
+        if file.inode.is_directory and (file.is_writable or flags & (O_CREAT | O_TRUNC)):
+            raise failure(errno.EISDIR, path)
+        if flags & O_DIRECTORY and not file.inode.is_directory:
+            raise failure(errno.ENOTDIR, path)
+        if flags & O_TRUNC:
+            self.resize(file.inode, 0)
+        self._open[fd] = file
+        return fd
+
+    def truncate(self, path: Any, length: int) -> None:
+        fd = self.dup(path) if isinstance(path, int) else self.open(path, O_WRONLY)
+        try:
+            self.ftruncate(fd, length)
+        finally:
+            self.close(fd)
+
+    # -------------------------------------------------------------- looking
+
+    def stat(self, path: Any, *, dir_fd: int | None = None, follow_symlinks: bool = True) -> os.stat_result:
+        return _status(self._find(path, dir_fd))
+
+    lstat = fstat = stat
+
+    def access(self, path: Any, mode: int, *, dir_fd: int | None = None, **_: bool) -> bool:
+        try:
+            inode = self._find(path, dir_fd)
+        except OSError:
+            return False
+        return not mode & X_OK or bool(inode.mode & 0o111)
+
+    def statvfs(self, path: Any) -> SimpleNamespace:
+        self._find(path)
+        total, free = self.tree.capacity, self.tree.capacity - self._used
+        return SimpleNamespace(f_bsize=_BLOCK, f_frsize=1, f_blocks=total, f_bfree=free, f_bavail=free)
+
+    def listdir(self, path: Any = None) -> list[Any]:
+        """The names in a directory, sorted."""
+        path = "." if path is None else path
+        names = sorted(self._directory(path).entries)
+        return names if isinstance(path, int) or isinstance(os.fspath(path), str) else [*map(os.fsencode, names)]
+
+    def scandir(self, path: Any = None) -> _Entries:
+        path = "." if path is None else path
+        entries, above = self._directory(path).entries, "" if isinstance(path, int) else os.fspath(path)
+        return _Entries(
+            [DirEntry(name, posixpath.join(above, name), entries[os.fsdecode(name)]) for name in self.listdir(path)]
+        )
+
+    def readlink(self, path: Any, *, dir_fd: int | None = None) -> None:
+        self._find(path, dir_fd)
+        raise failure(errno.EINVAL, path)
+
+    def getcwd(self) -> str:
+        if not self._cwd.links:
+            raise failure(errno.ENOENT)
+        return self._cwd.path
+
+    def getcwdb(self) -> bytes:
+        return os.fsencode(self.getcwd())
+
+    # -------------------------------------------------------------- changing
+
+    def chdir(self, path: Any) -> None:
+        self._cwd = self._directory(path)
+
+    def umask(self, mask: int, /) -> int:
+        old, self._umask = self._umask, mask & 0o777
+        return old
+
+    def chmod(self, path: Any, mode: int, *, dir_fd: int | None = None, follow_symlinks: bool = True) -> None:
+        inode = self._find(path, dir_fd)
+        self._change("stamp", inode, number=stat.S_IFMT(inode.mode) | mode & 0o7777, time_ns=inode.mtime_ns)
+
+    fchmod = chmod
+
+    def utime(self, path: Any, times: Any = None, *, ns: Any = None, dir_fd: int | None = None, **_: bool) -> None:
+        inode = self._find(path, dir_fd)
+        time_ns = ns[1] if ns else round(times[1] * 1e9) if times else self._now()
+        self._change("stamp", inode, number=inode.mode, time_ns=time_ns)
+
+    def mkdir(self, path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
+        directory, name, inode = self._place(path, dir_fd, creates=True)
+        if inode is not None:
+            raise failure(errno.EEXIST, path)
+        self._create(directory, name, stat.S_IFDIR | mode & 0o7777 & ~self._umask)
+
+    def rmdir(self, path: Any, *, dir_fd: int | None = None) -> None:
+        inode = self._directory(path, dir_fd)
+        if inode.entries or inode is self.tree.root:
+            raise failure(errno.ENOTEMPTY if inode.entries else errno.EBUSY, path)
+        self._remove(inode.parent, inode.name)
+
+    def unlink(self, path: Any, *, dir_fd: int | None = None) -> None:
+        if self._find(path, dir_fd).is_directory:
+            raise failure(errno.EISDIR, path)
+        self._remove(*self._place(path, dir_fd)[:2])
+
+    remove = unlink
+
+    def rename(self, src: Any, dst: Any, *, src_dir_fd: int | None = None, dst_dir_fd: int | None = None) -> None:
+        source, old_name, _ = self._place(src, src_dir_fd)
+        target, name, replaced = self._place(dst, dst_dir_fd, creates=True)
+        inode = self._find(src, src_dir_fd)
+        if {old_name, name} & {".", ".."}:
+            raise failure(errno.EBUSY, src)
+        if replaced is inode:
+            return
+        if inode.is_directory and f"{target.path}/".startswith(f"{inode.path}/"):
+            raise failure(errno.EINVAL, src)
+        if replaced is not None and replaced.is_directory != inode.is_directory:
+            raise failure(errno.EISDIR if replaced.is_directory else errno.ENOTDIR, dst)
+        if replaced is not None and replaced.entries:
+            raise failure(errno.ENOTEMPTY, dst)
+        old, new = posixpath.join(source.path, old_name), posixpath.join(target.path, name)
+        entries = [(target.number, name, True), (source.number, old_name, False)]
+        self._change("rename", inode, old, target=new, entries=entries)
+        if replaced is not None:
+            self._release(replaced)
+        if not self.survives:
+            self.host.copy_change(new, -1, b"")
+            self._move_copy(inode, old)
+
+    replace = rename
+
+    def link(self, src: Any, dst: Any, *, follow_symlinks: bool = True) -> None:
+        inode = self._find(src)
+        target, name, taken = self._place(dst, None, creates=True)
+        if taken is not None or inode.is_directory:
+            raise failure(errno.EPERM if taken is None else errno.EEXIST, dst)
+        self._change("link", inode, target=posixpath.join(target.path, name), entries=[(target.number, name, True)])
+
+    def symlink(self, src: Any, dst: Any, *args: object, **options: object) -> None:
+        raise failure(errno.EPERM, dst, "a server has no symbolic links")
+
+    def _create(self, directory: Inode, name: str, mode: int) -> Inode:
+        path = posixpath.join(directory.path, name)
+        self._change("create", directory, path, number=mode, entries=[(directory.number, name, True)])
+        return directory.entries[name]
+
+    def _remove(self, directory: Inode, name: str) -> None:
+        inode, path = directory.entries[name], posixpath.join(directory.path, name)
+        self._change("remove", inode, path, entries=[(directory.number, name, False)])
+        self._release(inode)
+        if not self.survives:
+            self.host.copy_change(path, -1, b"")
+
+    def _move_copy(self, inode: Inode, old: str) -> None:
+        self.host.copy_change(old, -1, b"")
+        self._show(inode, 0, len(inode.data))
+        for name, child in inode.entries.items():
+            self._move_copy(child, f"{old}/{name}")
+
+    # -------------------------------------------------------------- paths
+
+    def _place(self, path: Any, dir_fd: int | None, *, creates: bool = False) -> tuple[Inode, str, Inode | None]:
+        """The directory that `path` leads to, its last name, and what has that name.
+
+        Args:
+            creates: whether the caller wants to create something there.
+        """
+        text = os.fsdecode(path).replace(os.sep, "/")
+        if "\0" in text:
+            raise ValueError("embedded null byte")
+        *above, last = [name for name in text.split("/") if name] or ["."]
+        start = self.tree.root if text.startswith("/") else self._cwd if dir_fd is None else self._directory(dir_fd)
+        if not text or not start.links:
+            raise self._missing(path)
+        if creates and self.survives:
+            _check_name(last, path)
+        directory = start
+        for name in above:
+            child = _child(directory, name)
+            if child is None and creates and self._is_implied(posixpath.join(start.path, *above)):
+                child = self._create(directory, name, DIRECTORY)
+            if child is None or not child.is_directory:
+                raise self._missing(path) if child is None else failure(errno.ENOTDIR, path)
+            directory = child
+        return directory, last, _child(directory, last)
+
+    def _is_implied(self, directory: str) -> bool:
+        """Whether code may take it for granted that `directory` exists, as it does for that of its `__file__`."""
+        return not self.survives or self.host.has_source_in(directory)
+
+    def _find(self, path: Any, dir_fd: int | None = None) -> Inode:
+        if isinstance(path, int):
+            return self.file(path).inode
+        inode = self._place(path, dir_fd)[2]
+        if inode is None:
+            raise self._missing(path)
+        if not inode.is_directory and os.fsdecode(path).endswith("/"):
+            raise failure(errno.ENOTDIR, path)
+        return inode
+
+    def _directory(self, path: Any, dir_fd: int | None = None) -> Inode:
+        inode = self._find(path, dir_fd)
+        if not inode.is_directory:
+            raise failure(errno.ENOTDIR, None if isinstance(path, int) else path)
+        return inode
+
+    def _missing(self, path: Any) -> OSError:
+        hint = "" if self.survives else "a server has only the files that it has written since its start"
+        return failure(errno.ENOENT, path, hint)
+
+
+def _child(directory: Inode, name: str) -> Inode | None:
+    return directory if name == "." else directory.parent if name == ".." else directory.entries.get(name)
+
+
+def _check_name(name: str, path: Any) -> None:
+    try:
+        size = len(name.encode())
+    except UnicodeEncodeError:
+        raise failure(errno.EILSEQ, path) from None
+    if size > _LONGEST_NAME:
+        raise failure(errno.ENAMETOOLONG, path)
+
+
+def _status(inode: Inode) -> os.stat_result:
+    size, ns = len(inode.data), inode.mtime_ns
+    more: dict[str, Any] = {"st_blksize": _BLOCK, "st_blocks": -(-size // 512)}
+    for name in ("st_atime", "st_mtime", "st_ctime"):
+        more |= {name: ns / 1e9, f"{name}_ns": ns}
+    known = {name: value for name, value in more.items() if hasattr(os.stat_result, name)}
+    return os.stat_result((inode.mode, inode.number, 1, inode.links, 0, 0, size, *[ns // 10**9] * 3), known)
+
+
+class DirEntry:
+    """See the standard library's `os.DirEntry`."""
+
+    __class_getitem__: Any = classmethod(GenericAlias)
+
+    def __init__(self, name: Any, path: Any, inode: Inode) -> None:
+        self.name, self.path, self._inode = name, path, inode
+
+    def __fspath__(self) -> Any:
+        return self.path
+
+    def __repr__(self) -> str:
+        return f"<DirEntry {self.name!r}>"
+
+    def inode(self) -> int:
+        return self._inode.number
+
+    def is_dir(self, *, follow_symlinks: bool = True) -> bool:
+        return self._inode.is_directory
+
+    def is_file(self, *, follow_symlinks: bool = True) -> bool:
+        return not self._inode.is_directory
+
+    def is_symlink(self) -> bool:
+        return False
+
+    is_junction = is_symlink
+
+    def stat(self, *, follow_symlinks: bool = True) -> os.stat_result:
+        return _status(self._inode)
+
+
+class _Entries(Iterator[DirEntry]):
+    """What `os.scandir` returns."""
+
+    def __init__(self, entries: list[DirEntry]) -> None:
+        self._entries = iter(entries)
+
+    def __next__(self) -> DirEntry:
+        return next(self._entries)
+
+    def __enter__(self) -> _Entries:
+        return self
+
+    def close(self, *_: object) -> None:
+        self._entries = iter(())
+
+    __exit__ = close

@@ -1,0 +1,293 @@
+"""The files of one host as the coordinator keeps them: across crashes, and with what a loss of power may take back.
+
+A loss of power keeps what POSIX promises, and no more:
+
+- A file's data and size are safe once the file is synced. Of later changes it keeps all, none, or the first few. The
+  next write may then be torn: an append at any byte, an overwrite between sectors. Or some sectors miss later writes.
+- A creation, rename or removal is safe once its directory is synced. Until then it may be lost, as a whole. Later
+  changes of the same names are then lost too.
+
+Each loss is one decision of a stream of random faults, and 0 loses nothing.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections import Counter
+from typing import NamedTuple
+
+from labrpc.base.random_streams import Stream, Streams
+from labrpc.storage.file_system.tree import Inode, Tree
+from labrpc.wire.frames import DiskChange
+
+__all__ = ["POWER_LOSS", "SYNC_TOPIC", "WRITE_TOPIC", "ServerDisk", "in_words"]
+
+WRITE_TOPIC, SYNC_TOPIC = "file write", "file sync"
+"""The topics under which the journal notes the changes of files."""
+POWER_LOSS = "power loss"
+"""The kind of fault under which it notes each loss."""
+
+SECTOR = 512
+"""Bytes that a disk overwrites in one piece."""
+
+_BOUND = 1 << 30
+_SEVERITIES = ("none", "all", "some", "some")
+"""How much a crash is likely to lose. With "none" only the process dies, and the next crash may still lose it all."""
+_MOST_SHOWN = 4
+
+
+class _Write(NamedTuple):
+    """A write or a new size that is not synced, with the size that the file had and the bytes that it replaced."""
+
+    sequence: int
+    change: DiskChange
+    old_size: int
+    old_data: bytes
+
+
+class _Naming(NamedTuple):
+    """A change of names that is not synced. `entries` has directory, name, old inode and new inode."""
+
+    sequence: int
+    change: DiskChange
+    entries: list[tuple[Inode, str, Inode | None, Inode | None]]
+
+
+class _Decision(NamedTuple):
+    number: int
+    value: int
+
+
+class ServerDisk:
+    """One host's files, with the changes that have happened so far.
+
+    Args:
+        tree: the files at the first start.
+        may_lose_power: whether a crash may lose what is not synced.
+    """
+
+    def __init__(self, tree: Tree, *, may_lose_power: bool) -> None:
+        self._tree = tree
+        self._may_lose_power = may_lose_power
+        self._sequence = 0
+        self._writes: dict[Inode, list[_Write]] = {}
+        self._namings: list[_Naming] = []
+        self._syncs: dict[int, tuple[Inode, int]] = {}
+        """Number of a sync that has begun -> its inode, and the last change that it covers."""
+
+    def files(self) -> dict[str, bytes]:
+        """The contents of each file by its path."""
+        return {path: bytes(inode.data) for path, inode in self._tree.walk() if not inode.is_directory}
+
+    def mount(self) -> bytes:
+        """The encoded tree for the host's next start."""
+        return self._tree.encode()
+
+    def apply(self, change: DiskChange) -> None:
+        tree = self._tree
+        if not self._may_lose_power:
+            if change.action not in ("sync", "synced"):
+                tree.apply(change)
+            return
+        self._sequence += 1
+        if change.action == "sync":
+            self._syncs[change.number] = tree.inodes[change.inode], self._sequence
+        elif change.action == "synced":
+            self._make_safe(*self._syncs.pop(change.number))
+        elif change.entries:
+            places = [(tree.inodes[directory], name) for directory, name, _ in change.entries]
+            before = [directory.entries.get(name) for directory, name in places]
+            tree.apply(change)
+            entries = [(d, name, old, d.entries.get(name)) for (d, name), old in zip(places, before, strict=True)]
+            self._namings.append(_Naming(self._sequence, change, entries))
+        else:
+            inode = tree.inodes[change.inode]
+            if change.action != "stamp":
+                end = change.number + len(change.data) if change.action == "write" else None
+                write = _Write(self._sequence, change, len(inode.data), bytes(inode.data[change.number : end]))
+                self._writes.setdefault(inode, []).append(write)
+            tree.apply(change)
+
+    def _make_safe(self, inode: Inode, sequence: int) -> None:
+        if not inode.is_directory:
+            if later := [each for each in self._writes.pop(inode, ()) if each.sequence > sequence]:
+                self._writes[inode] = later
+            return
+        # Creating /tmp/x and renaming it to /data/x are both safe once /data is synced.
+        needed: set[tuple[Inode, str]] = set()
+        unsafe = []
+        for naming in reversed(self._namings):
+            places = {(directory, name) for directory, name, _, _ in naming.entries}
+            if naming.sequence < sequence and (places & needed or any(place[0] is inode for place in places)):
+                needed |= places
+            else:
+                unsafe.append(naming)
+        self._namings = unsafe[::-1]
+
+    def crash(self, streams: Streams, incarnation: int) -> list[str] | None:
+        """Ends an incarnation. Returns what is lost, one sentence for each decision; None if the power has stayed on.
+
+        Args:
+            streams: those of this host's crashes.
+        """
+        if not self._may_lose_power:
+            return None
+        severity = _SEVERITIES[streams.stream("severity").at(incarnation, len(_SEVERITIES))]
+        if severity == "none":
+            return None
+        losses = _Losses(streams, incarnation, is_total=severity == "all")
+        self._lose_names(losses)
+        for path, inode in self._tree.walk():
+            writes = self._writes.pop(inode, None)
+            if writes and (decision := losses.draw(path, odds=2)):
+                draws = None if losses.is_total else Stream("", decision.value, None)
+                losses.tell(decision, _lose_data(path, inode, writes, draws))
+        self._tree = Tree.decode(self._tree.encode())  # counts the links anew
+        self._writes, self._namings = {}, []
+        return losses.sentences
+
+    def _lose_names(self, losses: _Losses) -> None:
+        for naming in reversed(self._namings):
+            for directory, name, old, _ in naming.entries:
+                _set_entry(directory, name, old)
+        causes: dict[tuple[Inode, str], tuple[_Decision, str]] = {}
+        counts: Counter[tuple[_Decision, str]] = Counter()
+        for naming in self._namings:
+            what = _NAMINGS[naming.change.action].format(naming.change.path, naming.change.target)
+            if stale := [(d, name) for d, name, old, _ in naming.entries if d.entries.get(name) is not old]:
+                cause = causes[stale[0]]  # it builds on a change that is lost
+            elif decision := losses.draw(what, odds=len(self._namings) + 1):
+                cause = decision, what
+            else:
+                for directory, name, _, new in naming.entries:
+                    _set_entry(directory, name, new)
+                continue
+            counts[cause] += 1
+            causes |= {(directory, name): cause for directory, name, _, _ in naming.entries}
+        for (decision, what), count in counts.items():
+            losses.tell(decision, f"{what} is undone{_and_later(count - 1)}: its directory was not synced")
+
+
+class _Losses:
+    """The decisions of one loss of power. Each is numbered by its subject, so it holds in a run with fewer changes."""
+
+    def __init__(self, streams: Streams, incarnation: int, *, is_total: bool) -> None:
+        self.is_total = is_total
+        self.sentences: list[str] = []
+        self._ledger = streams.ledger
+        self._stream = streams.weather(f"power/{incarnation}")
+        self._seen: Counter[str] = Counter()
+
+    def draw(self, subject: str, *, odds: int) -> _Decision | None:
+        """None if `subject` survives. In a partial loss it is lost in one of `odds` cases."""
+        self._seen[subject] += 1
+        number = zlib.crc32(f"{subject} {self._seen[subject]}".encode())
+        value = self._stream.at(number, _BOUND, harmless=_BOUND)  # `tell` records it, with its sentence
+        return _Decision(number, value) if value >= (1 if self.is_total else _BOUND - _BOUND // odds) else None
+
+    def tell(self, decision: _Decision, sentence: str) -> None:
+        """Says what `decision` has lost."""
+        self.sentences.append(sentence)
+        if self._ledger is not None:
+            self._ledger.record(self._stream.name, *decision, detail=sentence)
+
+
+def _set_entry(directory: Inode, name: str, inode: Inode | None) -> None:
+    if inode is None:
+        del directory.entries[name]
+    else:
+        directory.entries[name] = inode
+
+
+def _lose_data(path: str, inode: Inode, writes: list[_Write], draws: Stream | None) -> str:
+    """Takes some of `writes` back, or all if there are no `draws`. Returns what is lost, in words."""
+    whole = bytes(inode.data)
+    for write in reversed(writes):
+        inode.resize(write.old_size)
+        if write.old_data:
+            inode.write(write.change.number, write.old_data)
+    way = ("all", "tail", "tail", "sectors")[draws.draw(4)] if draws else "all"
+    if draws and way == "sectors":
+        return _lose_sectors(path, inode, [write.change for write in writes], draws, whole)
+    kept = draws.draw(len(writes)) if draws and way == "tail" else 0
+    for write in writes[:kept]:
+        _redo(inode, write.change)
+    first, part = writes[kept].change, 0
+    if draws and way == "tail" and first.data:
+        end = first.number + draws.draw(len(first.data))
+        part = max(0, (end if end >= len(inode.data) else end - end % SECTOR) - first.number)
+    if part:
+        inode.write(first.number, first.data[:part])
+    what = f"the resizing to {_bytes(first.number)}"
+    if first.action == "write":
+        what = f"the write of {_bytes(len(first.data))} at {first.number}"
+    fate = f"is torn after {_bytes(part)}" if part else "is lost"
+    return f"{path} was not synced: {what} {fate}{_and_later(len(writes) - kept - 1)}"
+
+
+def _lose_sectors(path: str, inode: Inode, changes: list[DiskChange], draws: Stream, whole: bytes) -> str:
+    """Gives the file its latest size, but lets about every second sector miss the writes from a drawn one on."""
+    touched: dict[int, list[int]] = {}
+    for place, change in enumerate(changes):
+        for sector in _sectors(change):
+            touched.setdefault(sector, []).append(place)
+    stale = [sector for sector in touched if draws.draw(2)] or list(touched)[:1]
+    missed = {sector: touched[sector][draws.draw(len(touched[sector]))] for sector in stale}
+    for place, change in enumerate(changes):
+        offset, end = change.number, change.number + len(change.data)
+        if change.action == "resize" or end > len(inode.data):
+            inode.resize(end)
+        for sector in _sectors(change):
+            if place < missed.get(sector, len(changes)):
+                begin = max(offset, sector * SECTOR)
+                inode.write(begin, change.data[begin - offset : (sector + 1) * SECTOR - offset])
+    starts = (sector * SECTOR for sector in sorted(missed))
+    shown = [str(at) for at in starts if inode.data[at : at + SECTOR] != whole[at : at + SECTOR]]
+    if not shown:
+        return f"{path} was not synced, but keeps its contents"
+    places = ", ".join(shown[:_MOST_SHOWN]) + ", …" * (len(shown) > _MOST_SHOWN)
+    return f"{path} was not synced: it keeps its size, but has old bytes or zeros in the {SECTOR} bytes at {places}"
+
+
+def _sectors(change: DiskChange) -> range:
+    return range(change.number // SECTOR, -(-(change.number + len(change.data)) // SECTOR) if change.data else 0)
+
+
+def _redo(inode: Inode, change: DiskChange) -> None:
+    if change.action == "write":
+        inode.write(change.number, change.data)
+    else:
+        inode.resize(change.number)
+
+
+def _and_later(count: int) -> str:
+    return f", and {count} later {'change is' if count == 1 else 'changes are'} lost" if count else ""
+
+
+def _bytes(count: int) -> str:
+    return "1 byte" if count == 1 else f"{count} bytes"
+
+
+_NAMINGS = {
+    "create": "the creation of {0}",
+    "link": "the link {1} to {0}",
+    "remove": "the removal of {0}",
+    "rename": "the rename of {0} to {1}",
+}
+_DEEDS = {
+    "create": "creates {path}",
+    "link": "links {target} to {path}",
+    "remove": "removes {path}",
+    "rename": "renames {path} to {target}",
+    "resize": "resizes {path} to {size}",
+    "stamp": "sets the mode or the time of {path}",
+    "sync": "begins to sync {path}",
+    "synced": "has synced {path}",
+    "write": "writes {length} to {path} at {number}",
+}
+
+
+def in_words(change: DiskChange) -> str:
+    """What a host does by `change`: `renames /a to /b`."""
+    sizes = {"size": _bytes(change.number), "length": _bytes(len(change.data))}
+    return _DEEDS[change.action].format(path=change.path, target=change.target, number=change.number, **sizes)

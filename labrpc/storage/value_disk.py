@@ -1,0 +1,30 @@
+"""A server's disk as one value: for servers that have neither a Raft state nor a snapshot."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labrpc.storage.persister import Persister, SaveFuture
+from labrpc.wire.codec import decode, encode
+
+__all__ = ["Disk"]
+
+
+class Disk:
+    """Keeps one value across crashes. It may be any value that can be sent. A save survives whole or not at all."""
+
+    def __init__(self, persister: Persister) -> None:
+        self._persister = persister
+
+    def load(self, default: Any = None) -> Any:
+        """A copy of the value that was saved last; `default` if none was."""
+        data = self._persister.read_raft_state()
+        return decode(data) if data else default
+
+    def save(self, value: Any) -> None:
+        """Replaces the value, and returns when that is durable."""
+        self._persister.save(encode(value))
+
+    def save_async(self, value: Any) -> SaveFuture:
+        """Replaces the value, and returns at once. Until the future is done, a crash may lose this save."""
+        return self._persister.save_async(encode(value))

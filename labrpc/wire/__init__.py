@@ -1,0 +1,1 @@
+"""Turns values into bytes: messages, the frames between hosts and the coordinator, and the journal."""

@@ -1,0 +1,640 @@
+"""The wire format: values to bytes and back, exactly, without pickle.
+
+    value --encode--> MessagePack --decode--> an equal value that shares nothing with the first
+
+None, bool, int, float, str, bytes, list, tuple, dict, enums, dataclasses and named tuples have a format of their own.
+Extension types carry what plain MessagePack loses: tuples, big ints, enums and dict keys that are not strings.
+Messages carry the names of their type and fields, so that a reader without the classes, such as the judge, can decode
+them as `Record`s. A list of messages of one class, such as a log, travels as one list for each field: no entry takes a
+step of its own. Any other object that can be copied travels in parts; see `labrpc.wire.objects`.
+
+A class marked `@message` travels under its bare name, any other as `module:name`. A host finds such a class in its own
+modules. Outside hosts only classes that were marked or encoded in this process are decoded, and `objects.EVERYWHERE`;
+a `Registry` with a function `find` decodes more.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import functools
+import importlib
+import sys
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, TypeVar
+
+import msgspec
+from msgspec.msgpack import Decoder, Encoder, Ext
+
+from labrpc.base import context
+from labrpc.errors import UsageError
+from labrpc.wire.encoded_lists import SHORTEST, EncodedLists
+from labrpc.wire.objects import EVERYWHERE, CannotTravel, name_of, put_together, taken_apart
+
+__all__ = [
+    "MARKED",
+    "CodecError",
+    "EnumRecord",
+    "Record",
+    "Registry",
+    "WireType",
+    "decode",
+    "decode_record",
+    "decode_shared_record",
+    "encode",
+    "message",
+]
+
+T = TypeVar("T")
+
+# Extension codes on the wire. They are part of the format: never renumber.
+_MESSAGE, _TUPLE, _BIG_INT, _ENUM, _DICT, _COLUMNS, _OBJECT = 1, 2, 3, 4, 5, 6, 7
+
+_NATIVE = frozenset({type(None), bool, float, str, bytes})
+_MOSTLY_NATIVE = _NATIVE | {int}  # but for ints of more than 64 bits
+_ALIKE = frozenset({type(None), bool, int, str, bytes})  # values of one of these types that are equal look alike
+_LOW, _HIGH = -(2**63), 2**64
+_LEVELS = 100  # what `encode` takes, `decode` must manage on any stack: it needs three frames a level
+_LONGEST_INT = 2_048
+"""The most hexadecimal digits of an int that the judge decodes."""
+_SHARED_PARTS = 8192
+"""How many parts `decode_shared_record` caches: several times the entries that one message should hold."""
+_LARGEST_SHARED = 1024
+"""Bytes of a part up to which it is cached. Larger ones are decoded anew, or the cache would fill the memory."""
+
+MARKED: dict[str, type] = {}
+"""`module:name` -> each class that was marked `@message` outside hosts."""
+
+_encoder = Encoder()
+
+
+class CodecError(UsageError):
+    """A value that cannot be encoded, or bytes that cannot be decoded. The text names the type and the fix."""
+
+
+class WireType:
+    """What the codec knows of one registered class."""
+
+    __slots__ = ("as_map", "cls", "columns", "fields", "is_enum", "is_flag", "name", "plain_fields", "takes_positions")
+
+    def __init__(self, cls: type, name: str, fields: tuple[str, ...]) -> None:
+        self.cls, self.name, self.fields = cls, name, fields
+        self.is_enum, self.is_flag = issubclass(cls, enum.Enum), issubclass(cls, enum.Flag)
+        self.plain_fields, self.columns = _readers(fields)
+        self.as_map = _map_type(fields)
+        """Takes the fields' values. Returns what is encoded as the map from field to value."""
+        code = getattr(getattr(cls, "__init__", None), "__code__", None)
+        self.takes_positions = code is not None and code.co_varnames[1 : code.co_argcount] == fields
+        """Whether the constructor takes the fields in their order."""
+
+
+@functools.cache  # by name: every server that boots registers the same messages anew
+def _map_type(fields: tuple[str, ...]) -> Callable[..., msgspec.Struct]:
+    """To the encoder the same as `dict(zip(fields, values))`, in a quarter of the time.
+
+    Entries are most of what is encoded.
+    """
+    return msgspec.defstruct("Map", fields)
+
+
+@functools.cache
+def _readers(fields: tuple[str, ...]) -> tuple[Callable[[Any, int, bool], Any], Callable[[Any], list[list[Any]]]]:
+    """Two functions for messages with these `fields`, written out as `dataclass` writes out a constructor.
+
+    The first takes the arguments of `_plain`, and returns the map of the message's fields. The second takes a list of
+    messages, and returns a list for each field. A loop over the fields takes twice as long.
+    """
+    plain = "".join(f"v if type(v := m.{name}) in native else plain(v, levels, in_columns), " for name in fields)
+    columns = "".join(f"[m.{name} for m in messages], " for name in fields)
+    names = {"native": _MOSTLY_NATIVE, "plain": _plain, "as_map": _map_type(fields)}
+    return eval(f"lambda m, levels, in_columns: as_map({plain})", names), eval(f"lambda messages: [{columns}]", names)
+
+
+class Registry:
+    """The classes known to one host (or, outside hosts, to this process), by the names under which they travel.
+
+    Args:
+        find: returns what has a qualified name in a module of the host. It raises `ImportError` or `AttributeError`.
+    """
+
+    def __init__(self, find: Callable[[str, str], Any] | None = None) -> None:
+        self.types: dict[str, Any] = {}
+        self.takes_strangers = False
+        """Whether a message of an unknown class is decoded as a `Record` instead of being refused."""
+        self.decoder: Any = Decoder(ext_hook=self._extension)
+        self.lists = EncodedLists(_plain_fields_of)
+        self._find = find
+
+    def add(self, name: str, thing: Any) -> None:
+        self.types[name] = thing
+
+    def named(self, thing: Any) -> str:
+        """The name under which a class or function travels, if it is no `@message`.
+
+        Raises:
+            LookupError: no host could find it by that name.
+        """
+        name = name_of(thing)
+        if name not in self.types and self._found(name) is None:  # a host's `set` has the name of the builtin
+            if self._find is not None:
+                raise LookupError(thing.__qualname__)
+            self.types[name] = thing
+        return name
+
+    def decode(self, data: bytes) -> Any:
+        """As the function `decode`, with these classes."""
+        return _decode(data, self.decoder)
+
+    def intern_keys(self) -> None:
+        """From now on equal keys of decoded dicts are the same object.
+
+        Otherwise that depends on a cache of the whole process, and the length of a pickle on that.
+        """
+        self.decoder = _Interning(self.decoder)
+
+    def _extension(self, code: int, data: memoryview) -> Any:
+        if code == _MESSAGE:
+            name, fields = self.decoder.decode(data)
+            if self._is_stranger(name):
+                return Record(name, fields)
+            cls = self.types.get(name) or self._known(name)
+            try:
+                return cls(**fields)
+            except RecursionError:
+                raise
+            except Exception as error:  # also what its __post_init__ makes of fields that it did not expect
+                raise CodecError(f"message {name} does not fit its class: {error}") from None
+        if code == _COLUMNS:
+            return self._rows(*_checked_columns(self.decoder.decode(data)))
+        if code == _ENUM:
+            name, member = self.decoder.decode(data)
+            if self._is_stranger(name):
+                return EnumRecord(name, member)
+            cls = self._known(name)
+            if not issubclass(cls, enum.Enum):
+                raise CodecError(f"message type {name} is no enum here")
+            try:
+                return cls(member) if type(member) is int and issubclass(cls, enum.Flag) else cls[member]
+            except (KeyError, ValueError):
+                raise CodecError(f"enum {name} has no member {member}") from None
+        if code == _OBJECT:
+            try:
+                return put_together(self.decoder.decode(data), self._known)
+            except (CodecError, RecursionError):
+                raise
+            except Exception as error:
+                raise CodecError(f"an object does not fit its class: {error}") from None
+        return _builtin(code, data, self.decoder)
+
+    def _rows(self, name: str, columns: dict[str, Sequence[Any]]) -> list[Any]:
+        if self._is_stranger(name):
+            return _records(name, columns)
+        cls = self._known(name)
+        try:
+            wire = _wire_of(cls)
+            if wire is not None and wire.takes_positions and tuple(columns) == wire.fields:
+                return list(map(cls, *columns.values()))
+            return [cls(**dict(zip(columns, row, strict=True))) for row in zip(*columns.values(), strict=True)]
+        except RecursionError:
+            raise
+        except Exception as error:
+            raise CodecError(f"message {name} does not fit its class: {error}") from None
+
+    def _is_stranger(self, name: str) -> bool:
+        return self.takes_strangers and name not in self.types and self._found(name) is None
+
+    def _known(self, name: str) -> Any:
+        cls = self.types.get(name) or self._found(name)
+        if cls is None:
+            raise CodecError(f"message type {name} is not registered here; mark its class with @message")
+        return cls
+
+    def _found(self, name: str) -> Any:
+        """Looks for what travels as `module:name`, and registers it; None if there is none."""
+        module, _, inner = name.partition(":")
+        try:
+            if inner and self._find is not None:
+                self.types[name] = self._find(module, inner)
+            elif name in EVERYWHERE:
+                self.types[name] = getattr(importlib.import_module(module), inner)
+        except (ImportError, AttributeError):
+            return None
+        return self.types.get(name)
+
+
+class _Interning:
+    """A decoder that interns the keys of dicts."""
+
+    def __init__(self, decoder: Decoder[Any]) -> None:
+        self._decoder = decoder
+
+    def decode(self, data: Any) -> Any:
+        return self._interned(self._decoder.decode(data))
+
+    def _interned(self, value: Any) -> Any:
+        if type(value) is dict:
+            return {sys.intern(key) if type(key) is str else key: self._interned(each) for key, each in value.items()}
+        return list(map(self._interned, value)) if type(value) is list else value
+
+
+def _bare(name: str) -> str:
+    """A class's name without its module."""
+    return name.rpartition(":")[2].rpartition(".")[2] if type(name) is str and ":" in name else name
+
+
+class Record:
+    """A message decoded without its class: the name of its type, and its fields as attributes."""
+
+    __slots__ = ("__dict__", "fields", "wire_name")
+
+    def __init__(self, type_name: str, fields: dict[str, Any]) -> None:
+        self.wire_name = type_name
+        self.__dict__ = self.fields = fields
+
+    @property
+    def type_name(self) -> str:
+        """The name of its class, without the module."""
+        return _bare(self.wire_name)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Record, (self.wire_name, dict(self.fields))  # a copy's `fields` must be its `__dict__` too
+
+    def __getattr__(self, name: str) -> Any:
+        raise AttributeError(f"message {self.type_name} has no field {name}")
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Record) and (self.wire_name, self.fields) == (other.wire_name, other.fields)
+
+    def __hash__(self) -> int:
+        return hash((self.wire_name, *self.fields))  # the names alone: a dict's key may be a message with a list in it
+
+    def __repr__(self) -> str:
+        return f"{self.type_name}({', '.join(f'{name}={value!r}' for name, value in self.fields.items())})"
+
+
+class _ObjectRecord(Record):
+    """Any other object without its class. Its fields are its attributes, or else its parts."""
+
+    __slots__ = ("wire",)
+
+    def __init__(self, data: bytes) -> None:
+        name, *parts = _record_decoder.decode(data)
+        if type(name) is not str:
+            raise ValueError("an object begins with the name of its class")
+        fields = {title: part for title, part in zip(("of", "state", "items", "pairs"), parts, strict=False) if part}
+        state = fields.get("state") if len(fields) == 1 else None
+        super().__init__(name, state if type(state) is dict and {str}.issuperset(map(type, state)) else fields)
+        self.wire = data
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _ObjectRecord, (self.wire,)
+
+
+@dataclasses.dataclass(frozen=True)
+class EnumRecord:
+    """An enum's member decoded without its class. The member of a `Flag` is a number."""
+
+    type_name: str
+    member: str | int
+
+    def __repr__(self) -> str:
+        return f"{_bare(self.type_name)}.{self.member}"
+
+
+def message(cls: type[T]) -> type[T]:
+    """Class decorator: registers a class of messages under its name, so that every program can decode its objects.
+
+    Hosts can do without that: they find any class that is defined at the top of a module.
+    """
+    host, registry, name = context.here(), _registry(), name_of(cls)
+    known = registry.types.get(cls.__name__, cls)
+    is_twin = name_of(known) != name or (host is not None and cls.__name__ in host.loader.twins)
+    fields = _fields_of(cls)
+    if fields is not None:
+        cls.__wire__ = WireType(cls, name if is_twin else cls.__name__, fields)  # type: ignore[attr-defined]
+    if name_of(known) == name:
+        registry.add(cls.__name__, cls)
+    registry.add(name, cls)
+    if host is None:
+        MARKED[name] = cls
+    return cls
+
+
+def _fields_of(cls: type) -> tuple[str, ...] | None:
+    """The fields from which the constructor of `cls` makes an equal object; () for an enum; None if there are none."""
+    if issubclass(cls, enum.Enum):
+        return ()
+    if issubclass(cls, tuple):
+        return getattr(cls, "_fields", None) if "_fields" in vars(cls) else None
+    declared = vars(cls).get("__dataclass_fields__")
+    if declared is None:
+        return None
+    fields = [each for each in declared.values() if each._field_type.name != "_FIELD_CLASSVAR"]
+    are_arguments = all(each.init and each._field_type.name == "_FIELD" for each in fields)
+    return tuple(each.name for each in fields) if are_arguments else None
+
+
+def _wire_of(kind: type) -> WireType | None:
+    """How objects of `kind` travel as messages; None if they do not."""
+    wire: WireType | None = getattr(kind, "__wire__", None)
+    if wire is not None and wire.cls is kind:
+        return wire
+    fields = None if kind in _NO_MESSAGES else _fields_of(kind)
+    if fields is None:
+        return None
+    try:
+        kind.__wire__ = wire = WireType(kind, _registry().named(kind), fields)  # type: ignore[attr-defined]
+    except LookupError:
+        return None
+    return wire
+
+
+def _plain_fields_of(kind: type) -> tuple[str, ...] | None:
+    wire: WireType | None = vars(kind).get("__wire__")
+    is_computed = wire is None or any(isinstance(getattr(kind, name, None), property) for name in wire.fields)
+    return None if wire is None or is_computed else wire.fields
+
+
+_NO_MESSAGES = _MOSTLY_NATIVE | {list, tuple, dict, Record, _ObjectRecord, EnumRecord}
+
+
+def encode(value: Any, *, columns: bool = True) -> bytes:
+    """Encodes `value` as bytes, for messages, raft state and snapshots.
+
+    Args:
+        columns: whether lists of messages may travel as columns. Without that, programs of the first release can decode
+            them too.
+
+    Raises:
+        CodecError: some part of `value` cannot be encoded. The text names the part, its type and what to use instead.
+    """
+    try:
+        return _encoder.encode(_plain(value, _LEVELS, columns))
+    except CannotTravel as error:
+        start = type(value).__name__ if _wire_of(type(value)) else getattr(value, "type_name", "value")
+        raise CodecError(f"cannot encode {start}{_locate(value, error.part) or ''}: {error.reason}") from None
+    except (_TooDeep, RecursionError):
+        raise CodecError(f"cannot encode a value that is nested more than {_LEVELS} deep or contains itself") from None
+    except (UnicodeEncodeError, OverflowError, ValueError) as error:
+        raise CodecError(f"cannot encode value: {error}") from None
+    except AttributeError as error:  # a message whose field was deleted, or never set
+        raise CodecError(f"cannot encode a message without all of its fields: {error}") from None
+
+
+def decode(data: bytes) -> Any:
+    """Decodes what `encode` returned, as a fresh copy. Messages become instances of the host's classes.
+
+    Raises:
+        CodecError: `data` is damaged, or holds a message type that is not registered here.
+    """
+    host = context.here()
+    return _decode(data, (_process_registry if host is None else host.registry).decoder)
+
+
+def decode_record(data: bytes) -> Any:
+    """As `decode`, but without classes: messages become `Record`s and enums become `EnumRecord`s. For the judge."""
+    return _decode(data, _record_decoder)
+
+
+def decode_shared_record(data: bytes) -> Any:
+    """As `decode_record`, but equal parts of messages are one shared object. Do not change them.
+
+    Leaders send the same entries over and over. Each is decoded once, and equal entries are the same object.
+    """
+    return _decode(data, _outer_decoder)
+
+
+class _TooDeep(Exception):
+    pass
+
+
+def _plain(value: Any, levels: int, in_columns: bool) -> Any:
+    """Wraps everything in `value` that MessagePack lacks in an extension. `value` may be `levels` containers deep."""
+    kind = type(value)
+    if kind in _NATIVE:
+        return value
+    if kind is int:
+        return value if _LOW <= value < _HIGH else Ext(_BIG_INT, b"%x" % value)
+    if not levels:
+        raise _TooDeep
+    levels -= 1
+    if kind is list:
+        return _plain_list(value, levels, in_columns) if value else value
+    if kind is tuple:
+        return Ext(_TUPLE, _encoder.encode(_plain_items(value, levels, in_columns)))
+    wire = getattr(kind, "__wire__", None)
+    if (wire is not None and wire.cls is kind) or (wire := _wire_of(kind)):
+        if wire.is_enum:
+            return Ext(_ENUM, _encoder.encode((wire.name, value._value_ if wire.is_flag else value._name_)))
+        try:
+            return Ext(_MESSAGE, _encoder.encode((wire.name, wire.plain_fields(value, levels, in_columns))))
+        except OverflowError:  # an int is too big
+            plain = _plain_items(map(value.__getattribute__, wire.fields), levels, in_columns)
+            return Ext(_MESSAGE, _encoder.encode((wire.name, wire.as_map(*plain))))
+    return _plain_map(value, levels, in_columns)
+
+
+def _plain_items(values: Iterable[Any], levels: int, in_columns: bool) -> list[Any]:
+    return [item if type(item) is int and _LOW <= item < _HIGH else _plain(item, levels, in_columns) for item in values]
+
+
+def _plain_map(value: Any, levels: int, in_columns: bool) -> Any:
+    """`_plain` of a dict, a record or any other object. Its items may be `levels` containers deep."""
+    kind = type(value)
+    if kind is Record:
+        fields = {name: _plain(item, levels, in_columns) for name, item in value.fields.items()}
+        return Ext(_MESSAGE, _encoder.encode([value.wire_name, fields]))
+    if kind is EnumRecord:
+        return Ext(_ENUM, _encoder.encode([value.type_name, value.member]))
+    if kind is dict:
+        if all(type(key) is str for key in value):
+            return {key: _plain(item, levels, in_columns) for key, item in value.items()}
+        items = [[_plain(key, levels, in_columns), _plain(item, levels, in_columns)] for key, item in value.items()]
+        return Ext(_DICT, _encoder.encode(items))
+    if kind is _ObjectRecord:
+        return Ext(_OBJECT, value.wire)
+    return Ext(_OBJECT, _encoder.encode(_plain_items(taken_apart(value, _registry().named), levels, in_columns)))
+
+
+def _plain_list(values: Sequence[Any], levels: int, in_columns: bool) -> Any:
+    """`_plain` of a list. Its items may be `levels` containers deep."""
+    kinds = set(map(type, values))
+    if kinds <= _NATIVE:  # encoded entries: a whole log of them at every save
+        return values
+    if in_columns and len(kinds) == 1:
+        (kind,) = kinds
+        wire = _wire_of(kind)
+        if wire is not None and wire.fields:
+            return _in_columns(wire.name, wire.as_map, wire.columns(values), levels)
+        if kind is Record and (fields := _common_fields(values)):
+            columns = [[record.fields[name] for record in values] for name in fields]
+            return _in_columns(values[0].wire_name, _map_type(fields), columns, levels)
+    if len(values) >= SHORTEST and not kinds <= _MOSTLY_NATIVE and (host := context.here()) is not None:
+        return host.registry.lists.encoded(values, _plain_items, levels, in_columns)
+    return _plain_items(values, levels, in_columns)
+
+
+def _in_columns(name: str, as_map: Callable[..., Any], columns: list[list[Any]], levels: int) -> Ext:
+    """Messages of one class, given by their fields: one list for each field, with an item for each message.
+
+    A simple Raft saves all of its log at every change, and sends the same part of it to every follower.
+    """
+    if not levels:
+        raise _TooDeep
+    levels -= 1
+    plain = [
+        column if _MOSTLY_NATIVE.issuperset(map(type, column)) else _plain_list(column, levels, True)
+        for column in columns
+    ]
+    try:
+        return Ext(_COLUMNS, _encoder.encode((name, as_map(*plain))))
+    except OverflowError:  # an int is too big
+        return Ext(_COLUMNS, _encoder.encode((name, as_map(*[_plain_list(each, levels, True) for each in columns]))))
+
+
+def _common_fields(records: Sequence[Record]) -> tuple[str, ...]:
+    """The names of the fields if all `records` are messages of one class; () if not, or if no class has such names."""
+    shapes = {(record.wire_name, *record.fields) for record in records}
+    names = shapes.pop()[1:] if len(shapes) == 1 else ()
+    return names if all(name.isidentifier() and not name.startswith("__") for name in names) else ()
+
+
+def _locate(value: Any, culprit: Any, levels: int = _LEVELS) -> str | None:
+    """The way from `value` to `culprit`, such as `.entries[3].command`; None if it is not found."""
+    if value is culprit:
+        return ""
+    parts: Iterable[tuple[str, Any]] = ()
+    if wire := _wire_of(type(value)):
+        parts = ((f".{name}", getattr(value, name)) for name in wire.fields)
+    elif isinstance(value, dict):
+        parts = (part for key, item in value.items() for part in ((" key", key), (f"[{key!r}]", item)))
+    elif isinstance(value, list | tuple):
+        parts = ((f"[{n}]", item) for n, item in enumerate(value))
+    elif type(getattr(value, "__dict__", None)) is dict:
+        parts = ((f".{name}", item) for name, item in vars(value).items())
+    ways = ((where, _locate(part, culprit, levels - 1)) for where, part in (parts if levels else ()))
+    return next((where + rest for where, rest in ways if rest is not None), None)
+
+
+def _decode(data: bytes, decoder: Decoder[Any]) -> Any:
+    if not isinstance(data, (bytes, bytearray, memoryview)):
+        raise CodecError(f"decode takes bytes, not {type(data).__name__}")
+    try:
+        return decoder.decode(data)
+    except msgspec.MsgspecError as error:
+        raise CodecError(f"damaged message of {len(data)} bytes: {error}") from None
+    except (TypeError, ValueError, KeyError) as error:
+        raise CodecError(f"malformed message of {len(data)} bytes: {error}") from None
+    except RecursionError:
+        raise CodecError(f"message of {len(data)} bytes is nested too deeply") from None
+
+
+def _checked_columns(content: Any) -> tuple[str, dict[str, Sequence[Any]]]:
+    """The name and the columns of messages of one class.
+
+    Raises:
+        ValueError: they are not lists of one length, or there are none.
+    """
+    name, columns = content
+    if type(columns) is not dict or not {list}.issuperset(map(type, columns.values())):
+        raise ValueError("messages of one class travel as a list for each field")
+    if len(set(map(len, columns.values()))) != 1:
+        raise ValueError(f"messages {name} have columns of different lengths")
+    return name, columns
+
+
+def _records(name: str, columns: dict[str, Sequence[Any]]) -> list[Record]:
+    return [Record(name, dict(zip(columns, row, strict=True))) for row in zip(*columns.values(), strict=True)]
+
+
+def _builtin(code: int, data: memoryview, decoder: Decoder[Any]) -> Any:
+    if code == _TUPLE:
+        return tuple(decoder.decode(data))
+    if code == _BIG_INT:
+        return int(bytes(data), 16)
+    if code == _DICT:
+        return dict(decoder.decode(data))
+    raise CodecError(f"unknown extension type {code}")
+
+
+def _record_extension(code: int, data: memoryview) -> Any:
+    if code == _MESSAGE:
+        name, fields = _record_body_decoder.decode(data)
+        return Record(name, fields)
+    if code == _COLUMNS:
+        return _records(*_checked_columns(_record_body_decoder.decode(data)))
+    if code == _ENUM:
+        return EnumRecord(*_enum_decoder.decode(data))
+    if code == _OBJECT:
+        return _ObjectRecord(bytes(data))
+    if code == _BIG_INT and len(data) > _LONGEST_INT:  # nobody counts that far, and to print it would take long
+        raise CodecError(f"an int of {len(data)} hexadecimal digits, more than {_LONGEST_INT}")
+    return _builtin(code, data, _record_decoder)
+
+
+def _outer_extension(code: int, data: memoryview) -> Any:
+    if code == _COLUMNS:
+        return _inner_extension(code, data)
+    if code == _MESSAGE:
+        name, fields = _inner_body_decoder.decode(data)
+        return Record(name, fields)
+    return _record_extension(code, data)
+
+
+def _inner_extension(code: int, data: memoryview) -> Any:
+    if code == _COLUMNS:
+        name, columns = _checked_columns(_inner_body_decoder.decode(data))
+        rows = len(next(iter(columns.values())))
+        return (_shared_records if len(data) <= _LARGEST_SHARED * rows else _records)(name, columns)
+    return _shared_part(code, bytes(data)) if len(data) <= _LARGEST_SHARED else _record_extension(code, data)
+
+
+def _shared_records(name: str, columns: dict[str, Sequence[Any]]) -> list[Record]:
+    """As `_records`, but those that have been decoded before come from a cache."""
+    keys, kinds = zip(*map(_keys, columns.values()), strict=True)
+    if len(_shared) > _SHARED_PARTS:
+        _shared.clear()
+    known = _shared.setdefault((name, *columns, *kinds), {})
+    if len(known) > _SHARED_PARTS:
+        known.clear()
+    rows = list(zip(*keys, strict=True))
+    found: list[Any] = list(map(known.get, rows))
+    if not all(found):
+        for n, values in enumerate(zip(*columns.values(), strict=True)):
+            if found[n] is None:
+                found[n] = known[rows[n]] = Record(name, dict(zip(columns, values, strict=True)))
+    return found
+
+
+def _keys(column: Sequence[Any]) -> tuple[Sequence[Any], Any]:
+    """What tells the items of `column` apart, and their type if they have one.
+
+    Equal parts are the same object, so that its id will do. The cached record keeps it alive.
+    """
+    kinds = set(map(type, column))
+    if len(kinds) == 1 and kinds <= _ALIKE:
+        return column, kinds.pop()
+    if kinds <= _ALIKE:
+        return list(zip(map(type, column), column, strict=True)), None
+    return list(map(id, column)), id
+
+
+@functools.lru_cache(maxsize=_SHARED_PARTS)
+def _shared_part(code: int, data: bytes) -> Any:
+    return _record_extension(code, memoryview(data))
+
+
+_record_decoder: Decoder[Any] = Decoder(ext_hook=_record_extension)
+_outer_decoder: Decoder[Any] = Decoder(ext_hook=_outer_extension)
+_inner_body_decoder = Decoder(tuple[str, dict[str, Any]], ext_hook=_inner_extension)
+_record_body_decoder = Decoder(tuple[str, dict[str, Any]], ext_hook=_record_extension)
+_enum_decoder: Decoder[Any] = Decoder(tuple[str, str | int])
+_process_registry = Registry()
+_shared: dict[tuple[Any, ...], dict[tuple[Any, ...], Record]] = {}
+"""The cache of `_shared_records`: (name of a type, its fields, the types in their columns) -> what tells a record from
+others -> the record."""
+
+
+def _registry() -> context.MessageTypes:
+    host = context.here()
+    return host.registry if host is not None else _process_registry

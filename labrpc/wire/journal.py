@@ -1,0 +1,394 @@
+"""The journal: every event of a run, typed and in order. Timelines, invariants, hashes and shrinking read nothing else.
+
+    journal.append(Sent(...)) --> listeners (the judge), running hash, chunks in memory --past 16 MB--> a temporary file
+
+Two runs are the same run if their journals' hashes are equal. What servers print or annotate, and the texts of
+diagnoses, are in the journal but not in the hash: they may hold addresses and paths.
+`at` is nanoseconds of the run's own time since it began. Hosts are named as in `labrpc.base.host_names`.
+
+A journal's file begins with a line that names the format and its version. Frames follow: each is a length of four bytes
+(big-endian) and an event in MessagePack. An empty frame ends the file. docs/journal.md lists the events and their
+fields. Any change of the fields or of their meaning makes a new version. A reader takes its own version and earlier
+ones.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import re
+import tempfile
+from collections.abc import Callable, Iterable, Iterator
+from typing import IO, Any, Final, cast, get_args
+
+import msgspec
+
+from labrpc.errors import HarnessError
+from labrpc.wire import socket_messages
+
+__all__ = [
+    "UNHASHED",
+    "VERSION",
+    "Annotated",
+    "AnnotationEnded",
+    "Applied",
+    "Booted",
+    "Controlled",
+    "Delivered",
+    "Dropped",
+    "Event",
+    "Faulted",
+    "Journal",
+    "Printed",
+    "Reported",
+    "Returned",
+    "Saved",
+    "Saving",
+    "Sent",
+    "Stopped",
+]
+
+
+class _Event(msgspec.Struct, array_like=True, tag=True, gc=False):
+    at: int
+
+
+class Booted(_Event):
+    """A new incarnation of `host` starts; its disk holds this many bytes."""
+
+    host: str
+    incarnation: int
+    raft_state_size: int
+    snapshot_size: int
+
+
+class Stopped(_Event):
+    """The incarnation is over: `how` is `crash` or `shutdown`."""
+
+    host: str
+    incarnation: int
+    how: str
+
+
+class Sent(_Event):
+    """`source` sends message `message`: the reply to request `reply_to`, or a request if that is 0."""
+
+    message: int
+    reply_to: int
+    source: str
+    incarnation: int
+    target: str
+    method: str
+    payload: bytes
+
+
+class Delivered(_Event):
+    """Message `message` arrives."""
+
+    message: int
+
+
+class Dropped(_Event):
+    """Message `message` is lost. `reason` says why, in words."""
+
+    message: int
+    reason: str
+
+
+class Saving(_Event):
+    """`host` hands save `number` to its disk.
+
+    Sizes are in bytes; -1 means that the save has no snapshot. `checksum` is the CRC-32 of raft state and snapshot.
+    """
+
+    host: str
+    number: int
+    raft_state_size: int
+    snapshot_size: int
+    checksum: int
+
+
+class Saved(_Event):
+    """Save `number` of `host`, and every earlier one, is durable."""
+
+    host: str
+    number: int
+
+
+class Applied(_Event):
+    """`host` hands a message, an encoded `ApplyMsg`, to its service."""
+
+    host: str
+    payload: bytes
+
+
+class Controlled(_Event):
+    """The test calls control `name` of `host` with the encoded tuple of arguments."""
+
+    host: str
+    control: int
+    name: str
+    payload: bytes
+
+
+class Returned(_Event):
+    """Control call `control` returns an encoded value."""
+
+    host: str
+    control: int
+    payload: bytes
+
+
+class Faulted(_Event):
+    """A fault begins or ends on the network. `kind` names it."""
+
+    kind: str
+    detail: str
+
+
+class Printed(_Event):
+    """`host` printed a line. Not hashed."""
+
+    host: str
+    thread: str
+    text: str
+
+
+class Annotated(_Event):
+    """`host` put a note on the timeline. Not hashed.
+
+    `AnnotationEnded` with the same `number` ends it; 0 means that no such event will come. If none comes, an annotation
+    with `lasts` continues to the end of the incarnation, and any other is an instant.
+    """
+
+    host: str
+    tag: str
+    text: str
+    number: int = 0
+    lasts: bool = False
+
+
+class AnnotationEnded(_Event):
+    """Annotation `number` of `host`'s incarnation has lasted until now. Not hashed."""
+
+    host: str
+    number: int
+
+
+class Reported(_Event):
+    """The harness's diagnosis of `host` ("" for the run as a whole). Not hashed."""
+
+    host: str
+    kind: str
+    text: str
+    site: str
+    detail: str
+
+
+Event = (
+    Booted | Stopped | Sent | Delivered | Dropped | Saving | Saved | Applied | Controlled | Returned | Faulted
+    | Printed | Annotated | AnnotationEnded | Reported
+)  # fmt: skip
+
+UNHASHED = (Printed, Annotated, AnnotationEnded, Reported)
+"""Events that the hash leaves out. Two runs that differ only in these are the same run."""
+
+_UNHASHED = frozenset(UNHASHED)
+_SPILL_BYTES = 16 << 20
+_HASH_CHUNKS = 4096
+_BLOCK_BYTES = 1 << 18
+_LENGTH_BYTES = 4
+
+VERSION: Final = 1
+"""The version of the file's format, which includes the events."""
+
+_HEADER = b"raftlab-journal %d\n"
+_LONGEST_HEADER = 40
+
+_encoder = msgspec.msgpack.Encoder()
+_decoder: msgspec.msgpack.Decoder[Any] = msgspec.msgpack.Decoder(Event)
+
+
+class Journal:
+    """An append-only list of events with a running hash and bounded memory.
+
+    Args:
+        spill_bytes: bytes of events to keep in memory before they are moved to a temporary file.
+    """
+
+    def __init__(self, *, spill_bytes: int = _SPILL_BYTES) -> None:
+        self.listeners: list[Callable[[Any], object]] = []
+        """Called with each event as it is appended."""
+        self._subscribers: dict[type, list[Callable[[Any], object]]] = {kind: [] for kind in get_args(Event)}
+        self._spill_bytes = spill_bytes
+        self._chunks: list[bytes] = []
+        self._chunk_bytes = 0
+        self._file: IO[bytes] | None = None
+        self._spilled = 0
+        """Number of events in the temporary file. The chunks hold the events after them."""
+        self._hash = hashlib.blake2b(digest_size=16)
+        self._unhashed_yet: list[bytes] = []
+        self._count = 0
+        self.cut_short = False
+        """Whether the journal was read from a file whose end is missing."""
+
+    def __len__(self) -> int:
+        return self._count
+
+    @property
+    def kinds(self) -> list[type]:
+        """All kinds of events."""
+        return list(self._subscribers)
+
+    def subscribe(self, listener: Callable[[Any], None], kinds: Iterable[type], *, first: bool = False) -> None:
+        """Has `listener` called with each event of these `kinds` as it is appended, before the `listeners`.
+
+        With `first` it comes before earlier subscribers too, so it also gets an event at which they end the run.
+        """
+        for kind in kinds:
+            self._subscribers[kind].insert(0 if first else len(self._subscribers[kind]), listener)
+
+    def append(self, event: Any) -> None:
+        kind = type(event)
+        data = _encoder.encode(event)
+        self._count += 1
+        self._chunks.append(data)
+        self._chunk_bytes += len(data)
+        if kind not in _UNHASHED:
+            pending = self._unhashed_yet
+            pending.append(data)
+            if len(pending) >= _HASH_CHUNKS:
+                self._absorb()
+        if self._chunk_bytes > self._spill_bytes:
+            self._spill()
+        for listener in self._subscribers[kind]:
+            listener(event)
+        for listener in self.listeners:
+            listener(event)
+
+    def __iter__(self) -> Iterator[Any]:
+        """The events in order, decoded one at a time."""
+        for data in self.encoded():
+            yield _decoder.decode(data)
+
+    def digest(self) -> str:
+        """The hash of all hashed events so far, 32 hexadecimal digits."""
+        self._absorb()
+        return self._hash.hexdigest()
+
+    def write(self, file: IO[bytes]) -> None:
+        """Writes all events for `Journal.read`."""
+        file.write(_HEADER % VERSION)
+        file.writelines(map(socket_messages.frame, self.encoded()))
+        file.write(socket_messages.frame(b""))
+
+    @classmethod
+    def read(cls, file: IO[bytes], *, partial: bool = False) -> Journal:
+        """Reads a journal that `write` wrote.
+
+        Args:
+            partial: whether to accept a file that is cut short. The journal then has the whole events, and `cut_short`
+                is set.
+
+        Raises:
+            ValueError: the file is no journal, has a newer version, is damaged or is cut short. The text says after how
+                many events.
+        """
+        journal = cls()
+        has_header = _read_header(file)
+        while has_header and (data := socket_messages.read(file)) is not None:
+            if not data:
+                if file.read(1):
+                    raise ValueError(f"the journal ends after {len(journal)} events, but its file goes on")
+                return journal
+            try:
+                journal.append(_decoder.decode(data))
+            except (msgspec.MsgspecError, UnicodeDecodeError) as error:
+                raise ValueError(f"no journal event after {len(journal)} events: {error}") from None
+        if not partial:
+            raise ValueError(f"the journal is cut short after {len(journal)} events")
+        journal.cut_short = True
+        return journal
+
+    def close(self) -> None:
+        """Frees the temporary file, if there is one."""
+        if self._file is not None:
+            with contextlib.suppress(OSError):  # of a full disk, which an append has reported
+                self._file.close()
+            self._file = None
+        self._spilled = 0
+        self._chunks.clear()
+
+    def encoded(self) -> Iterator[bytes]:
+        """The events in order, in MessagePack."""
+        # There may be several readers, and events may be appended and moved to the file between two steps of a reader.
+        # So each reader keeps its own position, and its position in the file also while it reads chunks. What is in the
+        # file never changes.
+        done = place = 0
+        block, begin = b"", 0
+        while True:
+            if done < self._spilled:
+                start = place - begin + _LENGTH_BYTES
+                end = start + int.from_bytes(block[start - _LENGTH_BYTES : start], "big")
+                if start > len(block) or end > len(block):
+                    file = cast(IO[bytes], self._file)
+                    file.seek(place)
+                    head = file.read(_LENGTH_BYTES)
+                    size = int.from_bytes(head, "big")
+                    block, begin = head + file.read(max(size, _BLOCK_BYTES)), place
+                    start, end = _LENGTH_BYTES, _LENGTH_BYTES + size
+                data = block[start:end]
+            elif done - self._spilled < len(self._chunks):
+                data = self._chunks[done - self._spilled]
+            else:
+                return
+            done += 1
+            place += _LENGTH_BYTES + len(data)
+            yield data
+
+    def _absorb(self) -> None:
+        self._hash.update(b"".join(self._unhashed_yet))
+        self._unhashed_yet.clear()
+
+    def _spill(self) -> None:
+        """Moves the events in memory to a temporary file.
+
+        Raises:
+            HarnessError: it cannot be written.
+        """
+        for data in self._unhashed_yet:  # one by one: joined, large events would need their memory twice
+            self._hash.update(data)
+        self._unhashed_yet.clear()
+        try:
+            if self._file is None:
+                self._file = tempfile.TemporaryFile(prefix="raftlab-journal-")  # noqa: SIM115  # closed in close()
+            self._file.seek(0, 2)
+            self._file.writelines(map(socket_messages.frame, self._chunks))
+            self._file.flush()
+        except OSError as error:
+            raise HarnessError(
+                f"the run's journal cannot be written to a temporary file: {error}; "
+                "set TMPDIR to a folder with more room"
+            ) from None
+        self._spilled += len(self._chunks)
+        self._chunks.clear()
+        self._chunk_bytes = 0
+
+
+def _read_header(file: IO[bytes]) -> bool:
+    """Whether the header is whole.
+
+    Raises:
+        ValueError: it is not a journal's header, or its version is newer than this code.
+    """
+    line = file.readline(_LONGEST_HEADER)
+    found = re.fullmatch(rb"raftlab-journal ([1-9]\d*)\n", line)
+    if found is None:
+        if re.fullmatch(rb"raftlab-journal( [1-9]?\d*)?", line) or b"raftlab-journal".startswith(line):
+            return False
+        raise ValueError(f"no journal: it begins with {line[:20]!r}, and not with {(_HEADER % VERSION).strip()!r}")
+    if int(found[1]) > VERSION:
+        raise ValueError(
+            f"the journal is of version {int(found[1])}; this raftlab reads up to version {VERSION}: update it"
+        )
+    return True
