@@ -1,4 +1,4 @@
-"""Adds the material of the lab to the package; see `tester.material`. Everything else is in pyproject.toml."""
+"""Adds the material of the lab to the package; see `tester.base.material`. Everything else is in pyproject.toml."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from setuptools import setup
 from setuptools.command.build_py import build_py
 
 MATERIAL = ("docs/handouts/**", "tests/labs/**")
-"""See `tester.material`."""
+"""See `tester.base.material`."""
 
 RELEASE = Path("tester", "instructor", "release", "release.toml")
 """Lists what else there is outside a student's tree."""

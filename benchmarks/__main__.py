@@ -18,10 +18,10 @@ from rich.console import Console
 from rich.progress import track
 from rich.table import Table
 
-from tester.cluster import Cluster
+from tester.clusters.cluster import Cluster
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
 from tester.parts import PARTS
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
 
 ROOT = Path(__file__).parent.parent
 ECHO = "benchmarks.echo_server"

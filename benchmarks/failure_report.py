@@ -22,10 +22,10 @@ from rich.table import Table
 from labrpc.simulation import coordinator
 from labrpc.wire.journal import Journal
 from tester.instructor import mutants
+from tester.judge.trace.journal_reader import read
 from tester.plugin.determinism import JOURNAL_FILE
-from tester.timeline.html_page import write_page
-from tester.timeline.terminal import lines
-from tester.trace.journal_reader import read
+from tester.report.timeline.html_page import write_page
+from tester.report.timeline.terminal import lines
 
 ROOT = Path(__file__).parent.parent
 SEEDS = {"2A": 20, "2B": 8, "2C": 2, "2D": 4, "3A": 8, "3B": 5, "4A": 1, "4B": 1}

@@ -26,7 +26,7 @@ from pathlib import Path
 
 from rich.console import Console
 
-from tests.harness.tester.grade.a_class import ROOT, make_class
+from tests.harness.tester.course.grade.a_class import ROOT, make_class
 from tests.harness.tester.instructor.grading.dask_cluster import DaskCluster
 
 _SECRET = "a secret of this benchmark"

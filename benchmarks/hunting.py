@@ -15,13 +15,13 @@ from typing import NamedTuple
 
 import typer
 
-from tester.attempts.graded import graded_tests
-from tester.hunt.placements import Placements
-from tester.hunt.search import Strategy, hunt_graded
-from tester.hunt.seeds import Seeds
-from tester.hunt.trials import Target
+from tester.clusters.run import Options
+from tester.engine.graded import graded_tests
 from tester.instructor import mutants
-from tester.run import Options
+from tester.tools.hunt.placements import Placements
+from tester.tools.hunt.search import Strategy, hunt_graded
+from tester.tools.hunt.seeds import Seeds
+from tester.tools.hunt.trials import Target
 
 ROOT = Path(__file__).parent.parent
 

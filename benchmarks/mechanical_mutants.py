@@ -22,11 +22,11 @@ from typing import Annotated, NamedTuple
 
 import typer
 
-from tester.attempts.graded import graded_tests
-from tester.hunt.search import hunt_graded
+from tester.clusters.run import Options
+from tester.engine.graded import graded_tests
 from tester.instructor.correct_designs import Variant, load_all
 from tester.parts import packages_of
-from tester.run import Options
+from tester.tools.hunt.search import hunt_graded
 
 ROOT = Path(__file__).parent.parent
 DESIGNS = ["a-thread-a-call", "many-locks", "store-with-batches"]

@@ -24,18 +24,18 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
+from tester.histories.any_history import read_any
+from tester.histories.jepsen import Reading, understand
+from tester.mapreduce_cluster import MapReduceCluster
+from tester.raft_cluster import RaftCluster
+from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
+from tester.shard_cluster import ShardCluster
 
 import labrpc
 from benchmarks.__main__ import rpc_seconds
 from raft import LogEntry
-from tester.histories.any_history import read_any
-from tester.histories.jepsen import Reading, understand
-from tester.mapreduce_cluster import MapReduceCluster
 from tester.porcupine import check_operations
-from tester.raft_cluster import RaftCluster
 from tester.run import Options, Run
-from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
-from tester.shard_cluster import ShardCluster
 
 TESTS = Path(__file__).parent.parent / "tests" / "harness" / "tester"
 CLUSTERS = {
@@ -104,7 +104,7 @@ def _generated(kind: str, **options: Any) -> tuple[Any, Any]:
 
 
 def _reading(form: str) -> Measured:
-    forms = runpy.run_path(str(TESTS / "histories" / "written_forms.py"))
+    forms = runpy.run_path(str(TESTS / "judge" / "histories" / "written_forms.py"))
     data = forms["written"](form, forms["events_of"](_generated("cas", operations=290, values=5)[1]))
     reading = Reading(failed_cas_compared=True)
     return _timed(lambda: len(understand(read_any(io.BytesIO(data)), "cas-register", reading).operations), 100)
@@ -148,8 +148,9 @@ def writes(folder: Path) -> Measured:
 
 def grading(folder: Path) -> Measured:
     """Grading six Rafts, of which one spins and one votes twice: a test of each of 2A to 2D, 20 seeds."""
-    from tester.cli import app
     from tester.grade import course_rules
+
+    from tester.cli import app
 
     of_part = course_rules.graded_here
     course_rules.graded_here = lambda part: [test for test in of_part(part) if test.name in GRADED]

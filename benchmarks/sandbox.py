@@ -15,9 +15,9 @@ from rich.console import Console
 from rich.progress import track
 from rich.table import Table
 
-from tester.attempts.graded import GradedTest, graded_tests
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run, protections
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run, protections
+from tester.engine.graded import GradedTest, graded_tests
 
 MODES = {
     "in this process": Options(),

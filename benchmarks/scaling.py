@@ -11,9 +11,9 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
 
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
-from tester.service_cluster import ReplicatedKVCluster
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
+from tester.clusters.service_cluster import ReplicatedKVCluster
 
 
 def log(run: Run, entries: int) -> None:

@@ -17,13 +17,13 @@ from rich.console import Console
 from rich.progress import track
 from rich.table import Table
 
-from tester.attempts.attempt import Attempt
-from tester.attempts.first import first
+from tester.clusters.run import Options
+from tester.engine.attempt import Attempt
+from tester.engine.first import first
 from tester.instructor import mutants
-from tester.run import Options
-from tester.shrink.delta_debugging import parse_budget
-from tester.shrink.run import CannotShrink, shrink_run
-from tester.timeline.decisions_in_words import tell_how_many
+from tester.report.timeline.decisions_in_words import tell_how_many
+from tester.tools.shrink.delta_debugging import parse_budget
+from tester.tools.shrink.run import CannotShrink, shrink_run
 
 ROOT = Path(__file__).parent.parent
 RUNS = 40

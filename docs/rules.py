@@ -10,17 +10,17 @@ from labrpc.base.verdict import Rule
 PAGE = Path(__file__).with_name("rules.md")
 
 SECTIONS = {
-    "Any code": ("labrpc.base.code_rules", "tester.judge.control_results", "tester.attempts.interrupts"),
+    "Any code": ("labrpc.base.code_rules", "tester.judge.control_results", "tester.engine.interrupts"),
     "MapReduce": ("tester.judge.job_output",),
     "Raft: elections": ("tester.judge.elections", "tester.judge.election_timers", "tester.judge.answers"),
     "Raft: logs": ("tester.judge.log_matching", "tester.judge.following", "tester.judge.up_to_date"),
     "Raft: committing and applying": ("tester.judge.commitment", "tester.judge.applied_commands"),
     "Raft: persistence": ("tester.judge.saved_first", "tester.judge.recoverable"),
-    "Raft: progress": ("tester.judge.progress", "tester.judge.convergence", "tester.storm.calm"),
-    "Clerks and stores": ("tester.clerks", "tester.judge.clerk_rules", "tester.judge.linearizability"),
+    "Raft: progress": ("tester.judge.progress", "tester.judge.convergence", "tester.clusters.storm.calm"),
+    "Clerks and stores": ("tester.clusters.clerks", "tester.judge.clerk_rules", "tester.judge.linearizability"),
     "Shards": ("tester.judge.shard_rules",),
     "What single tests check": ("tester.judge.graded_rules",),
-    "Other failures": ("labrpc.base.verdict", "tester.grade.run_jobs", "tester.old_verdicts"),
+    "Other failures": ("labrpc.base.verdict", "tester.course.grade.run_jobs", "tester.judge.old_verdicts"),
 }
 """Heading -> the modules that declare its rules."""
 

@@ -36,18 +36,18 @@ from unittest import mock
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import InvariantViolation, UsageError
-from tester.attempts.attempt import Attempt, attempt
-from tester.attempts.graded import GradedTest, graded_test
-from tester.failures.evidence import Evidence
-from tester.failures.report import report_of
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import Attempt, attempt
+from tester.engine.graded import GradedTest, graded_test
 from tester.instructor import mutants
-from tester.run import Options, Run
-from tester.shrink.delta_debugging import parse_budget
-from tester.shrink.run import shrink_run
-from tester.timeline import terminal
-from tester.timeline.terminal_svg import svg
-from tester.trace.journal_reader import read
-from tester.trace.run_elements import Reading
+from tester.judge.trace.journal_reader import read
+from tester.judge.trace.run_elements import Reading
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import report_of
+from tester.report.timeline import terminal
+from tester.report.timeline.terminal_svg import svg
+from tester.tools.shrink.delta_debugging import parse_budget
+from tester.tools.shrink.run import shrink_run
 
 __all__ = ["DOCS", "WIDTH", "Story", "load_stories", "made_files", "plant", "test_of"]
 

@@ -19,13 +19,13 @@ from tempfile import TemporaryDirectory
 import stories
 
 from labrpc.errors import HarnessError
-from tester.attempts.attempt import Attempt, attempt
-from tester.attempts.graded import graded_test
-from tester.failures.evidence import Evidence
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import Attempt, attempt
+from tester.engine.graded import graded_test
 from tester.instructor import mutants
 from tester.instructor.gallery.entries import load_entries
-from tester.run import Options, Run
-from tester.shrink.shrunk_run_file import ShrunkRun
+from tester.report.failures.evidence import Evidence
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["GALLERY", "names", "write"]
 

@@ -49,7 +49,7 @@ def main() -> None:
 
 
 def _can_play(lab: Path) -> bool:
-    return not has_harness(lab) or (lab / "tester" / "play").is_dir()
+    return not has_harness(lab) or any((lab / "tester" / place).is_dir() for place in ("play", "tools/play"))
 
 
 def _ignore_lab(here: Path, command: str) -> None:

@@ -13,7 +13,7 @@ A layer imports only those below it. The tester never imports the code under tes
 import os
 
 import raftlab
-from tester.old_paths import install as _install_old_paths
+from tester.base.old_paths import install as _install_old_paths
 
 _install_old_paths()
 

@@ -19,18 +19,18 @@ from rich.text import Text
 
 from labrpc.base.lab_version import version_line
 from labrpc.errors import HarnessError, UsageError
-from tester.attempts.nearest_code import own_code
-from tester.failures import commands as failures_commands
-from tester.grade import check_command
-from tester.harness_version import harness_warning
-from tester.histories import check_history_command
-from tester.hunt import command as hunt_command
-from tester.play import command as play_command
-from tester.replay import command as replay_command
-from tester.shrink import command as shrink_command
-from tester.terminal_encoding import replace_what_cannot_be_shown
-from tester.update import new_command, update_command
-from tester.update.marker import MARKER
+from tester.base.harness_version import harness_warning
+from tester.base.terminal_encoding import replace_what_cannot_be_shown
+from tester.course.grade import check_command
+from tester.course.update import new_command, update_command
+from tester.course.update.marker import MARKER
+from tester.engine.nearest_code import own_code
+from tester.judge.histories import check_history_command
+from tester.report.failures import commands as failures_commands
+from tester.tools.hunt import command as hunt_command
+from tester.tools.play import command as play_command
+from tester.tools.replay import command as replay_command
+from tester.tools.shrink import command as shrink_command
 
 __all__ = ["main"]
 

@@ -4,7 +4,7 @@
     def test_initial_election(raft_cluster): ...          # pytest -m 2A
 
 A test earns its points if all its runs pass. Everything that depends on parts is derived from `LAB_PARTS`, and from the
-parts that a course adds (`tester.course_parts`). `TABLE`, `PARTS`, `ELECTIVE` and `PACKAGES` include those.
+parts that a course adds (`tester.base.course_parts`). `TABLE`, `PARTS`, `ELECTIVE` and `PACKAGES` include those.
 """
 
 from __future__ import annotations

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 from benchmarks.simulators.threaded_node import Node
-from tester.own.find_project import ProjectSettings
-from tester.own_cluster import OwnCluster
-from tester.run import Run
+from tester.clusters.own.find_project import ProjectSettings
+from tester.clusters.own_cluster import OwnCluster
+from tester.clusters.run import Run
 
 LATENCY = 0.0105
 """Seconds one way, on average: that of seedloop, which cannot be set."""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from tester.clusters.raft_cluster import ELECTION_TIMEOUT
 from tester.parts import part
-from tester.raft_cluster import ELECTION_TIMEOUT
 
 
 @part("2B", points=10)

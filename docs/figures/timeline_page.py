@@ -11,12 +11,12 @@ from tempfile import TemporaryDirectory
 
 from playwright.sync_api import sync_playwright
 
-from tester.attempts.attempt import attempt
-from tester.attempts.graded import graded_test
-from tester.failures.evidence import Evidence
-from tester.failures.second_run import second_run
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
 from tester.instructor import mutants
-from tester.run import Options, Run
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.second_run import second_run
 
 __all__ = ["photograph", "write_page"]
 

@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kvraft.scenarios.outcome import Happened, Outcome
-from tester.pages.document import source, static_page
-from tester.pages.markup import Markup, filled, join, tag
+from tester.base.pages.document import source, static_page
+from tester.base.pages.markup import Markup, filled, join, tag
 
 __all__ = ["report_html", "write_report"]
 

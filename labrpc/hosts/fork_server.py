@@ -9,8 +9,8 @@ Ctrl-C does not reach it. When the supervisor's end of the control socket closes
 kills all children, removes the folders that it was told to remove, and exits. `ForkServer` is the supervisor's handle
 on it.
 
-In a sandbox (see `labrpc.hosts.sandbox`) the fork server sees only the files it needs, and has process numbers of its own.
-Its children give up all further rights before they read their file.
+In a sandbox (see `labrpc.hosts.sandbox`) the fork server sees only the files it needs, and has process numbers of its
+own. Its children give up all further rights before they read their file.
 """
 
 from __future__ import annotations
@@ -47,7 +47,10 @@ from labrpc.wire.socket_messages import Splitter, frame, receive, send
 __all__ = ["READY", "ForkServer", "describe_status", "innermost_site", "main", "shared_fork_server"]
 
 _START = "import sys; sys.path.insert(0, {root!r}); from labrpc.hosts.fork_server import main; main({descriptor})"
-_START_SANDBOXED = "import sys; sys.path.append({root!r}); from labrpc.hosts.fork_server import main; main({descriptor}, view={view!r})"
+_START_SANDBOXED = (
+    "import sys; sys.path.append({root!r}); "
+    "from labrpc.hosts.fork_server import main; main({descriptor}, view={view!r})"
+)
 
 READY = b"ready"
 """The first message of a child in a sandbox: it is confined, and has not run any code under test yet."""
@@ -424,8 +427,8 @@ def main(descriptor: int, *, view: str | None = None) -> None:
 def _import_roles() -> dict[str, Callable[..., None]]:
     """The function that runs each kind of host: `serve(connection, settings, bundle, *arguments)`.
 
-    `labrpc.hosts.host_program` is imported for the programs around the code under test. A child may see no files to import
-    it from.
+    `labrpc.hosts.host_program` is imported for the programs around the code under test. A child may see no files to
+    import it from.
     """
     import labrpc.hosts.host_program  # noqa: F401
     from labrpc.real import child as real

@@ -6,8 +6,8 @@
 
 Saves that come while the disk is busy are committed together. Only the newest raft state and the newest snapshot among
 them are written, because the states in between would be overwritten at once. A crash keeps all saves of such a group or
-none of them, and it keeps all earlier saves. `labrpc.storage.disk_store` manages the directory. `labrpc.storage.wal` defines the log's
-format, and says which damage cannot be detected.
+none of them, and it keeps all earlier saves. `labrpc.storage.disk_store` manages the directory. `labrpc.storage.wal`
+defines the log's format, and says which damage cannot be detected.
 """
 
 from __future__ import annotations
@@ -69,8 +69,8 @@ class DiskPersister(LatestContents):
 
     A save is acknowledged when `save` returns, or when the future of `save_async` is done. The next opening finds every
     acknowledged save, whatever happens to the process, the machine or its power. It may also find later saves, up to
-    some save. If the disk has damaged an acknowledged save, opening fails; `labrpc.storage.wal` describes the one exception. A
-    program that ends without `close` counts as a crash.
+    some save. If the disk has damaged an acknowledged save, opening fails; `labrpc.storage.wal` describes the one
+    exception. A program that ends without `close` counts as a crash.
 
     When a save fails, for example on a full disk, its caller and the callers of all later saves get an OSError. No
     further save is accepted, because after a failed fsync nobody knows what the disk holds. Acknowledged saves are

@@ -1,6 +1,7 @@
 """A raft state and a snapshot in a directory, through any crash: opening and committing. One thread at a time.
 
-The directory holds a `labrpc.storage.durable_log`. Each record of the log is a whole raft state, so only the last one counts.
+The directory holds a `labrpc.storage.durable_log`. Each record of the log is a whole raft state, so only the last one
+counts.
 
 A commit with a snapshot writes snapshot-12 durably; then it appends the record that refers to it. The fsync of that
 record makes both durable together. Only then is the older snapshot removed.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import typer
 
+from tester.course.update import new_command
 from tester.instructor import demo_command, plant_command
 from tester.instructor.gallery import gallery_command
 from tester.instructor.grading import (
@@ -15,7 +16,6 @@ from tester.instructor.grading import (
 )
 from tester.instructor.matrix import false_alarms_command, mutants_command
 from tester.instructor.release import release_command
-from tester.update import new_command
 
 __all__ = ["register"]
 

@@ -12,9 +12,9 @@ from __future__ import annotations
 from pathlib import Path
 
 from labrpc.errors import UsageError
+from tester.base.stored_files import load
 from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution, Planted
 from tester.parts import ELECTIVE, PARTS, packages_of
-from tester.stored_files import load
 
 __all__ = ["REFERENCE", "Variant", "load_all"]
 

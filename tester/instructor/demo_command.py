@@ -14,15 +14,15 @@ from rich.text import Text
 
 from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.code.disk_cache import cache_folder
-from tester.attempts.pytest_command import run_pytest
-from tester.attempts.worker_count import worker_count
-from tester.grade.commands import say
-from tester.material import LABS, material_root
-from tester.run import reference_root
+from tester.base.material import LABS, material_root
+from tester.clusters.run import reference_root
+from tester.course.grade.commands import say
+from tester.engine.pytest_command import run_pytest
+from tester.engine.worker_count import worker_count
 
 if TYPE_CHECKING:
     from tester.instructor.mutants import Mutant
-from tester.shell_words import command_line, relative
+from tester.base.shell_words import command_line, relative
 
 __all__ = ["register"]
 

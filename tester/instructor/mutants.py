@@ -14,15 +14,15 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester import stored_files
+from tester.base import stored_files
+from tester.clusters.run import reference_root
 from tester.instructor.planted_changes import Change, ChangedSolution, Planted
 from tester.parts import PARTS
-from tester.run import reference_root
 
 __all__ = ["FOLDER", "Mutant", "checkout", "find", "load", "load_all"]
 
 FOLDER = Path("tests") / "mutants"
-"""The folder of the mutants, below `tester.material.material_root`."""
+"""The folder of the mutants, below `tester.base.material.material_root`."""
 
 _PACKED = "all.zip"
 """In an installed package the folder has this one file; see setup.py."""

@@ -9,9 +9,9 @@ import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.grade.commands import on_os_error, say
+from tester.base.shell_words import quoted, relative
+from tester.course.grade.commands import on_os_error, say
 from tester.parts import PACKAGES
-from tester.shell_words import quoted, relative
 
 __all__ = ["register"]
 
@@ -34,9 +34,9 @@ def plant(
 
     For example: tester plant double-vote .raftlab/planted/double-vote
     """
+    from tester.base.material import LABS, material_root
+    from tester.clusters.run import reference_root
     from tester.instructor import mutants
-    from tester.material import LABS, material_root
-    from tester.run import reference_root
 
     console = Console(highlight=False)
     mutant = mutants.find(material_root() / mutants.FOLDER, name)

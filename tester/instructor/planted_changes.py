@@ -14,8 +14,8 @@ from pathlib import Path
 from msgspec import Struct
 
 from labrpc.errors import UsageError
-from tester.attempts import code_fingerprint
-from tester.material import place_of
+from tester.base.material import place_of
+from tester.engine import code_fingerprint
 from tester.parts import ELECTIVE, PACKAGES, packages_of
 
 __all__ = ["CORRECT", "Change", "ChangedSolution", "Planted"]

@@ -13,9 +13,9 @@ from typing import Any
 from labrpc.base.verdict import Rule
 from labrpc.wire.codec import CodecError, decode_record, encode
 from labrpc.wire.journal import Booted, Saved, Saving, Stopped
+from tester.base.text import short_repr
 from tester.judge.raft_check import Check, RaftGroup
-from tester.text import short_repr
-from tester.trace.payload_decoding import ApplyMsg
+from tester.judge.trace.payload_decoding import ApplyMsg
 
 __all__ = ["APPLY_MSG", "IN_ORDER", "SAME_COMMAND", "SNAPSHOT_AHEAD", "SNAPSHOT_STATE", "AppliedLogs"]
 

@@ -23,10 +23,10 @@ from labrpc.errors import InvariantViolation
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Delivered, Dropped, Reported, Returned, Sent
+from tester.base.text import seconds
+from tester.judge.trace.journal_reader import read
+from tester.judge.trace.payload_decoding import err_of, message_body
 from tester.porcupine import KvInput, KvOutput
-from tester.text import seconds
-from tester.trace.journal_reader import read
-from tester.trace.payload_decoding import err_of, message_body
 
 __all__ = ["CERTAIN_VERSION", "JUSTIFIED_MAYBE", "KNOWN_RESULT", "ONE_HOLDER", "TOLD_RESULT", "ClerkRules", "is_about"]
 
@@ -68,7 +68,7 @@ class _Attempt:
 
 
 class ClerkRules:
-    """Listens to a journal. `tester.clerks` calls `begin` and `judge` around each operation.
+    """Listens to a journal. `tester.clusters.clerks` calls `begin` and `judge` around each operation.
 
     Args:
         coordinator: of the run, which a violation ends.

@@ -12,7 +12,7 @@ from itertools import islice
 
 from labrpc.base.verdict import Rule
 from tester.judge.raft_check import Check
-from tester.trace.payload_decoding import ApplyMsg
+from tester.judge.trace.payload_decoding import ApplyMsg
 
 __all__ = ["COMMIT_AFTER_CHECK", "ON_A_MAJORITY", "OWN_TERM", "Commitment"]
 

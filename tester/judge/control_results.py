@@ -10,7 +10,7 @@ from typing import Any
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule
 from labrpc.errors import CodeFault
-from tester.text import short_repr
+from tester.base.text import short_repr
 
 __all__ = ["RESULT_TYPES", "checked"]
 

@@ -23,8 +23,8 @@ from labrpc.simulation.coordinator import Coordinator
 from labrpc.virtual.step_machine import StepMachines
 from labrpc.wire.codec import Record
 from tester.judge.throwaway_server import Recovery, ThrowawayServer
-from tester.trace.payload_decoding import ApplyMsg
-from tester.trace.raft_exchanges import APPEND, VOTE
+from tester.judge.trace.payload_decoding import ApplyMsg
+from tester.judge.trace.raft_exchanges import APPEND, VOTE
 
 __all__ = ["DurabilityProbe"]
 

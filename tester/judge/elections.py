@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from labrpc.base.verdict import Rule
 from tester.judge.raft_check import Check, RaftGroup
-from tester.trace.raft_exchanges import Append, Vote
-from tester.trace.run_elements import Message
+from tester.judge.trace.raft_exchanges import Append, Vote
+from tester.judge.trace.run_elements import Message
 
 __all__ = ["MAJORITY", "NEW_INDEX", "ONE_LEADER", "ONE_VOTE", "TRUE_ROLE", "Elections"]
 

@@ -6,8 +6,8 @@ from collections import Counter
 
 from labrpc.base.verdict import Rule
 from tester.judge.raft_check import Check, RaftGroup
-from tester.trace.raft_exchanges import Append
-from tester.trace.run_elements import Message
+from tester.judge.trace.raft_exchanges import Append
+from tester.judge.trace.run_elements import Message
 
 __all__ = ["CONSISTENCY_CHECK", "FOLLOWS", "KEEPS_ACKNOWLEDGED", "KEEPS_ITS_LOG", "TELLS_ITS_TERM", "Following"]
 

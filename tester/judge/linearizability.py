@@ -8,11 +8,11 @@ from typing import Any, NamedTuple
 
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import UsageError
+from tester.judge.trace.run_elements import Reading
 from tester.porcupine import CheckResult, Model, Operation
 from tester.porcupine.checker import HistoryCheck
 from tester.porcupine.errors import ModelError
 from tester.porcupine.explain import named_in
-from tester.trace.run_elements import Reading
 
 __all__ = [
     "LINEARIZABLE",
@@ -29,7 +29,8 @@ __all__ = [
 LINEARIZABLE = Rule("linearizable", "The history of the clients' operations is linearizable.", "§8")
 """The hosts and events are those of the operations that the checker names; first the one without a place.
 
-Facts about that one: `called_ns` and `returned_ns`. A key/value store adds those of `tester.clerks.RIGHT_RESULT`.
+Facts about that one: `called_ns` and `returned_ns`. A key/value store adds those of
+`tester.clusters.clerks.RIGHT_RESULT`.
 """
 
 SERIALIZABLE = Rule("serializable", "The history of transactions is strictly serializable.", "handout 6A")

@@ -12,13 +12,13 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from labrpc.base.host_names import host_order
+from tester.base.text import seconds
 from tester.judge.clerk_rules import is_about
+from tester.judge.trace.clerk_run import ClerkRun, Exchange
+from tester.judge.trace.leaders import who_led_instead
+from tester.judge.trace.raft_run import RaftRun
+from tester.judge.trace.run_elements import Reading
 from tester.porcupine import KvOutput, Operation
-from tester.text import seconds
-from tester.trace.clerk_run import ClerkRun, Exchange
-from tester.trace.leaders import who_led_instead
-from tester.trace.raft_run import RaftRun
-from tester.trace.run_elements import Reading
 
 __all__ = ["Answerer", "OperationStory"]
 

@@ -7,9 +7,9 @@ from typing import Any
 from labrpc.base.verdict import Rule
 from labrpc.errors import InvariantViolation
 from labrpc.simulation.coordinator import Coordinator
+from tester.base.text import seconds
 from tester.judge.durability import DurabilityProbe
-from tester.text import seconds
-from tester.trace.raft_trace import Listener, RaftTrace
+from tester.judge.trace.raft_trace import Listener, RaftTrace
 
 __all__ = ["Check", "RaftGroup"]
 

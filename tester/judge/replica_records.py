@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from labrpc.base.verdict import Verdict
+from tester.base.text import listed
 from tester.judge.graded_rules import RIGHT_COUNT
-from tester.text import listed
 
 __all__ = ["ReplicaRecord", "difference", "unrestored"]
 

@@ -9,8 +9,8 @@ from collections import Counter
 
 from labrpc.base.verdict import Rule
 from tester.judge.raft_check import Check, RaftGroup
-from tester.trace.raft_exchanges import VOTE, Append, Vote
-from tester.trace.run_elements import Message
+from tester.judge.trace.raft_exchanges import VOTE, Append, Vote
+from tester.judge.trace.run_elements import Message
 
 __all__ = ["ENTRIES_SAVED", "OWN_VOTE_SAVED", "TERM_SAVED", "VOTE_SAVED", "EntriesSaved", "TermsSaved", "VotesSaved"]
 

@@ -17,9 +17,9 @@ from labrpc.errors import InvariantViolation
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Controlled, Sent
-from tester.text import seconds
-from tester.trace.payload_decoding import err_of, message_body, value_of
-from tester.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
+from tester.base.text import seconds
+from tester.judge.trace.payload_decoding import err_of, message_body, value_of
+from tester.judge.trace.shard_moves import DELETE, FREEZE, INSTALL, Move, move_of
 
 __all__ = [
     "DELETE_AFTER_INSTALL",

@@ -7,16 +7,16 @@ from typing import Any
 
 import pytest
 
-from tester.attempts.find_test import file_name_of
+from tester.base.shell_words import command_line, relative
+from tester.clusters.run import Options, Run
+from tester.engine.find_test import file_name_of
 from tester.plugin.prompt import without_prompts
-from tester.run import Options, Run
-from tester.shell_words import command_line, relative
 
 __all__ = ["PytestTest"]
 
 
 class PytestTest:
-    """See `tester.attempts.attempt.LabTest`. Its fixtures are set up already, so every attempt gets the same `Run`."""
+    """See `tester.engine.attempt.LabTest`. Its fixtures are set up already, so every attempt gets the same `Run`."""
 
     def __init__(self, item: pytest.Item) -> None:
         self._item = item

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from _pytest.mark.expression import Expression
 
-from tester.attempts.graded import GradedTest, graded_parts, graded_tests
-from tester.course_parts import files_of_tests, use_nearest_course
+from tester.base.course_parts import files_of_tests, use_nearest_course
+from tester.engine.graded import GradedTest, graded_parts, graded_tests
 from tester.parts import TABLE, part_of
 
 __all__ = ["chosen_tests", "expected_seconds"]

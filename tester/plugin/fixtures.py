@@ -1,4 +1,4 @@
-"""The fixtures: a test's run, and a builder for each kind of cluster in `tester.cluster_table`."""
+"""The fixtures: a test's run, and a builder for each kind of cluster in `tester.clusters.cluster_table`."""
 
 from __future__ import annotations
 
@@ -10,21 +10,21 @@ from typing import Any
 import pytest
 
 from labrpc.errors import UsageError
-from tester.attempts import interrupts
-from tester.attempts.attempt import Attempt
-from tester.attempts.debugged_run import DebuggedRun
-from tester.cluster_table import CLUSTERS, ClusterKind
-from tester.own.find_project import ProjectSettings
-from tester.own_cluster import OwnCluster
-from tester.play.opening import saved_story
-from tester.play.story import Story
+from tester.clusters.cluster_table import CLUSTERS, ClusterKind
+from tester.clusters.own.find_project import ProjectSettings
+from tester.clusters.own_cluster import OwnCluster
+from tester.clusters.run import Run
+from tester.engine import interrupts
+from tester.engine.attempt import Attempt
+from tester.engine.debugged_run import DebuggedRun
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.likeliest_first import seed_of
 from tester.plugin.options import SETTINGS
 from tester.plugin.prompt import in_lab_tests, on_terminal
 from tester.plugin.report import ATTEMPT
 from tester.plugin.watch import NEXT_SEED
-from tester.run import Run
+from tester.tools.play.opening import saved_story
+from tester.tools.play.story import Story
 
 __all__ = ["MAKE_RUN", "run_of"]
 
@@ -72,7 +72,7 @@ def lab_run(request: pytest.FixtureRequest, run_number: int) -> Iterator[Run]:
 
 @pytest.fixture
 def own_cluster(lab_run: Run, request: pytest.FixtureRequest) -> Any:
-    """Starts servers of a class of one's own: `own_cluster(Replica, 3)`; see `tester.own_cluster.OwnCluster`."""
+    """Starts servers of a class of one's own: `own_cluster(Replica, 3)`; see `OwnCluster`."""
     config = request.config
     packages, imports = (
         tuple(" ".join(config.getini(name)).replace(",", " ").split())
@@ -84,7 +84,7 @@ def own_cluster(lab_run: Run, request: pytest.FixtureRequest) -> Any:
 
 @pytest.fixture
 def play_cluster(lab_run: Run) -> Iterator[Callable[..., Story]]:
-    """Begins a story that `tester play` has saved: `play_cluster(servers=3, seed=1)`; see `tester.play.story`."""
+    """Begins a story that `tester play` has saved: `play_cluster(servers=3, seed=1)`; see `tester.tools.play.story`."""
     if lab_run.options.is_real:
         pytest.skip("a story needs the virtual clock")
     with contextlib.ExitStack() as stack:

@@ -22,13 +22,11 @@ from labrpc.base.code_rules import FIGURE_2
 from labrpc.base.random_streams import Overrides
 from labrpc.base.verdict import Verdict
 from labrpc.errors import HarnessError, UsageError
-from tester.attempts import interrupts
-from tester.hunt.command import Request
-from tester.hunt.never_ran import never_ran, tell_never_ran
-from tester.hunt.placements import Placements, faults_of
-from tester.hunt.search import Hunt
-from tester.hunt.seeds import Seeds
-from tester.hunt.trials import Outcome, Target, Trial
+from tester.base.shell_words import command_line
+from tester.base.text import listed
+from tester.clusters.run import Options, Run
+from tester.engine import interrupts
+from tester.engine.waiting.line_pace import LinePace
 from tester.parts import PARTS
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.fixtures import MAKE_RUN, run_of
@@ -36,11 +34,13 @@ from tester.plugin.options import SETTINGS
 from tester.plugin.prompt import without_prompts
 from tester.plugin.report import wants_colour
 from tester.plugin.running import shrunk_file
-from tester.run import Options, Run
-from tester.shell_words import command_line
-from tester.shrink.shrunk_run_file import ShrunkRun
-from tester.text import listed
-from tester.waiting.line_pace import LinePace
+from tester.tools.hunt.command import Request
+from tester.tools.hunt.never_ran import never_ran, tell_never_ran
+from tester.tools.hunt.placements import Placements, faults_of
+from tester.tools.hunt.search import Hunt
+from tester.tools.hunt.seeds import Seeds
+from tester.tools.hunt.trials import Outcome, Target, Trial
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["HuntUnderPytest"]
 

@@ -11,9 +11,9 @@ from collections.abc import Mapping
 
 import pytest
 
+from tester.engine.waiting.run_times import Record
 from tester.parts import PARTS
 from tester.plugin.options import SETTINGS
-from tester.waiting.run_times import Record
 
 __all__ = ["order", "records_of", "seed_of", "test_of"]
 

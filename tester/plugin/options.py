@@ -13,16 +13,16 @@ import pytest
 
 from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import SCHEDULES
-from tester.attempts.nearest_code import nearest_code, own_code
-from tester.course_parts import use_nearest_course
-from tester.material import is_packed
+from tester.base.course_parts import use_nearest_course
+from tester.base.material import is_packed
+from tester.clusters.run import CLOCKS, SERVERS, Options, parse_seed
+from tester.engine.nearest_code import nearest_code, own_code
+from tester.engine.waiting.run_times import RUN_TIMES, RunTimes
 from tester.parts import PARTS
 from tester.plugin.path_options import expand_home
 from tester.plugin.spread_runs import needs_terminal
-from tester.run import CLOCKS, SERVERS, Options, parse_seed
-from tester.shrink.delta_debugging import Budget, parse_budget
-from tester.shrink.shrunk_run_file import ShrunkRun
-from tester.waiting.run_times import RUN_TIMES, RunTimes
+from tester.tools.shrink.delta_debugging import Budget, parse_budget
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["SEED_VARIABLE", "SETTINGS", "Settings", "add_options", "settings_of"]
 

@@ -7,14 +7,14 @@ from typing import Any
 import pytest
 
 from labrpc.errors import UsageError
-from tester.attempts.graded import graded_test
-from tester.play.command import serve
-from tester.play.opening import inside_a_test
-from tester.play.session import Opening, Session
+from tester.base.shell_words import relative
+from tester.clusters.run import Options, Run
+from tester.engine.graded import graded_test
 from tester.plugin.output import SILENT
 from tester.plugin.report import ATTEMPT
-from tester.run import Options, Run
-from tester.shell_words import relative
+from tester.tools.play.command import serve
+from tester.tools.play.opening import inside_a_test
+from tester.tools.play.session import Opening, Session
 
 __all__: list[str] = []
 

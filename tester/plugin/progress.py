@@ -21,14 +21,14 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress
 from rich.text import Text
 
+from tester.engine.waiting.changing_text import ChangingText
+from tester.engine.waiting.line_pace import LinePace
+from tester.engine.waiting.long_run import LongRuns
+from tester.engine.waiting.run_times import RunTimes
+from tester.engine.waiting.time_left import TimeLeft, announced
 from tester.plugin.likeliest_first import test_of
 from tester.plugin.options import Settings
 from tester.plugin.spread_runs import FEWEST_RUNS, may_stop, needs_terminal, selection_of
-from tester.waiting.changing_text import ChangingText
-from tester.waiting.line_pace import LinePace
-from tester.waiting.long_run import LongRuns
-from tester.waiting.run_times import RunTimes
-from tester.waiting.time_left import TimeLeft, announced
 
 __all__ = ["RunsUnderPytest", "follow_runs"]
 

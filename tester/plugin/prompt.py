@@ -3,7 +3,7 @@
     breakpoint() in a test, --trace --> LabPdb, which steps over what runs in the lab
     --pdb                           --> the test's own line, where the verdict has interrupted it
 
-`tester.attempts.debugged_run` has the prompt in the code under test.
+`tester.engine.debugged_run` has the prompt in the code under test.
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ import pytest
 from labrpc.base import context
 from labrpc.errors import UsageError
 from labrpc.virtual.pdb_prompt import Prompt
-from tester.attempts import interrupts
-from tester.attempts.debugged_run import LeftDebugger
+from tester.engine import interrupts
+from tester.engine.debugged_run import LeftDebugger
 
 __all__ = ["LabPdb", "at_the_tests_line", "in_lab_tests", "on_terminal", "without_prompts"]
 

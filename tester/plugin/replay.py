@@ -5,7 +5,7 @@
     --replay-break B    --> opens pdb in that server, while all others stand still
     --replay-record N   --> records what host N receives and does, for `labrpc.virtual.recorded_inbox`
 
-It replaces pytest's own output. Users do not set these options themselves: `tester.replay.command` does.
+It replaces pytest's own output. Users do not set these options themselves: `tester.tools.replay.command` does.
 """
 
 from __future__ import annotations
@@ -25,18 +25,18 @@ from labrpc.errors import HarnessError, RunLimitExceeded
 from labrpc.virtual.debugger import Break
 from labrpc.virtual.recorded_inbox import InboxHead, RecordingMachines, this_python
 from labrpc.virtual.step_machine import StepMachines
-from tester.attempts.debugged_run import DebuggedRun, LeftDebugger
-from tester.attempts.interrupts import lift_wall_limit
-from tester.cluster import Cluster
-from tester.failures.evidence import Evidence
+from tester.clusters.cluster import Cluster
+from tester.clusters.run import Options, Plan, Run
+from tester.engine.debugged_run import DebuggedRun, LeftDebugger
+from tester.engine.interrupts import lift_wall_limit
 from tester.plugin import MAKE_RUN, run_of
 from tester.plugin.output import SILENT
 from tester.plugin.prompt import without_prompts
 from tester.plugin.report import wants_colour
-from tester.replay.breakpoints import parse_break
-from tester.replay.command import HARNESS_FAULT
-from tester.replay.stopped_run import standstill_text
-from tester.run import Options, Plan, Run
+from tester.report.failures.evidence import Evidence
+from tester.tools.replay.breakpoints import parse_break
+from tester.tools.replay.command import HARNESS_FAULT
+from tester.tools.replay.stopped_run import standstill_text
 
 __all__: list[str] = []
 

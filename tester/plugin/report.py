@@ -16,17 +16,17 @@ import pytest
 
 from labrpc.base.verdict import Verdict
 from labrpc.real.mirrored_disk import LostSave
-from tester.attempts.attempt import Attempt
-from tester.attempts.result import storable
-from tester.failures import folder
-from tester.failures.evidence import Evidence
-from tester.failures.report import report_of
-from tester.failures.second_run import SecondRun
-from tester.material import is_packed
+from tester.base.material import is_packed
+from tester.base.shell_words import command_line, quoted, relative
+from tester.base.terminal_excerpt import clipped, excerpt
+from tester.engine.attempt import Attempt
+from tester.engine.result import storable
 from tester.plugin.collected_test import PytestTest
-from tester.shell_words import command_line, quoted, relative
-from tester.shrink.run import Shrunk
-from tester.terminal_excerpt import clipped, excerpt
+from tester.report.failures import folder
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import report_of
+from tester.report.failures.second_run import SecondRun
+from tester.tools.shrink.run import Shrunk
 
 __all__ = ["ATTEMPT", "EXPLAINED", "Explained", "nothing_known", "pytest_runtest_makereport", "wants_colour"]
 

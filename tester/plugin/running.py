@@ -12,23 +12,23 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from tester.attempts import interrupts
-from tester.attempts.attempt import Attempt
-from tester.attempts.debugged_run import LeftDebugger
-from tester.attempts.slow_machine import judge_fairly
-from tester.failures.second_run import second_run
-from tester.histories.history_file import save_history
+from tester.clusters.run import Run
+from tester.clusters.service_cluster import WithClerks
+from tester.engine import interrupts
+from tester.engine.attempt import Attempt
+from tester.engine.debugged_run import LeftDebugger
+from tester.engine.slow_machine import judge_fairly
+from tester.judge.histories.history_file import save_history
 from tester.plugin import determinism
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.options import SETTINGS
 from tester.plugin.prompt import at_the_tests_line
 from tester.plugin.report import ATTEMPT, EXPLAINED, Explained, nothing_known, wants_colour
-from tester.run import Run
-from tester.service_cluster import WithClerks
-from tester.shrink.progress import ShrinkProgress
-from tester.shrink.run import CannotShrink, shrink_run
-from tester.shrink.shrunk_run_file import ShrunkRun
-from tester.timeline.decisions_in_words import tell_how_many
+from tester.report.failures.second_run import second_run
+from tester.report.timeline.decisions_in_words import tell_how_many
+from tester.tools.shrink.progress import ShrinkProgress
+from tester.tools.shrink.run import CannotShrink, shrink_run
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["LabWarning", "shrunk_file"]
 

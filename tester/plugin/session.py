@@ -13,10 +13,10 @@ import pytest
 from labrpc.errors import UsageError
 from labrpc.hosts.host_base import HostBase
 from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
-from tester.attempts.nearest_code import own_code
-from tester.failures import likeness
-from tester.failures.folder import FOLDER
-from tester.harness_version import harness_warning
+from tester.base.harness_version import harness_warning
+from tester.base.terminal_encoding import replace_what_cannot_be_shown
+from tester.clusters.run import Options
+from tester.engine.nearest_code import own_code
 from tester.parts import PARTS
 from tester.plugin import likeliest_first, points
 from tester.plugin.options import SETTINGS, add_options, settings_of
@@ -24,8 +24,8 @@ from tester.plugin.path_options import find_settings_again
 from tester.plugin.progress import follow_runs
 from tester.plugin.spread_runs import FEWEST_RUNS, order_in_rounds, spread
 from tester.plugin.watch import Watch
-from tester.run import Options
-from tester.terminal_encoding import replace_what_cannot_be_shown
+from tester.report.failures import likeness
+from tester.report.failures.folder import FOLDER
 
 
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:

@@ -20,8 +20,8 @@ from _pytest.runner import runtestprotocol
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
-from tester.attempts import interrupts
-from tester.options import forget_compiled_code
+from tester.clusters.options import forget_compiled_code
+from tester.engine import interrupts
 from tester.plugin.likeliest_first import seed_of, test_of
 from tester.plugin.options import SETTINGS
 from tester.plugin.report import ATTEMPT

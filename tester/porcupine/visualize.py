@@ -68,7 +68,10 @@ def visualize_html(
     Raises:
         ValueError: a time is infinite, or `info` has an index without an operation.
     """
-    from tester.pages.document import chart_page, source  # only here, so that the checker itself needs nothing else
+    from tester.base.pages.document import (  # only here, so that the checker itself needs nothing else
+        chart_page,
+        source,
+    )
 
     if isinstance(model, NondeterministicModel):
         model = model.to_model()

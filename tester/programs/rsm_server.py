@@ -1,7 +1,7 @@
 """Runs one replica of a counter on `RSM`. Each request changes the counter and returns its new value.
 
 The counter also records how often it had been changed whenever the service took a command out of `apply_ch`. The record
-is part of its snapshots. A failing test compares the records of the replicas; see `tester.service_cluster`.
+is part of its snapshots. A failing test compares the records of the replicas; see `tester.clusters.service_cluster`.
 """
 
 from __future__ import annotations

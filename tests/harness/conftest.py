@@ -16,9 +16,9 @@ from hypothesis import HealthCheck, settings
 from labrpc.base.random_streams import Streams
 from labrpc.simulation.disturbance import Disturbance
 from labrpc.virtual.untrusted_child import Bounds
-from tester.cluster import Cluster
+from tester.clusters.cluster import Cluster
+from tester.clusters.run import Options, Run
 from tester.plugin.options import SEED_VARIABLE
-from tester.run import Options, Run
 from tests.harness.own_pytest import TEMPORARY_ROOT, run_in_process
 
 SNIPPET = "tests.harness.programs.snippet"

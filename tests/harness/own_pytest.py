@@ -11,7 +11,8 @@ from unittest import mock
 import pytest
 
 from labrpc.hosts.host_base import HostBase
-from tester import cli, options
+from tester import cli
+from tester.clusters import options
 
 TEMPORARY_ROOT = "PYTEST_DEBUG_TEMPROOT"
 """Names the folder in which a pytest makes its temporary folders, and at its end deletes those of earlier ones."""
@@ -56,9 +57,9 @@ def run_tester(*arguments: str, typed: str = "") -> tuple[int, str]:
     with (
         _as_in_a_new_process(),
         mock.patch.multiple(sys, argv=["tester", *arguments], stdin=io.StringIO(typed), stdout=printed, stderr=printed),
-        mock.patch("tester.hunt.command.run_pytest", run_pytest),
-        mock.patch("tester.replay.command.run_pytest", run_pytest),
-        mock.patch("tester.shrink.command.run_pytest", run_pytest),
+        mock.patch("tester.tools.hunt.command.run_pytest", run_pytest),
+        mock.patch("tester.tools.replay.command.run_pytest", run_pytest),
+        mock.patch("tester.tools.shrink.command.run_pytest", run_pytest),
         pytest.raises(SystemExit) as ended,
     ):
         cli.main()

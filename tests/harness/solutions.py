@@ -6,9 +6,9 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-from tester.attempts.graded import graded_test
+from tester.clusters.run import Options, Run
+from tester.engine.graded import graded_test
 from tester.instructor import mutants
-from tester.run import Options, Run
 from tests.harness.conftest import ROOT
 
 __all__ = ["attempt", "changed_reference", "plant_mutant"]
@@ -31,7 +31,7 @@ def changed_reference(folder: Path, before: str, after: str, file: str = "raft/r
 
 
 def attempt(test: str, seed: int, **options: Any) -> Exception | None:
-    """What the graded test fails with in one run, None if it passes; `options` are those of `tester.run.Options`."""
+    """What the graded test fails with in one run, None if it passes; `options` are those of `Options`."""
     run = Run(seed, Options(**options))
     try:
         return graded_test(test).attempt(run)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 
-from tester.mapreduce_cluster import PATIENCE, TASK_TIMEOUT
+from tester.clusters.mapreduce_cluster import PATIENCE, TASK_TIMEOUT
+from tester.clusters.storm.lab_storms import job_storm
 from tester.parts import part
-from tester.storm.lab_storms import job_storm
 
 TEXTS = {
     "harbour.txt": "the ferry leaves at six\nthe gulls follow the ferry\nnobody counts the gulls\n",

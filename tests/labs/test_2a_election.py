@@ -5,10 +5,10 @@ from __future__ import annotations
 import itertools
 import warnings
 
+from tester.clusters.raft_cluster import ELECTION_TIMEOUT
+from tester.clusters.storm.lab_storms import raft_storm
 from tester.judge.graded_rules import STEADY_TERM, STEPS_DOWN
 from tester.parts import part
-from tester.raft_cluster import ELECTION_TIMEOUT
-from tester.storm.lab_storms import raft_storm
 
 ALIKE = 0.01
 """Among five or more random election timeouts, the longest and the shortest differ by more seconds than this."""

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from tester.clusters.raft_cluster import ELECTION_TIMEOUT
+from tester.clusters.storm.lab_storms import raft_storm
 from tester.judge.graded_rules import FEW_RPCS, SENDS_AGAIN, STEADY_TERM, STEPS_DOWN
 from tester.parts import part
-from tester.raft_cluster import ELECTION_TIMEOUT
-from tester.storm.lab_storms import raft_storm
 
 BEHIND = 400
 IDLE_RPCS = 30

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from tester.clusters.raft_cluster import ELECTION_TIMEOUT
+from tester.clusters.storm.lab_storms import raft_storm
 from tester.judge.graded_rules import QUIET_RESTART
 from tester.parts import part
-from tester.raft_cluster import ELECTION_TIMEOUT
-from tester.storm.lab_storms import raft_storm
 
 REPAIR_TIME = 100
 """Seconds within which a healed cluster must agree. A Raft that goes back one entry a rejection, the slowest way to

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from tester.clusters.storm.lab_storms import raft_storm
 from tester.parts import part
-from tester.storm.lab_storms import raft_storm
 
 SNAPSHOT_INTERVAL = 10
 CONFIG = {"snapshot_intervals": dict.fromkeys(range(3), SNAPSHOT_INTERVAL)}

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from tester.clusters.storm.lab_storms import kv_storm
 from tester.parts import part
-from tester.storm.lab_storms import kv_storm
 
 MOST_REQUESTS = 400
 """A client may send this many requests in two seconds of waiting: one every 5 ms."""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import reprlib
 
+from tester.clusters.storm.lab_storms import rsm_storm
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
 from tester.parts import part
-from tester.storm.lab_storms import rsm_storm
 
 MAX_RAFT_STATE = 1000
 ROUNDS, DOOMED = 5, 8

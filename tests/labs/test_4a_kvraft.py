@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from tester.kv_traffic import demand_speed, put_alone, run_traffic
+from tester.clusters.kv_traffic import demand_speed, put_alone, run_traffic
+from tester.clusters.storm.lab_storms import service_storm
 from tester.parts import part
-from tester.storm.lab_storms import service_storm
 
 MOST_REQUESTS = 400
 """A client may send this many requests in two seconds of waiting: one every 5 ms."""

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from tester.kv_traffic import MOST_RAFT_STATES, demand_short_logs, demand_speed, put_alone, run_traffic
+from tester.clusters.kv_traffic import MOST_RAFT_STATES, demand_short_logs, demand_speed, put_alone, run_traffic
+from tester.clusters.storm.lab_storms import service_storm
 from tester.parts import part
-from tester.storm.lab_storms import service_storm
 
 MAX_RAFT_STATE = 1000
 MOST_RAFT_STATE = MOST_RAFT_STATES * MAX_RAFT_STATE

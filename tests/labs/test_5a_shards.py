@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from labrpc import SHARDS, Configuration
+from tester.clusters.kv_traffic import put_alone
+from tester.clusters.shard_cluster import described
+from tester.clusters.shard_traffic import Keys, busy_clerks, force_snapshots, key_in
+from tester.clusters.storm.shard_storm import shard_storm
 from tester.judge.graded_rules import MOVE_ANSWERS, SHARD_WAITS
-from tester.kv_traffic import put_alone
 from tester.parts import part
-from tester.shard_cluster import described
-from tester.shard_traffic import Keys, busy_clerks, force_snapshots, key_in
-from tester.storm.shard_storm import shard_storm
 
 MAX_RAFT_STATE = 1000
 MOST_GROWTH = 1.25

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
+from tester.clusters.storm.shard_storm import shard_storm
 from tester.parts import part
-from tester.shard_traffic import Keys, busy_clerks, change_until_cut_off
-from tester.storm.shard_storm import shard_storm
 
 MOVING = (7, 11)
 MOST_STEPS = 60

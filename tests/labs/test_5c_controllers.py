@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from tester.clusters.shard_cluster import described
+from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
+from tester.clusters.storm.shard_storm import shard_storm
 from tester.parts import part
-from tester.shard_cluster import described
-from tester.shard_traffic import Keys, busy_clerks, change_until_cut_off
-from tester.storm.shard_storm import shard_storm
 
 SHARD, OTHER = 7, 11
 MOST_STEPS = 60

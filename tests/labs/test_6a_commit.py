@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from tester.clusters.shard_traffic import force_snapshots, key_in
+from tester.clusters.storm.txn_storm import txn_storm
+from tester.clusters.txn_traffic import Bank
 from tester.judge.graded_rules import COMMITS_IN_TIME
 from tester.parts import part
-from tester.shard_traffic import force_snapshots, key_in
-from tester.storm.txn_storm import txn_storm
-from tester.txn_traffic import Bank
 
 SHARDS = (0, 7, 11)
 """Those of the accounts. Group 2 has the last two."""

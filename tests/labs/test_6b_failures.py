@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from tester.clusters.shard_traffic import force_snapshots
+from tester.clusters.storm.txn_storm import txn_storm
+from tester.clusters.txn_traffic import Bank, CutOffCommit
 from tester.parts import part
-from tester.shard_traffic import force_snapshots
-from tester.storm.txn_storm import txn_storm
-from tester.txn_traffic import Bank, CutOffCommit
 
 SHARDS = (0, 7, 11)
 """Those of the accounts. At first group 2 has the last two."""

@@ -9,8 +9,8 @@ from xml.etree import ElementTree
 
 import pytest
 
+from tester.course.update.write_tree import write_tree
 from tester.instructor.release.release_rules import load_manifest
-from tester.update.write_tree import write_tree
 
 ROOT = Path(__file__).parents[2]
 WINE = ROOT / ".venv-windows" / "wine"

@@ -2,7 +2,7 @@ from contextlib import suppress
 
 from primary_backup import Client, MendedBackup, Primary
 
-from tester.storm import Storm
+from tester.clusters.storm import Storm
 
 
 def test_versions_differ(own_cluster, lab_run) -> None:

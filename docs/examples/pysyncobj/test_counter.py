@@ -1,7 +1,7 @@
 from pysyncobj import SyncObj, SyncObjConf, SyncObjException
 from pysyncobj.batteries import ReplCounter
 
-from tester.storm import Storm
+from tester.clusters.storm import Storm
 
 
 class Node:

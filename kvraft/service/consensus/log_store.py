@@ -4,9 +4,9 @@
     save(change) ─┼─> pending ──> writer thread ─────────────────────────> log ──> all of them are durable, in order
     save(change) ─┘
 
-The directory holds a `labrpc.storage.durable_log`. The lab's `DiskPersister` writes the whole raft state with each save;
-here a save costs what it adds. When the log has grown past its limit, a save with a snapshot replaces it with a new one
-that holds the snapshot's place and the entries after it.
+The directory holds a `labrpc.storage.durable_log`. The lab's `DiskPersister` writes the whole raft state with each
+save; here a save costs what it adds. When the log has grown past its limit, a save with a snapshot replaces it with a
+new one that holds the snapshot's place and the entries after it.
 """
 
 # Annotations are evaluated here: msgspec would look up their names in sys.modules, which is not a simulated host's.

@@ -64,7 +64,7 @@ OVERLAYS = frozenset(
     uuid weakref
     """.split()  # noqa: SIM905 - a table of words
 )
-"""Modules that are replaced: `labrpc.hosts.code.stdlib`, or the `stdlib` of the host's clock, makes one for each host."""
+"""Replaced modules: `labrpc.hosts.code.stdlib`, or the `stdlib` of the host's clock, makes one for each host."""
 
 SIMULATED = frozenset(
     """

@@ -97,7 +97,7 @@ class CodeBundle:
 
     @functools.cached_property
     def with_recorded_lines(self) -> CodeBundle:
-        """The same code for hosts that record; see `labrpc.hosts.code.recorded_lines`. Only for hosts in this process."""
+        """The same code for hosts that record; see `recorded_lines`. Only for hosts in this process."""
         bundle = copy.copy(self)
         bundle.modules, bundle.coverage, bundle.dataclasses = dict(self.modules), None, {}
         for name, make in self._recompile.items():

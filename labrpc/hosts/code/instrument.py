@@ -4,8 +4,8 @@ An AST pass inserts a call to `__step__()` before each statement that touches an
 each loop body, and into each comprehension. Statements that load and store get `__stepped__(value)` in between, so that
 `self.x += 1` can lose an update as it can on real threads. Line numbers stay, so tracebacks show the real source.
 
-Statements that only show something (`labrpc.hosts.code.looks`) get none, and run in a `with __look__:`, where the preemption
-points of what they call take no time. So adding one to look at a failing run does not change the run.
+Statements that only show something (`labrpc.hosts.code.looks`) get none, and run in a `with __look__:`, where the
+preemption points of what they call take no time. So adding one to look at a failing run does not change the run.
 
 `__del__` gets no preemption points, since the garbage collector may call it anywhere.
 

@@ -56,7 +56,8 @@ class Loader:
         private: further modules to execute privately with preemption points, such as CPython's own test suites. A name
             that ends in ".*" covers a package's submodules.
         library_builtins: the builtins that differ for library code on this host.
-        server_builtins: the builtins that differ for server code, besides those of `labrpc.hosts.code.stdlib` and imports.
+        server_builtins: the builtins that differ for server code, besides those of `labrpc.hosts.code.stdlib` and
+            imports.
         ordered: whether sets in library code on this host iterate in insertion order.
         executing: entered while a module's code is executed.
     """
@@ -302,6 +303,8 @@ class Loader:
         """What to do instead of importing `full`; "" if the code under test may import it."""
         top, project = full.partition(".")[0], self._bundle.project
         if full in self._bundle.modules or top in self._bundle.under_test or full == "labrpc":
+            return ""
+        if full in parent_packages(self._bundle.under_test):
             return ""
         if top in NETWORK and project is None and full not in (*ALLOWED, "urllib") and not self._is_private(full):
             return "servers talk through the ClientEnds they are given: end.call(...)"

@@ -3,8 +3,8 @@
     import threading --VirtualLoader--> overlay("threading", host, modules): a new module for this host
                                           over one shared implementation, which finds the host that is running
 
-The modules here depend on time, threads or randomness. `labrpc.hosts.code.stdlib` has those that are the same on real hosts,
-and `labrpc.hosts.code.allowed_modules` says which modules server code may import at all.
+The modules here depend on time, threads or randomness. `labrpc.hosts.code.stdlib` has those that are the same on real
+hosts, and `labrpc.hosts.code.allowed_modules` says which modules server code may import at all.
 """
 
 from __future__ import annotations

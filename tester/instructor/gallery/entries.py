@@ -7,7 +7,7 @@ from pathlib import Path
 from msgspec import Struct
 
 from labrpc.errors import UsageError
-from tester.stored_files import load
+from tester.base.stored_files import load
 
 __all__ = ["Entry", "chosen", "load_entries"]
 

@@ -13,19 +13,19 @@ from rich.text import Text
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, UsageError
-from tester.attempts.attempt import Attempt, attempt
-from tester.attempts.first import first
-from tester.attempts.graded import GradedTest, graded_test
-from tester.failures.evidence import Evidence
-from tester.failures.second_run import later_symptoms
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import Attempt, attempt
+from tester.engine.first import first
+from tester.engine.graded import GradedTest, graded_test
 from tester.instructor.gallery.entries import Entry
 from tester.instructor.mutants import Mutant
-from tester.run import Options, Run
-from tester.shrink.delta_debugging import parse_budget
-from tester.shrink.run import shrink_run
-from tester.shrink.shrunk_run_file import ShrunkRun
-from tester.timeline import terminal
-from tester.timeline.decisions_in_words import Sentence, tell, tell_how_many
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.second_run import later_symptoms
+from tester.report.timeline import terminal
+from tester.report.timeline.decisions_in_words import Sentence, tell, tell_how_many
+from tester.tools.shrink.delta_debugging import parse_budget
+from tester.tools.shrink.run import shrink_run
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["SEEDS", "WIDTH", "Exhibit", "Progress", "catch", "replay"]
 

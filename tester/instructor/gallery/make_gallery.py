@@ -12,14 +12,14 @@ from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import HarnessError, UsageError
-from tester.grade.commands import on_os_error, say
+from tester.course.grade.commands import on_os_error, say
 from tester.instructor import mutants
 from tester.instructor.gallery.entries import Entry, chosen, load_entries
 from tester.instructor.gallery.exhibit import Exhibit, Progress, catch, replay
 from tester.instructor.gallery.pages import INDEX, index, pages
 from tester.instructor.mutants import Mutant
-from tester.shrink.run import CannotShrink
-from tester.shrink.shrunk_run_file import ShrunkRun
+from tester.tools.shrink.run import CannotShrink
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["FOLDER", "make_gallery"]
 

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from tester.instructor.gallery.exhibit import WIDTH, Exhibit
 from tester.instructor.markdown import escaped
-from tester.timeline import terminal
-from tester.timeline.terminal_svg import svg
+from tester.report.timeline import terminal
+from tester.report.timeline.terminal_svg import svg
 
 __all__ = ["INDEX", "index", "pages"]
 

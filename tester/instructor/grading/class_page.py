@@ -6,17 +6,17 @@ import statistics
 from collections.abc import Iterator, Sequence
 from decimal import Decimal
 
-from tester.failures.likeness import alike
-from tester.grade.allowances import Allowance
-from tester.grade.jobs_and_outcomes import Refusal
-from tester.grade.scores import SubmissionScore, TestScore, percent, shown
+from tester.base.pages.markup import Markup, join, tag
+from tester.course.grade.allowances import Allowance
+from tester.course.grade.jobs_and_outcomes import Refusal
+from tester.course.grade.scores import SubmissionScore, TestScore, percent, shown
 from tester.instructor.grading.html_elements import Column, anchor, badge, code, link, render, table
 from tester.instructor.grading.results_json import exception_sentences, why_no_points
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_failures import kinds, verdict_of
 from tester.instructor.grading.svg_charts import bar, histogram
-from tester.pages.markup import Markup, join, tag
 from tester.parts import PARTS
+from tester.report.failures.likeness import alike
 
 __all__ = ["REPORT", "class_page"]
 

@@ -9,9 +9,9 @@ import zipfile
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from tester.grade.course_rules import TestRule
-from tester.grade.jobs_and_outcomes import Refusal, Submission
-from tester.grade.scores import SubmissionScore, TestScore, shown
+from tester.course.grade.course_rules import TestRule
+from tester.course.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.scores import SubmissionScore, TestScore, shown
 from tester.instructor.grading.results_json import submission_json
 from tester.instructor.grading.safe_text import cell, is_formula, plain
 

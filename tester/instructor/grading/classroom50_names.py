@@ -1,7 +1,7 @@
 """The names of students whose work is in repositories called CLASSROOM-ASSIGNMENT-ACCOUNT, as in Classroom 50.
 
 Each of the three may contain hyphens, so only the name of the download's folder says where the account begins; see
-`tester.grade.download_names`. In another folder, a student has another name in each assignment.
+`tester.course.grade.download_names`. In another folder, a student has another name in each assignment.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable
 from itertools import takewhile
 
 from labrpc.errors import UsageError
-from tester.grade.submission_names import alike
+from tester.course.grade.submission_names import alike
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import Row
 

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from tester.grade.commands import PARTS, names
+from tester.course.grade.commands import PARTS, names
 
 __all__ = ["register"]
 

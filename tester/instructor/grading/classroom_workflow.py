@@ -15,9 +15,9 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from raftlab.labs import is_small_lab
-from tester.grade.commands import on_os_error
-from tester.grade.course_rules import FILE, load_course
-from tester.update.marker import MARKER, marker_in
+from tester.course.grade.commands import on_os_error
+from tester.course.grade.course_rules import FILE, load_course
+from tester.course.update.marker import MARKER, marker_in
 
 __all__ = ["PLAIN_WORKFLOW", "WORKFLOW", "write_autograder", "write_workflow"]
 
@@ -170,7 +170,7 @@ def _options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list
     """The options of `tester check` in `tree`, whose lab is new enough if it has the module `needs`."""
     if marker_in(tree) is None:
         raise UsageError(f"{tree} is no students' tree: it has no {MARKER}; make one with tester release")
-    if not (is_small_lab(tree) or (tree / "tester" / "grade" / needs).is_file()):
+    if not (is_small_lab(tree) or any(tree.glob(f"tester/**/grade/{needs}"))):
         raise UsageError(f"the lab in {tree} is too old to report points to GitHub; run tester update {tree} first")
     course = load_course(tree / FILE if (tree / FILE).exists() else None, parts=parts)
     return [*(["--parts", ",".join(course.parts)] if parts else []), "--runs", str(runs)]

@@ -18,11 +18,11 @@ from pathlib import Path
 from typing import Any
 
 from labrpc.errors import UsageError
-from tester.attempts.result import Result
-from tester.course_parts import VARIABLE, use_inherited_course
-from tester.grade import grading_options
-from tester.grade.jobs_and_outcomes import Job
-from tester.grade.worker_pool import Limits, Lost, Task, Worker
+from tester.base.course_parts import VARIABLE, use_inherited_course
+from tester.course.grade import grading_options
+from tester.course.grade.jobs_and_outcomes import Job
+from tester.course.grade.worker_pool import Limits, Lost, Task, Worker
+from tester.engine.result import Result
 
 __all__ = ["DaskPool", "do_task"]
 

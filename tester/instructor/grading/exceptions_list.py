@@ -16,11 +16,11 @@ from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.allowances import Allowance
-from tester.grade.course_rules import Course
-from tester.grade.one_for_each_student import Taken
-from tester.grade.scores import shown
-from tester.grade.submission_names import alike
+from tester.course.grade.allowances import Allowance
+from tester.course.grade.course_rules import Course
+from tester.course.grade.one_for_each_student import Taken
+from tester.course.grade.scores import shown
+from tester.course.grade.submission_names import alike
 from tester.instructor.grading.late_list import EXTENSION, extension_in
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import Row, Table, read_tables

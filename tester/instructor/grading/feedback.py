@@ -12,9 +12,9 @@ import re
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.commands import on_os_error
-from tester.grade.download_names import owners_in
-from tester.grade.scores import SubmissionScore, shown
+from tester.course.grade.commands import on_os_error
+from tester.course.grade.download_names import owners_in
+from tester.course.grade.scores import SubmissionScore, shown
 from tester.instructor.grading.archives import packed
 from tester.instructor.grading.class_page import REPORT
 from tester.instructor.grading.spreadsheet import Row

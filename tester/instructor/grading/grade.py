@@ -13,22 +13,24 @@ from typing import Any
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.attempts.interrupts import STOPPED, stops_on_sigterm
-from tester.attempts.worker_count import worker_count
-from tester.grade import commands, grading_options
-from tester.grade.commands import say, warn
-from tester.grade.course_rules import FILE, Course, load_course
-from tester.grade.days_late import shown_days
-from tester.grade.grades_database import FILE as GRADES
-from tester.grade.grades_database import Store
-from tester.grade.job_plan import check_runs, jobs_of
-from tester.grade.jobs_and_outcomes import Refusal, Submission
-from tester.grade.progress import announce, do_with_progress
-from tester.grade.read_submissions import Taken
-from tester.grade.run_jobs import needed_jobs
-from tester.grade.scores import SubmissionScore, shown
-from tester.grade.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
-from tester.grade.worker_pool import Limits, LocalPool, Pool
+from tester.base.text import some
+from tester.course.grade import commands, grading_options
+from tester.course.grade.commands import say, warn
+from tester.course.grade.course_rules import FILE, Course, load_course
+from tester.course.grade.days_late import shown_days
+from tester.course.grade.grades_database import FILE as GRADES
+from tester.course.grade.grades_database import Store
+from tester.course.grade.job_plan import check_runs, jobs_of
+from tester.course.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.progress import announce, do_with_progress
+from tester.course.grade.read_submissions import Taken
+from tester.course.grade.run_jobs import needed_jobs
+from tester.course.grade.scores import SubmissionScore, shown
+from tester.course.grade.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
+from tester.course.grade.worker_pool import Limits, LocalPool, Pool
+from tester.engine.interrupts import STOPPED, stops_on_sigterm
+from tester.engine.waiting.run_times import RUN_TIMES, RunTimes
+from tester.engine.worker_count import worker_count
 from tester.instructor.grading.exceptions_list import exceptions_beside, version_of
 from tester.instructor.grading.grade_command import GradeRequest
 from tester.instructor.grading.read_class import in_canvas, read_class
@@ -36,8 +38,6 @@ from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_code import similar_line
 from tester.instructor.grading.terminal_tables import points_table, submissions_table
 from tester.instructor.grading.write_results import check_place, scores_of, write
-from tester.text import some
-from tester.waiting.run_times import RUN_TIMES, RunTimes
 
 __all__ = ["grade"]
 

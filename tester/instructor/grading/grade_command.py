@@ -10,7 +10,7 @@ import typer
 from rich.console import Console
 
 from labrpc.base.systems import demand_fork
-from tester.grade.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command
+from tester.course.grade.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command
 
 __all__ = ["GradeRequest", "register"]
 

@@ -17,13 +17,13 @@ from decimal import ROUND_HALF_UP, Decimal
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.commands import on_os_error
-from tester.grade.course_rules import Course
-from tester.grade.grades_database import FILE, Store
-from tester.grade.jobs_and_outcomes import Submission
-from tester.grade.one_for_each_student import Taken
-from tester.grade.scores import SubmissionScore, shown
-from tester.grade.submission_names import alike
+from tester.course.grade.commands import on_os_error
+from tester.course.grade.course_rules import Course
+from tester.course.grade.grades_database import FILE, Store
+from tester.course.grade.jobs_and_outcomes import Submission
+from tester.course.grade.one_for_each_student import Taken
+from tester.course.grade.scores import SubmissionScore, shown
+from tester.course.grade.submission_names import alike
 from tester.instructor.grading.archives import zipped
 from tester.instructor.grading.exceptions_list import has_changed
 from tester.instructor.grading.feedback import name_for_canvas, name_for_moodle, report_of, with_summary

@@ -9,8 +9,8 @@ import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.grade.commands import names as split
-from tester.grade.commands import say, warn
+from tester.course.grade.commands import names as split
+from tester.course.grade.commands import say, warn
 
 __all__ = ["register"]
 

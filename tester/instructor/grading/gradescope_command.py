@@ -9,8 +9,8 @@ import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.grade.commands import WORKERS, on_os_error, say, warn
-from tester.grade.commands import names as split
+from tester.course.grade.commands import WORKERS, on_os_error, say, warn
+from tester.course.grade.commands import names as split
 
 __all__ = ["register"]
 
@@ -53,7 +53,7 @@ def gradescope_command(
 
     For example: tester gradescope --course course.toml --parts 2A --hidden-seed-file secret
     """
-    from tester.grade.course_rules import load_course
+    from tester.course.grade.course_rules import load_course
     from tester.instructor.grading.gradescope_zip import Settings, autograder_zip, minutes_needed
 
     console = Console(stderr=True, highlight=False)

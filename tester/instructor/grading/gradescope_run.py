@@ -23,10 +23,10 @@ from typing import Any
 
 from labrpc.errors import HarnessError
 from labrpc.storage.files import replacing
-from tester.attempts.interrupts import STOPPED
-from tester.grade.course_rules import load_course
-from tester.grade.days_late import days_between
-from tester.grade.grades_database import Store
+from tester.course.grade.course_rules import load_course
+from tester.course.grade.days_late import days_between
+from tester.course.grade.grades_database import Store
+from tester.engine.interrupts import STOPPED
 from tester.instructor.grading.results_json import as_bytes, fault_json
 from tester.instructor.grading.write_results import write
 

@@ -23,13 +23,13 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from labrpc.errors import UsageError
-from tester.course_parts import course_files
-from tester.grade.course_rules import Course, load_course
-from tester.grade.seeds import read_secret
+from tester.base.course_parts import course_files
+from tester.base.material import LABS, place_of
+from tester.clusters.run import reference_root
+from tester.course.grade.course_rules import Course, load_course
+from tester.course.grade.seeds import read_secret
 from tester.instructor.grading.results_json import as_bytes, fault_json
-from tester.material import LABS, place_of
 from tester.parts import TABLE
-from tester.run import reference_root
 
 __all__ = ["LEAST_MINUTES", "MOST_MINUTES", "Settings", "autograder_zip", "minutes_needed"]
 

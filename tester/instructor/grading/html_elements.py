@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from typing import NamedTuple
 from urllib.parse import quote
 
-from tester.grade.scores import TestScore, percent, shown
+from tester.base.pages.document import source, static_page
+from tester.base.pages.markup import Markup, join, tag
+from tester.course.grade.scores import TestScore, percent, shown
 from tester.instructor.grading.svg_charts import interval_bar
-from tester.pages.document import source, static_page
-from tester.pages.markup import Markup, join, tag
 
 __all__ = ["Column", "anchor", "badge", "code", "link", "passes", "points", "render", "table"]
 

@@ -15,11 +15,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import Course
-from tester.grade.days_late import DAY_S, days_between, days_in, depends_on_zone, in_zone
+from tester.base.stored_files import decoded
+from tester.course.grade.course_rules import Course
+from tester.course.grade.days_late import DAY_S, days_between, days_in, depends_on_zone, in_zone
 from tester.instructor.grading.spreadsheet import Row, Table, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, name_in
-from tester.stored_files import decoded
 
 __all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "read_late_lists"]
 

@@ -12,15 +12,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import Course
-from tester.grade.days_late import days_between, depends_on_zone
-from tester.grade.jobs_and_outcomes import Refusal, Submission
-from tester.grade.one_for_each_student import Taken
+from tester.base.text import some
+from tester.course.grade.course_rules import Course
+from tester.course.grade.days_late import days_between, depends_on_zone
+from tester.course.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.one_for_each_student import Taken
 from tester.instructor.grading.late_list import LateList, due_of, read_late_lists
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import Row
 from tester.instructor.grading.students_in_list import HandIns, as_taken, name_in, near
-from tester.text import some
 
 __all__ = ["by_commit", "by_file", "by_system"]
 

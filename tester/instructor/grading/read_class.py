@@ -7,14 +7,15 @@ from dataclasses import replace
 
 from rich.console import Console
 
-from tester.grade.commands import warn
-from tester.grade.course_rules import Course
-from tester.grade.days_late import time_after
-from tester.grade.download_names import Owner, owners_in
-from tester.grade.grades_database import Store
-from tester.grade.jobs_and_outcomes import Refusal, Submission
-from tester.grade.read_submissions import Taken, doubtful, passed_over, take_all
-from tester.grade.submission_names import safe_name
+from tester.base.text import some
+from tester.course.grade.commands import warn
+from tester.course.grade.course_rules import Course
+from tester.course.grade.days_late import time_after
+from tester.course.grade.download_names import Owner, owners_in
+from tester.course.grade.grades_database import Store
+from tester.course.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.read_submissions import Taken, doubtful, passed_over, take_all
+from tester.course.grade.submission_names import safe_name
 from tester.instructor.grading import lateness
 from tester.instructor.grading.classroom50_names import all_new
 from tester.instructor.grading.exceptions_list import Exceptions, exceptions_beside, read_exceptions
@@ -23,7 +24,6 @@ from tester.instructor.grading.late_list import due_of
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.students_in_list import as_taken, read_names
 from tester.instructor.grading.teams import for_each_member
-from tester.text import some
 
 __all__ = ["in_canvas", "read_class"]
 

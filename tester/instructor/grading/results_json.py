@@ -12,11 +12,11 @@ from decimal import Decimal
 from types import MappingProxyType
 from typing import Any
 
-from tester.grade.artefacts import NO_REPLAY, replay_command
-from tester.grade.course_rules import VISIBILITIES
-from tester.grade.days_late import shown_days
-from tester.grade.jobs_and_outcomes import Job, Refusal
-from tester.grade.scores import SubmissionScore, TestScore, shown
+from tester.course.grade.artefacts import NO_REPLAY, replay_command
+from tester.course.grade.course_rules import VISIBILITIES
+from tester.course.grade.days_late import shown_days
+from tester.course.grade.jobs_and_outcomes import Job, Refusal
+from tester.course.grade.scores import SubmissionScore, TestScore, shown
 from tester.instructor.grading.safe_text import plain, plain_lines
 from tester.instructor.grading.similar_failures import kinds
 

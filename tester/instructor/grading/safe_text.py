@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-from tester.pages.markup import visible
+from tester.base.pages.markup import visible
 
 __all__ = ["cell", "is_formula", "plain", "plain_lines"]
 

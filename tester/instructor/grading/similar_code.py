@@ -17,11 +17,14 @@ import msgspec
 
 from labrpc.errors import UsageError
 from labrpc.hosts.code.project import modules_in
-from tester.grade.commands import on_os_error
-from tester.grade.course_rules import Course
-from tester.grade.grades_database import Store
-from tester.grade.imported_modules import imported_modules, module_of
-from tester.grade.jobs_and_outcomes import Submission
+from tester.base.shell_words import command_line
+from tester.base.stored_files import load
+from tester.clusters.options import reference_root
+from tester.course.grade.commands import on_os_error
+from tester.course.grade.course_rules import Course
+from tester.course.grade.grades_database import Store
+from tester.course.grade.imported_modules import imported_modules, module_of
+from tester.course.grade.jobs_and_outcomes import Submission
 from tester.instructor.grading.fingerprints import fingerprints
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.students_in_list import HandIns, as_taken
@@ -29,10 +32,7 @@ from tester.instructor.grading.teams import teams_of
 from tester.instructor.release.own_parts import files_of_own_parts
 from tester.instructor.release.release_rules import FILE
 from tester.instructor.release.skeleton import ModuleRules, exported_names, skeleton
-from tester.options import reference_root
 from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, packages_of
-from tester.shell_words import command_line
-from tester.stored_files import load
 
 __all__ = ["LEAST", "REFERENCE", "Comparison", "Pair", "Work", "comparisons", "pairs_in", "similar_line"]
 

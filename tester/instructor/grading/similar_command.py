@@ -9,7 +9,7 @@ import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.grade.commands import names, say, warn
+from tester.course.grade.commands import names, say, warn
 
 __all__ = ["register"]
 
@@ -45,8 +45,8 @@ def similar_command(
 
     For example: tester similar --grades grades --parts 2A
     """
-    from tester.grade.course_rules import load_course
-    from tester.grade.grades_database import FILE, Store
+    from tester.course.grade.course_rules import load_course
+    from tester.course.grade.grades_database import FILE, Store
     from tester.instructor.grading import similar_export
     from tester.instructor.grading.similar_code import LEAST, comparisons, pairs_in
 

@@ -13,11 +13,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.commands import on_os_error
+from tester.base.shell_words import command_line, quoted
+from tester.course.grade.commands import on_os_error
 from tester.instructor.grading.archives import zipped
 from tester.instructor.grading.safe_text import cell
 from tester.instructor.grading.similar_code import Comparison
-from tester.shell_words import command_line, quoted
 
 __all__ = ["export"]
 

@@ -1,14 +1,14 @@
-"""Groups similar failures: those that break one rule at one place (see tester.failures.likeness)."""
+"""Groups similar failures: those that break one rule at one place (see tester.report.failures.likeness)."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from tester.failures.likeness import alike
-from tester.grade.jobs_and_outcomes import Outcome
-from tester.grade.scores import TestScore
+from tester.course.grade.jobs_and_outcomes import Outcome
+from tester.course.grade.scores import TestScore
 from tester.instructor.grading.safe_text import plain
+from tester.report.failures.likeness import alike
 
 __all__ = ["NO_VERDICT", "Kind", "failing_alike", "kinds", "verdict_of"]
 

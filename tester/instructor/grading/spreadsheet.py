@@ -15,10 +15,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.commands import on_os_error
-from tester.grade.submission_names import alike
+from tester.base.stored_files import decoded
+from tester.course.grade.commands import on_os_error
+from tester.course.grade.submission_names import alike
 from tester.instructor.grading.safe_text import plain
-from tester.stored_files import decoded
 
 __all__ = ["Row", "Table", "read_tables"]
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from tester.grade.artefacts import NO_REPLAY, replay_command
-from tester.grade.jobs_and_outcomes import Job, Outcome, Refusal
-from tester.grade.scores import PartScore, SubmissionScore, TestScore, shown
+from tester.base.pages.markup import Markup, join, tag
+from tester.course.grade.artefacts import NO_REPLAY, replay_command
+from tester.course.grade.jobs_and_outcomes import Job, Outcome, Refusal
+from tester.course.grade.scores import PartScore, SubmissionScore, TestScore, shown
 from tester.instructor.grading.html_elements import Column, anchor, badge, code, link, passes, points, render, table
 from tester.instructor.grading.results_json import (
     MOST_KINDS,
@@ -18,7 +19,6 @@ from tester.instructor.grading.results_json import (
 from tester.instructor.grading.safe_text import plain, plain_lines
 from tester.instructor.grading.similar_failures import Kind, failing_alike, kinds
 from tester.instructor.grading.svg_charts import bar
-from tester.pages.markup import Markup, join, tag
 from tester.parts import PARTS
 
 __all__ = ["failure_folder", "refusal_page", "student_page", "verdict_badge"]

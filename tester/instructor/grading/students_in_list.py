@@ -15,11 +15,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.download_names import Owner, owners_in
-from tester.grade.folders_and_archives import plain_name
-from tester.grade.jobs_and_outcomes import Refusal, Submission
-from tester.grade.one_for_each_student import Taken
-from tester.grade.submission_names import alike
+from tester.course.grade.download_names import Owner, owners_in
+from tester.course.grade.folders_and_archives import plain_name
+from tester.course.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.one_for_each_student import Taken
+from tester.course.grade.submission_names import alike
 from tester.instructor.grading.classroom50_names import ROSTER, names_in_roster
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import Row, read_tables

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from tester.pages.markup import Markup, tag
+from tester.base.pages.markup import Markup, tag
 
 __all__ = ["bar", "histogram", "interval_bar"]
 

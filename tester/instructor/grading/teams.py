@@ -11,12 +11,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.grade.one_for_each_student import Taken, renamed
-from tester.grade.submission_names import alike
+from tester.base.text import some
+from tester.course.grade.one_for_each_student import Taken, renamed
+from tester.course.grade.submission_names import alike
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import Row, Table, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, HandIns, as_student, name_in
-from tester.text import some
 
 __all__ = ["for_each_member", "teams_of", "with_teams"]
 

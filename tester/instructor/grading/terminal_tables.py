@@ -10,16 +10,16 @@ from fractions import Fraction
 from rich.table import Table
 from rich.text import Text
 
-from tester.grade.allowances import Allowance, with_slip_days
-from tester.grade.course_rules import Course
-from tester.grade.jobs_and_outcomes import Refusal, Submission
-from tester.grade.one_for_each_student import Taken
-from tester.grade.scores import SubmissionScore, shown
+from tester.base.text import some
+from tester.course.grade.allowances import Allowance, with_slip_days
+from tester.course.grade.course_rules import Course
+from tester.course.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.one_for_each_student import Taken
+from tester.course.grade.scores import SubmissionScore, shown
 from tester.instructor.grading.exceptions_list import Exceptions
 from tester.instructor.grading.results_json import days_sentence, signed
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_failures import kinds
-from tester.text import some
 
 __all__ = ["points_table", "submissions_table"]
 

@@ -15,12 +15,12 @@ from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import HarnessError, UsageError
-from tester.grade.allowances import with_slip_days
-from tester.grade.course_rules import Course
-from tester.grade.current_score import score
-from tester.grade.grades_database import Store
-from tester.grade.jobs_and_outcomes import Job, Refusal, Submission
-from tester.grade.scores import SubmissionScore, score_submission
+from tester.course.grade.allowances import with_slip_days
+from tester.course.grade.course_rules import Course
+from tester.course.grade.current_score import score
+from tester.course.grade.grades_database import Store
+from tester.course.grade.jobs_and_outcomes import Job, Refusal, Submission
+from tester.course.grade.scores import SubmissionScore, score_submission
 from tester.instructor.grading.class_page import REPORT, class_page
 from tester.instructor.grading.class_table import class_csv, class_json, class_workbook
 from tester.instructor.grading.results_folder import Tree, is_ours

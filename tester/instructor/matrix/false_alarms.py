@@ -20,9 +20,10 @@ from rich.console import Console
 from rich.table import Table
 
 from labrpc.errors import UsageError
-from tester.attempts.graded import graded_tests
-from tester.attempts.interrupts import STOPPED
-from tester.grade.commands import say
+from tester.clusters.run import Options, reference_root
+from tester.course.grade.commands import say
+from tester.engine.graded import graded_tests
+from tester.engine.interrupts import STOPPED
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import REFERENCE, Variant
 from tester.instructor.markdown import markdown_table
@@ -34,7 +35,6 @@ from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tester.instructor.matrix.run_missing import run_missing
 from tester.parts import PARTS
-from tester.run import Options, reference_root
 
 __all__ = ["false_alarms"]
 

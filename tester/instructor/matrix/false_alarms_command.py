@@ -9,9 +9,9 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from tester.grade.commands import as_command
+from tester.clusters.run import Options
+from tester.course.grade.commands import as_command
 from tester.instructor.matrix.mutants_command import Fresh, Page, Runs, Schedule, Workers
-from tester.run import Options
 
 __all__ = ["FalseAlarmsRequest", "register"]
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import msgspec
 
 from labrpc.storage.files import replacing
-from tester.attempts.result import Result
+from tester.engine.result import Result
 
 __all__ = ["Known", "Results", "Subject", "Trial"]
 

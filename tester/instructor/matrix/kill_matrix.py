@@ -12,9 +12,10 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import SCHEDULES, check_schedule
-from tester.attempts.graded import graded_tests
-from tester.attempts.interrupts import STOPPED
-from tester.grade.commands import say
+from tester.clusters.run import Options, reference_root
+from tester.course.grade.commands import say
+from tester.engine.graded import graded_tests
+from tester.engine.interrupts import STOPPED
 from tester.instructor import mutants
 from tester.instructor.matrix.kept_results import Known, Results
 from tester.instructor.matrix.measurement import Measurement
@@ -26,7 +27,6 @@ from tester.instructor.matrix.run_missing import run_missing
 from tester.instructor.matrix.schedule_comparison import Row, compare, comparison_table
 from tester.instructor.mutants import Mutant
 from tester.parts import PARTS
-from tester.run import Options, reference_root
 
 __all__ = ["check_arguments", "command_words", "kill_matrix"]
 

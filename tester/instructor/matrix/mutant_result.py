@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from labrpc.base.verdict import Verdict
+from tester.clusters.run import Options
 from tester.instructor.matrix.kept_results import Known, Trial
 from tester.instructor.matrix.planned_runs import PlannedRuns
 from tester.instructor.mutants import Mutant
-from tester.run import Options
 
 __all__ = ["Catch", "Finding", "first_catch"]
 

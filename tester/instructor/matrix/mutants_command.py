@@ -10,8 +10,8 @@ import typer
 from rich.console import Console
 
 from labrpc.simulation.disturbance import SCHEDULES
-from tester.grade.commands import as_command
-from tester.run import Options
+from tester.clusters.run import Options
+from tester.course.grade.commands import as_command
 
 __all__ = ["Fresh", "MutantsRequest", "Page", "Runs", "Schedule", "Workers", "register"]
 

@@ -22,10 +22,10 @@ import msgspec
 
 from labrpc.base.verdict import Verdict
 from labrpc.storage.files import replacing
+from tester.base.stored_files import load
 from tester.instructor.matrix.kept_results import Known, Results, Subject, Trial
 from tester.instructor.matrix.planned_runs import is_same_solution
-from tester.old_verdicts import read_old_verdict
-from tester.stored_files import load
+from tester.judge.old_verdicts import read_old_verdict
 
 __all__ = ["read", "write"]
 

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from tester.attempts import code_fingerprint as fingerprint
-from tester.attempts.graded import graded_parts, graded_tests
+from tester.base.material import material_root
+from tester.clusters.run import Options
+from tester.engine import code_fingerprint as fingerprint
+from tester.engine.graded import graded_parts, graded_tests
 from tester.instructor.matrix.kept_results import Known, Subject, Trial
 from tester.instructor.planted_changes import Planted
-from tester.material import material_root
-from tester.run import Options
 
 __all__ = ["WORKER", "Group", "PlannedRuns", "is_same_solution", "key_of", "keys_of_tests", "order"]
 

@@ -18,11 +18,11 @@ from msgspec.structs import asdict
 from rich.console import Console
 
 from labrpc.errors import HarnessError, UsageError
-from tester.attempts import code_fingerprint as fingerprint
-from tester.grade.commands import say
-from tester.grade.jobs_and_outcomes import Job
-from tester.grade.progress import RunProgress
-from tester.grade.worker_pool import Limits, LocalPool, Lost, Task, Worker
+from tester.course.grade.commands import say
+from tester.course.grade.jobs_and_outcomes import Job
+from tester.course.grade.progress import RunProgress
+from tester.course.grade.worker_pool import Limits, LocalPool, Lost, Task, Worker
+from tester.engine import code_fingerprint as fingerprint
 from tester.instructor.matrix.kept_results import Known, Results, Trial
 from tester.instructor.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests
 

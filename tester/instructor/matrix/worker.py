@@ -1,7 +1,7 @@
 """A worker process for solutions of our own: python -P -m tester.instructor.matrix.worker FD FOLDER.
 
-It answers the same questions as `tester.grade.worker`. But servers are threads of this process, without a sandbox: the
-code can be trusted, and a run takes less CPU time.
+It answers the same questions as `tester.course.grade.worker`. But servers are threads of this process, without a
+sandbox: the code can be trusted, and a run takes less CPU time.
 """
 
 from __future__ import annotations
@@ -9,13 +9,13 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from tester.attempts import interrupts
-from tester.attempts.attempt import attempt
-from tester.attempts.graded import graded_test
-from tester.attempts.result import Result
-from tester.grade.worker import run_worker
-from tester.grade.worker_messages import Task
-from tester.run import Options, Run
+from tester.clusters.run import Options, Run
+from tester.course.grade.worker import run_worker
+from tester.course.grade.worker_messages import Task
+from tester.engine import interrupts
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
+from tester.engine.result import Result
 
 __all__ = ["CPU_LIMIT_S"]
 

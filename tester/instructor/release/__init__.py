@@ -4,8 +4,8 @@
                                          |       |
     skeleton.py, student/ ---------------+-------+--> students_tree.py --tree_checks.py--> write_release.py --> OUT
 
-secret_tests.py takes secret tests out of the tree. With --wheel, `tester.update.students_wheel` packs the tree, and
-wheel_checks.py checks the result.
+secret_tests.py takes secret tests out of the tree. With --wheel, `tester.course.update.students_wheel` packs the tree,
+and wheel_checks.py checks the result.
 
 release.toml decides about every file. A file that it does not mention stops the release.
 """

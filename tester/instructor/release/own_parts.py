@@ -16,13 +16,13 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from labrpc.hosts.code.project import modules_in
-from tester.course_parts import course_files
+from tester.base.course_parts import course_files
+from tester.base.material import LABS
+from tester.base.stored_files import decoded
 from tester.instructor.release.secret_tests import without_secret_tests
 from tester.instructor.release.skeleton import SUBSTANTIAL, not_implemented
 from tester.instructor.release.tree_checks import leaks
-from tester.material import LABS
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, course_folder
-from tester.stored_files import decoded
 
 __all__ = ["files_of_own_parts", "own_secret_lines", "without_solution"]
 

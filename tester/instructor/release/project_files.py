@@ -15,7 +15,7 @@ import subprocess
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
-from tester.material import MATERIAL
+from tester.base.material import MATERIAL
 from tester.parts import LAB_PACKAGES
 
 __all__ = ["files_of", "is_package", "packaged_files"]

@@ -13,11 +13,11 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from labrpc.errors import UsageError
+from tester.base.stored_files import load
+from tester.base.text import some
 from tester.instructor.release.project_files import files_of, is_package, packaged_files
 from tester.instructor.release.skeleton import ModuleRules
 from tester.parts import LAB_PACKAGES
-from tester.stored_files import load
-from tester.text import some
 
 __all__ = ["FILE", "Manifest", "load_manifest"]
 

@@ -19,8 +19,8 @@ from importlib.util import decode_source
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.attempts.canonical_code import is_docstring
-from tester.attempts.graded import WITHHELD, graded_tests, secret_tests_in
+from tester.engine.canonical_code import is_docstring
+from tester.engine.graded import WITHHELD, graded_tests, secret_tests_in
 
 __all__ = ["secret_tests_left", "without_secret_tests"]
 

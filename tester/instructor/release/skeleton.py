@@ -16,9 +16,9 @@ from typing import NoReturn
 import msgspec
 
 from labrpc.errors import UsageError
-from tester.attempts.canonical_code import is_docstring
+from tester.base.text import listed
+from tester.engine.canonical_code import is_docstring
 from tester.parts import PARTS
-from tester.text import listed
 
 __all__ = [
     "LINE_LENGTH", "SUBSTANTIAL", "Cut", "ModuleRules", "exported_names", "not_implemented", "skeleton", "split_lines",

@@ -44,7 +44,7 @@ def pyproject(ours: str, rules: Mapping[str, Any]) -> str:
         options["addopts"].remove(word)
     packages = made["tool"]["setuptools"]["packages"]["find"]
     packages["include"] = sorted(packages["include"])
-    made["tool"] |= rules["tool"]
+    made["tool"] |= rules.get("tool", {})
     return tomli_w.dumps(made)
 
 

@@ -5,19 +5,19 @@ from __future__ import annotations
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.course_parts import FILE as COURSE
-from tester.course_parts import use_course
-from tester.grade.course_rules import load_course
-from tester.grade.imported_modules import module_of
+from tester.base.course_parts import FILE as COURSE
+from tester.base.course_parts import use_course
+from tester.base.material import LABS
+from tester.course.grade.course_rules import load_course
+from tester.course.grade.imported_modules import module_of
+from tester.course.update.marker import MARKER, marker_of
 from tester.instructor.release.dead_links import without_dead_links
 from tester.instructor.release.own_parts import files_of_own_parts
 from tester.instructor.release.release_rules import FILE, Manifest
 from tester.instructor.release.secret_tests import without_secret_tests
 from tester.instructor.release.skeleton import exported_names, skeleton
 from tester.instructor.release.students_pyproject import constraints, pyproject
-from tester.material import LABS
 from tester.parts import PACKAGES, PARTS, TABLE
-from tester.update.marker import MARKER, marker_of
 
 __all__ = ["Tree", "make_tree"]
 

@@ -12,12 +12,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import PurePosixPath
 
 from labrpc.errors import UsageError
-from tester.course_parts import FILE as COURSE
+from tester.base.course_parts import FILE as COURSE
+from tester.course.update.marker import MARKER
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.skeleton import split_lines
 from tester.parts import LAB_PACKAGES
-from tester.update.marker import MARKER
 
 __all__ = ["check_tree", "leaks", "mentions", "missing_modules", "secret_lines", "stop_if_wrong", "strangers"]
 

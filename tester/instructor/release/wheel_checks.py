@@ -6,17 +6,17 @@ The tree that it is made from may be an earlier release, which somebody has edit
 from __future__ import annotations
 
 from labrpc.errors import UsageError
-from tester.attempts.graded import secret_tests_in
-from tester.course_parts import files_of_tests
+from tester.base.course_parts import files_of_tests
+from tester.base.material import LABS
+from tester.base.text import some
+from tester.course.update.marker import MARKER, digest_of, read_marker
+from tester.course.update.students_wheel import Wheel
+from tester.engine.graded import secret_tests_in
 from tester.instructor.release.own_parts import own_secret_lines
 from tester.instructor.release.release_rules import Manifest
 from tester.instructor.release.secret_tests import secret_tests_left
 from tester.instructor.release.tree_checks import leaks, secret_lines, stop_if_wrong
-from tester.material import LABS
 from tester.parts import LAB_PACKAGES, LAB_PARTS, course_folder, part_of
-from tester.text import some
-from tester.update.marker import MARKER, digest_of, read_marker
-from tester.update.students_wheel import Wheel
 
 __all__ = ["check_wheel"]
 

@@ -10,23 +10,23 @@ from pathlib import Path
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.attempts.graded import secret_tests_in
-from tester.course_parts import FILE as COURSE
-from tester.course_parts import files_of_tests, use_course
-from tester.grade.commands import on_os_error, say
+from tester.base.course_parts import FILE as COURSE
+from tester.base.course_parts import files_of_tests, use_course
+from tester.base.shell_words import quoted
+from tester.base.text import some
+from tester.clusters.run import reference_root
+from tester.course.grade.commands import on_os_error, say
+from tester.course.update.marker import MARKER, digest_of, marker_in
+from tester.course.update.small_lab import whole_tree
+from tester.course.update.students_wheel import Wheel, wheel_of
+from tester.course.update.write_tree import write_tree
+from tester.engine.graded import secret_tests_in
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import Tree, make_tree
 from tester.instructor.release.tree_checks import check_tree
 from tester.instructor.release.wheel_checks import check_wheel
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
-from tester.run import reference_root
-from tester.shell_words import quoted
-from tester.text import some
-from tester.update.marker import MARKER, digest_of, marker_in
-from tester.update.small_lab import whole_tree
-from tester.update.students_wheel import Wheel, wheel_of
-from tester.update.write_tree import write_tree
 
 __all__ = ["check_place", "checked_tree", "tree_for", "write_release", "write_tree"]
 
@@ -94,7 +94,7 @@ def _released_files(out: Path) -> Tree:
         files = whole_tree(
             {file: (out / file).read_bytes() for file in (*marker.files, MARKER) if (out / file).is_file()}
         )
-    if "tester/update/new_command.py" not in files:
+    if not any(file.endswith("/update/new_command.py") for file in files):
         raise UsageError(f"the lab in {out} is too old for a wheel; run tester update {quoted(out)} first")
     return files
 

@@ -1,5 +1,5 @@
 // Unpacks the linearizations that visualize.py has written, and places operations and their dots on the time axis.
-// The page's scripts form one module with those of tester/pages.
+// The page's scripts form one module with those of tester/base/pages.
 
 const data = await pageData();
 

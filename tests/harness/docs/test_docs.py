@@ -18,7 +18,7 @@ from typing import Any
 
 import pytest
 
-from tester.attempts.graded import graded_tests
+from tester.engine.graded import graded_tests
 from tester.parts import PACKAGES, PARTS
 from tests.harness.docs.documents import (
     DOCS,

@@ -109,7 +109,7 @@ def test_each_run_that_is_told_is_in_its_page(site, monkeypatch):
         ("reference/shardkv", "shardkv.Controller"),
         ("reference/txnkv", "txnkv.TxnClerk"),
         ("reference/labrpc", "labrpc.Persister.save"),
-        ("reference/tester", "tester.raft_cluster.RaftCluster.one_leader"),
+        ("reference/tester", "tester.clusters.raft_cluster.RaftCluster.one_leader"),
         ("reference/porcupine", "tester.porcupine.check_operations"),
     ],
 )

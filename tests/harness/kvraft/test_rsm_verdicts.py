@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from labrpc.base.verdict import ASSERTION, Verdict
+from tester.clusters.run import Options, Run
+from tester.clusters.service_cluster import RSMCluster
 from tester.judge.graded_rules import OWN_RESULT, RIGHT_COUNT
 from tester.judge.replica_records import ReplicaRecord, difference, unrestored
-from tester.run import Options, Run
-from tester.service_cluster import RSMCluster
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden
 

@@ -14,12 +14,12 @@ from labrpc.base.verdict import ASSERTION, Verdict
 from labrpc.errors import CodeFault, UsageError
 from labrpc.wire.codec import decode_record
 from labrpc.wire.journal import Applied
-from tester.clerks import RIGHT_RESULT
+from tester.clusters.clerks import RIGHT_RESULT
+from tester.clusters.run import Options, Run
+from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, ONE_HOLDER, TOLD_RESULT
 from tester.judge.graded_rules import FAST_PUTS, RIGHT_COUNT
 from tester.judge.linearizability import LINEARIZABLE
-from tester.run import Options, Run
-from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
 from tests.harness.verdicts import assert_breaks, breaks, golden
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labrpc.base.verdict import ASSERTION, Verdict
-from tester.clerks import RIGHT_RESULT
+from tester.clusters.clerks import RIGHT_RESULT
 from tester.judge.linearizability import LINEARIZABLE
 from tests.harness.solutions import attempt, plant_mutant
 from tests.harness.verdicts import assert_breaks, golden

@@ -16,7 +16,7 @@ from labrpc.base.code_rules import (
 )
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, UsageError
-from tester.run import Options, parse_seed
+from tester.clusters.run import Options, parse_seed
 from tests.harness.conftest import REACH, header_line
 from tests.harness.labrpc.long_spin import SPIN
 from tests.harness.labrpc.server_processes import is_running, wait_until_gone
@@ -242,8 +242,8 @@ def test_children_end_when_the_judge_is_killed(tmp_path):
 
     script = (
         "import sys, time\n"
-        "from tester.run import Run, Options\n"
-        "from tester.raft_cluster import RaftCluster\n"
+        "from tester.clusters.run import Run, Options\n"
+        "from tester.clusters.raft_cluster import RaftCluster\n"
         "cluster = RaftCluster(Run(1, Options(servers='processes')), 3)\n"
         "print(*[node.machine.pid for node in cluster.coordinator._nodes.values()], flush=True)\n"
         "time.sleep(600)\n"

@@ -13,8 +13,8 @@ from labrpc import decode, encode
 from raft import Role
 from raft.membership import Membership
 from raft.production import Options, ProductionRaft
-from tester import run as runs
-from tester.cluster import Cluster
+from tester.clusters import run as runs
+from tester.clusters.cluster import Cluster
 
 
 class Disk:

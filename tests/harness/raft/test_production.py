@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from labrpc.errors import CodeFault
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
 from tests.harness.conftest import FixedDisturbance
 
 PROGRAM = "tests.harness.raft.programs.production_server"

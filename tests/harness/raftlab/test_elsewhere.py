@@ -8,7 +8,7 @@ import pytest
 
 from raftlab.elsewhere import OPTIONS, PART
 from raftlab.used_fixtures import FIXTURES, UsedFixtures
-from tester.cluster_table import CLUSTERS
+from tester.clusters.cluster_table import CLUSTERS
 from tester.parts import PARTS
 from tests.harness.solutions import plant_mutant
 

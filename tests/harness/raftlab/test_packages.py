@@ -12,14 +12,14 @@ import pytest
 
 from labrpc.base.lab_version import version_line
 from raftlab.labs import HARNESS
-from tester.attempts.graded import graded_tests
+from tester.course.update.marker import MARKER, Marker, digest_of, marker_in
+from tester.course.update.small_lab import whole_tree
+from tester.engine.graded import graded_tests
 from tester.instructor import mutants
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import make_tree
 from tester.instructor.release.tree_checks import leaks, secret_lines
 from tester.parts import PACKAGES
-from tester.update.marker import MARKER, Marker, digest_of, marker_in
-from tester.update.small_lab import whole_tree
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
 

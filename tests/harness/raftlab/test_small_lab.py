@@ -18,11 +18,11 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from raftlab import new
 from raftlab.labs import HARNESS, WHEELS, is_small_lab
-from tester.harness_version import harness_warning
-from tester.update.current_release import current_release
-from tester.update.small_lab import small_lab
-from tester.update.update_tree import update_tree
-from tester.update.write_tree import write_tree
+from tester.base.harness_version import harness_warning
+from tester.course.update.current_release import current_release
+from tester.course.update.small_lab import small_lab
+from tester.course.update.update_tree import update_tree
+from tester.course.update.write_tree import write_tree
 from tests.harness.docs.documents import ROOT, blocks_of, run
 
 pytestmark = pytest.mark.xdist_group("small lab")
@@ -75,7 +75,7 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
     (other / "raft/raft.py").write_text("mine = True")
     assert "`tester update`" in harness_warning(other)
 
-    monkeypatch.setattr("tester.update.update_tree.current_release", lambda _: release)
+    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda _: release)
     update_tree(Console(quiet=True), folder=other, dry_run=False, restore=False)
 
     monkeypatch.setenv("RAFTLAB_CHECKED", "")
@@ -88,7 +88,7 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
 def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatch, lost):
     shutil.move(lab / lost, lab.parent)
     assert is_small_lab(lab)
-    monkeypatch.setattr("tester.update.update_tree.current_release", lambda _: release)
+    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda _: release)
     update_tree(Console(quiet=True), folder=lab, dry_run=False, restore=False)
     assert {path.relative_to(lab).as_posix(): path.read_bytes() for path in lab.rglob("*") if path.is_file()} == files
 

@@ -7,11 +7,11 @@ import textwrap
 import pytest
 
 from labrpc.wire.journal import Applied, Saving, Sent
-from tester.attempts.attempt import attempt
-from tester.attempts.graded import graded_test
-from tester.cluster import Cluster
-from tester.run import Options, Plan, Run, Stretch
-from tester.trace.source_lines import SourceLines
+from tester.clusters.cluster import Cluster
+from tester.clusters.run import Options, Plan, Run, Stretch
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
+from tester.judge.trace.source_lines import SourceLines
 from tests.harness.conftest import PROGRAMS, SNIPPET
 
 SERVER = """

@@ -4,8 +4,8 @@ import gc
 import weakref
 
 from labrpc.base.unfinished import UNFINISHED
-from tester.raft_cluster import RaftCluster
-from tester.run import Run
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Run
 
 
 def test_a_run_that_nobody_holds_stays_until_it_is_closed():

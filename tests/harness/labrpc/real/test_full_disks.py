@@ -14,8 +14,8 @@ from tests.harness.conftest import ROOT
 pytestmark = pytest.mark.slow
 
 _SCRIPT = """\
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
 run = Run(1, Options(clock='real', servers='processes'))
 cluster = RaftCluster(run, 3)
 cluster.one('first', 3)

@@ -11,11 +11,11 @@ import pytest
 from labrpc.errors import HarnessStalled, InvariantViolation
 from labrpc.real import machine_watch
 from labrpc.real.machine_watch import MachineWatch
-from tester.attempts import slow_machine as late_harness
-from tester.attempts.attempt import Attempt
-from tester.attempts.slow_machine import fair_verdict, judge_fairly
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
+from tester.engine import slow_machine as late_harness
+from tester.engine.attempt import Attempt
+from tester.engine.slow_machine import fair_verdict, judge_fairly
 
 
 @pytest.fixture

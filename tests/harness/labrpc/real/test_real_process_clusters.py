@@ -14,8 +14,8 @@ import pytest
 
 from labrpc.errors import UsageError
 from labrpc.real.mirrored_disk import LostSave
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
 from tests.harness.conftest import ROOT
 from tests.harness.labrpc.server_processes import damage, is_running, wait_until
 
@@ -28,8 +28,8 @@ FEW_PLUGINS = ("-p", "no:cacheprovider", "-p", "no:hypothesispytest")
 
 CLUSTER = """\
 import os, sys, time
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
 run = Run(1, Options(clock="real", servers="processes"))
 cluster = RaftCluster(run, 3)
 cluster.one_leader()
@@ -219,8 +219,8 @@ def test_few_files_are_enough_or_the_error_says_what_to_raise(tmp_path):
     script = (
         "import resource\n"
         "resource.setrlimit(resource.RLIMIT_NOFILE, (MOST, MOST))\n"
-        "from tester.raft_cluster import RaftCluster\n"
-        "from tester.run import Options, Run\n"
+        "from tester.clusters.raft_cluster import RaftCluster\n"
+        "from tester.clusters.run import Options, Run\n"
         "run = Run(1, Options(clock='real', servers='processes'))\n"
         "cluster = RaftCluster(run, SERVERS)\n"
         "for i in range(SERVERS): cluster.crash(i); cluster.start(i)\n"
@@ -244,8 +244,8 @@ def test_a_disk_that_fails_is_not_the_servers_fault(tmp_path):
         "import resource, signal\n"
         "signal.signal(signal.SIGXFSZ, signal.SIG_IGN)\n"
         "resource.setrlimit(resource.RLIMIT_FSIZE, (1_000_000, 1_000_000))\n"
-        "from tester.raft_cluster import RaftCluster\n"
-        "from tester.run import Options, Run\n"
+        "from tester.clusters.raft_cluster import RaftCluster\n"
+        "from tester.clusters.run import Options, Run\n"
         "run = Run(1, Options(clock='real', servers='processes'))\n"
         "cluster = RaftCluster(run, 1)\n"
         "cluster.one(b'x' * 1_100_000, 1)\n"

@@ -195,7 +195,7 @@ def test_a_disk_that_says_durable_too_early_loses_a_save(boot, tmp_path):
 FORGETFUL = """\
 import labrpc.storage.disk_store
 commit = labrpc.storage.disk_store.DiskStore.commit
-labrpc.storage.disk_store.DiskStore.commit = lambda self, state, snapshot: state == b"lost" or commit(self, state, snapshot)
+labrpc.storage.disk_store.DiskStore.commit = lambda self, state, *rest: state == b"lost" or commit(self, state, *rest)
 """
 
 

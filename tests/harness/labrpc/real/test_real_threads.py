@@ -20,12 +20,12 @@ from labrpc.base.code_rules import (
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, HarnessStalled, InvariantViolation, UsageError
 from labrpc.wire.journal import Annotated, Applied, Journal, Printed, Saved, Saving
-from tester.attempts import interrupts
-from tester.attempts.slow_machine import fair_verdict
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
-from tester.timeline import terminal
-from tester.trace.journal_reader import read
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
+from tester.engine import interrupts
+from tester.engine.slow_machine import fair_verdict
+from tester.judge.trace.journal_reader import read
+from tester.report.timeline import terminal
 from tests.harness.conftest import ROOT, FixedDisturbance, header_line
 from tests.harness.verdicts import assert_breaks
 

@@ -8,8 +8,8 @@ import pytest
 
 from labrpc.base.random_streams import Streams
 from labrpc.simulation.disturbance import Disturbance
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
 from tests.harness.conftest import FixedDisturbance
 from tests.harness.solutions import plant_mutant
 

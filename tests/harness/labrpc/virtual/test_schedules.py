@@ -21,12 +21,12 @@ from labrpc.virtual.scheduler import (
     Scheduler,
     StallPlan,
 )
-from tester.kv_traffic import SLOWEST_PUT
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Plan, Run
-from tester.service_cluster import ReplicatedKVCluster
-from tester.timeline.decisions_in_words import tell
-from tester.trace.decision_origins import origin_of
+from tester.clusters.kv_traffic import SLOWEST_PUT
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Plan, Run
+from tester.clusters.service_cluster import ReplicatedKVCluster
+from tester.judge.trace.decision_origins import origin_of
+from tester.report.timeline.decisions_in_words import tell
 
 MS = 1_000_000
 ROUGH = ("uniform", "swarm", "pct")

@@ -11,11 +11,11 @@ from labrpc.errors import CodeFault
 from labrpc.hosts.code import bundle
 from labrpc.hosts.code.project import Project
 from labrpc.wire.journal import Reported
-from tester import options as options_module
-from tester.failures.evidence import Evidence
-from tester.failures.report import report_of
-from tester.own_cluster import ClassCluster
-from tester.run import Options, Run
+from tester.clusters import options as options_module
+from tester.clusters.own_cluster import ClassCluster
+from tester.clusters.run import Options, Run
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import report_of
 
 SOURCE = """\
 import threading, time

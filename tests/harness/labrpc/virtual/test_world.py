@@ -13,8 +13,8 @@ from labrpc.base.code_rules import (
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, HarnessError, RunLimitExceeded, UsageError
 from labrpc.wire.journal import Delivered, Dropped, Faulted, Printed, Sent
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
 from tests.harness.verdicts import assert_breaks
 
 SERVER = """

@@ -32,7 +32,7 @@ from raft import (
     RequestVoteReply,
 )
 from raft.raft import ELECTION_TIMEOUT, HEARTBEAT_INTERVAL, RPC_TIMEOUT
-from tester.run import Options
+from tester.clusters.run import Options
 
 __all__ = [
     "HEARTBEAT_INTERVAL",

@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 
 from raft import InstallSnapshotArgs, RequestVoteArgs
+from tester.clusters.run import Options, reference_root
 from tester.instructor import mutants
 from tester.instructor.mutants import Mutant
-from tester.run import Options, reference_root
 from tests.harness.raft.paper import (
     test_figure_2,
     test_figure_2_servers,

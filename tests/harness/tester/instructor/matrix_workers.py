@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from tester.attempts.result import Result
-from tester.grade.worker_messages import Task
+from tester.course.grade.worker_messages import Task
+from tester.engine.result import Result
 from tester.instructor.matrix import run_missing, worker
 
 

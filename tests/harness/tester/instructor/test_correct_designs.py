@@ -11,13 +11,13 @@ import pytest
 
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Sent
-from tester.attempts.graded import graded_tests
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
+from tester.engine.graded import graded_tests
 from tester.instructor import correct_designs
 from tester.instructor.planted_changes import CORRECT
+from tester.judge.trace.payload_decoding import message_body
 from tester.parts import PARTS
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
-from tester.trace.payload_decoding import message_body
 from tests.harness.conftest import ROOT, FixedDisturbance
 from tests.harness.solutions import attempt
 

@@ -15,10 +15,10 @@ from typer.testing import Result as CommandResult
 
 from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
-from tester.attempts import code_fingerprint as fingerprint
-from tester.attempts.graded import graded_tests
-from tester.attempts.result import Result
 from tester.cli import app
+from tester.engine import code_fingerprint as fingerprint
+from tester.engine.graded import graded_tests
+from tester.engine.result import Result
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import Variant
 from tester.instructor.matrix import false_alarms, passed_runs_file, run_missing

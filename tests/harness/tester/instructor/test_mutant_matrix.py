@@ -20,11 +20,12 @@ from typer.testing import Result as CommandResult
 from labrpc.base.verdict import ASSERTION
 from labrpc.errors import HarnessError, UsageError
 from labrpc.simulation.disturbance import SCHEDULES
-from tester.attempts import interrupts
-from tester.attempts.first import first
-from tester.attempts.graded import graded_tests
-from tester.attempts.result import Result
 from tester.cli import app
+from tester.clusters.run import Options
+from tester.engine import interrupts
+from tester.engine.first import first
+from tester.engine.graded import graded_tests
+from tester.engine.result import Result
 from tester.instructor import mutants
 from tester.instructor.matrix import kill_matrix
 from tester.instructor.matrix.kept_results import Results, Trial
@@ -33,7 +34,6 @@ from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
 from tester.instructor.matrix.schedule_comparison import compare
 from tester.instructor.planted_changes import CORRECT
 from tester.parts import PARTS
-from tester.run import Options
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.instructor.matrix_workers import answer_with, run_in_process

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from tester.attempts.attempt import attempt
-from tester.attempts.graded import graded_test
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
 from tester.instructor import correct_designs
-from tester.run import Options, Run
 from tests.harness.conftest import ROOT
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import InvariantViolation
-from tester.attempts.graded import graded_tests
+from tester.engine.graded import graded_tests
 from tester.instructor import correct_designs
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import attempt, changed_reference, plant_mutant

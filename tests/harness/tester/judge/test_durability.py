@@ -10,11 +10,11 @@ import pytest
 from labrpc.storage.persister import Contents
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Sent
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
+from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.judge.durability import DurabilityProbe
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
-from tester.service_cluster import ReplicatedKVCluster
-from tester.trace.payload_decoding import message_body
+from tester.judge.trace.payload_decoding import message_body
 from tests.harness.conftest import FixedDisturbance
 
 

@@ -10,11 +10,11 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import InvariantViolation
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Dropped, Sent
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Run
 from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_LEADER, ONE_VOTE, TRUE_ROLE, Elections
 from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.saved_first import OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED, TermsSaved, VotesSaved
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Run
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
 from tests.harness.tester.judge.wire import RaftWire
 from tests.harness.verdicts import breaks

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from labrpc.base.code_rules import CALLS_RETURN, NO_MISUSE
-from tester.attempts.graded import graded_test
+from tester.clusters.run import Options, Run
+from tester.engine.graded import graded_test
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.run import Options, Run
 from tests.harness.solutions import changed_reference
 from tests.harness.verdicts import breaks
 

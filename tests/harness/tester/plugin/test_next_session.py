@@ -11,7 +11,7 @@ import sys
 
 import pytest
 
-from tester.attempts.worker_count import worker_count
+from tester.engine.worker_count import worker_count
 from tester.plugin.options import SEED_VARIABLE
 from tests.harness.conftest import ROOT
 

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from labrpc.wire.journal import Controlled, Journal
-from tester.attempts.graded import graded_tests
-from tester.histories.history_file import load_history
+from tester.engine.graded import graded_tests
+from tester.judge.histories.history_file import load_history
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import changed_reference, plant_mutant

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tester.shell_words import quoted
+from tester.base.shell_words import quoted
 
 
 @pytest.fixture(scope="module")

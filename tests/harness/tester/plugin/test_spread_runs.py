@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from tester.attempts.graded import graded_tests
-from tester.attempts.worker_count import worker_count
+from tester.engine.graded import graded_tests
+from tester.engine.worker_count import worker_count
 from tester.plugin import spread_runs
 from tester.plugin.expected_time import chosen_tests
 from tests.harness.conftest import ROOT

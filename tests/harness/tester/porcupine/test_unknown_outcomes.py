@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from tester.own.class_model import Asked, Told, class_model
+from tester.clusters.own.class_model import Asked, Told, class_model
 from tester.porcupine import CheckResult, Model, Operation, check_operations, check_operations_verbose
 from tester.porcupine.linearization_info import verify_linearization
 from tester.porcupine.model_steps import Stepper

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from labrpc.base.verdict import Verdict
-from tester.run import Run
+from tester.clusters.run import Run
 from tests.harness.conftest import ROOT
 from tests.harness.kvraft.service.simulated.service_storm import service_storm
 

@@ -9,11 +9,11 @@ from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path
 
+from tester.clusters.run import Run
+from tester.clusters.storm import FAULTS, Storm
+from tester.clusters.storm.draws import Draws
 from tester.judge.convergence import CONVERGES
 from tester.porcupine import KvInput
-from tester.run import Run
-from tester.storm import FAULTS, Storm
-from tester.storm.draws import Draws
 from tests.harness.kvraft.service.simulated.simulated_service import SimulatedService
 
 SECONDS, MOST_RESTARTS, MOST_MESSAGES = 4, 4, 300

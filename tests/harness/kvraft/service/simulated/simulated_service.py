@@ -14,17 +14,17 @@ from typing import Any
 
 from labrpc.hosts.code.project import Project
 from labrpc.storage.file_system.disks import Disks
-from tester.cluster import Cluster
+from tester.clusters.cluster import Cluster
+from tester.clusters.run import Run
 from tester.judge.linearizability import NotLinearizable, refutation_of
+from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Model, Operation, kv_model
-from tester.run import Run
-from tester.trace.journal_reader import read
 from tests.harness.conftest import ROOT
 from tests.harness.kvraft.service.simulated.service_judge import ServiceJudge
 
 _UNDER_TEST = (
-    "kvraft/rpc.py", "kvraft/store.py", "kvraft/service/consensus", "kvraft/service/node", "labrpc/storage/durable_log.py",
-    "labrpc/storage/files.py", "labrpc/storage/wal.py", "raft",
+    "kvraft/rpc.py", "kvraft/store.py", "kvraft/service/consensus", "kvraft/service/node",
+    "labrpc/storage/durable_log.py", "labrpc/storage/files.py", "labrpc/storage/wal.py", "raft",
 )  # fmt: skip
 _ONLY_COMPUTE = (
     "kvraft.service.kvraft_pb2",

@@ -8,7 +8,7 @@ from collections import Counter
 import pytest
 
 from labrpc.wire.journal import Annotated, Faulted, Sent
-from tester.run import Run
+from tester.clusters.run import Run
 from tests.harness.kvraft.service.simulated.service_mutants import MUTANTS, SEEDS
 from tests.harness.kvraft.service.simulated.service_storm import service_storm
 

@@ -8,10 +8,10 @@ from labrpc.errors import UsageError
 from labrpc.hosts.code.project import Project
 from labrpc.wire import frames
 from labrpc.wire.codec import encode
-from tester.attempts.attempt import attempt
-from tester.attempts.graded import graded_test
-from tester.own_cluster import ClassCluster
-from tester.run import Options, Run
+from tester.clusters.own_cluster import ClassCluster
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
 
 SOURCE = '''\
 class Server:

@@ -26,9 +26,9 @@ from labrpc.hosts import fork_server as fork_server_module
 from labrpc.hosts.fork_server import shared_fork_server
 from labrpc.hosts.sandbox import bubblewrap
 from labrpc.virtual.untrusted_child import Bounds
-from tester.attempts.graded import graded_test
-from tester.run import Options, Run, protections, reference_root
-from tester.sandboxed import sandboxed_run
+from tester.clusters.run import Options, Run, protections, reference_root
+from tester.engine.graded import graded_test
+from tester.engine.sandboxed import sandboxed_run
 from tests.harness.conftest import REACH, Lab
 from tests.harness.labrpc.long_spin import SPIN
 from tests.harness.labrpc.server_processes import is_running

@@ -19,9 +19,9 @@ from labrpc.hosts.fork_server import ForkServer, shared_fork_server
 from labrpc.hosts.sandbox import bubblewrap, own_user, seccomp
 from labrpc.hosts.sandbox.audit_hook import DEEDS, deed_in
 from labrpc.hosts.sandbox.confinement import PROTECTIONS
-from tester.grade.grading_options import sandbox
-from tester.run import Options, protections
-from tester.sandboxed import require_protections
+from tester.clusters.run import Options, protections
+from tester.course.grade.grading_options import sandbox
+from tester.engine.sandboxed import require_protections
 from tests.harness.conftest import ROOT, Lab
 
 LACKS = {name: reason for name, reason in protections().items() if reason}
@@ -175,7 +175,7 @@ def test_it_works_for_the_systems_python_too(tmp_path):
         pytest.skip(f"there is no other Python {here} of the system's")
     packages = [str(ROOT), *(path for path in sys.path if path.endswith("site-packages"))]
     done = subprocess.run(
-        [python, "-c", "from tester.run import protections; print(protections())"],
+        [python, "-c", "from tester.clusters.run import protections; print(protections())"],
         capture_output=True, text=True, env={"PYTHONPATH": ":".join(packages), "PATH": os.environ["PATH"]}, check=False,
     )  # fmt: skip
     assert done.stdout.strip() == str(dict.fromkeys(PROTECTIONS, "")), done.stderr

@@ -6,9 +6,9 @@ import textwrap
 
 import pytest
 
-from tester.own.find_project import ProjectSettings
-from tester.own_cluster import OwnCluster
-from tester.run import Options, Run
+from tester.clusters.own.find_project import ProjectSettings
+from tester.clusters.own_cluster import OwnCluster
+from tester.clusters.run import Options, Run
 
 IMPORTS = "import errno, fcntl, glob, io, mmap, os, pathlib, shutil, struct, tempfile, threading, time\n"
 

@@ -12,9 +12,9 @@ from labrpc.errors import UsageError
 from labrpc.virtual.untrusted_child import Bounds, BrokenClaim, Claims
 from labrpc.wire.frames import Boot, DiskChange
 from labrpc.wire.journal import Faulted
-from tester.run import Options, Plan, Run
-from tester.storm.moments import Moments
-from tester.timeline.decisions_in_words import tell
+from tester.clusters.run import Options, Plan, Run
+from tester.clusters.storm.moments import Moments
+from tester.report.timeline.decisions_in_words import tell
 from tests.harness.labrpc.storage.file_system.conftest import restart
 
 SYNC = "def sync(path): fd = os.open(path, os.O_RDONLY); os.fsync(fd); os.close(fd)\n"

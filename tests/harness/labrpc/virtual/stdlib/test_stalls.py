@@ -8,8 +8,8 @@ from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import Disturbance
 from labrpc.virtual.scheduler import CALL
-from tester.raft_cluster import RaftCluster
-from tester.run import Options, Plan, Run
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Options, Plan, Run
 from tests.harness.labrpc.virtual.stdlib.conftest import Run as RunsCode
 
 AT_LOCKS = {"locks_between_stalls": 3, "longest_stall_ns": 1_000_000}

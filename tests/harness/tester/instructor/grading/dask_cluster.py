@@ -9,7 +9,7 @@ import sys
 import time
 from pathlib import Path
 
-from tests.harness.tester.grade.a_class import ROOT
+from tests.harness.tester.course.grade.a_class import ROOT
 
 
 class DaskCluster:

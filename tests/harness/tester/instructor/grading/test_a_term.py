@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from tester.grade import course_rules, grading_options
-from tester.grade.grading_options import graded_here
+from tester.course.grade import course_rules, grading_options
+from tester.course.grade.grading_options import graded_here
 from tester.instructor import correct_designs, mutants
-from tests.harness.tester.grade.a_class import ROOT
-from tests.harness.tester.grade.handed_in import make_zip
+from tests.harness.tester.course.grade.a_class import ROOT
+from tests.harness.tester.course.grade.handed_in import make_zip
 from tests.harness.tester.instructor.grading.test_grade import SECRET, command_line
 
 TESTS = {"2A": "test_initial_election", "2B": "test_basic_agree", "2C": "test_persist_basic"}

@@ -16,11 +16,11 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.grade.github_report import GitHubReport
-from tester.grade.scores import score_submission
+from tester.course.grade.github_report import GitHubReport
+from tester.course.grade.scores import score_submission
 from tester.instructor.grading.classroom_workflow import PLAIN_WORKFLOW, WORKFLOW
 from tests.harness.solutions import plant_mutant
-from tests.harness.tester.grade.made_up import FAILED, PASSED, a_rule, outcomes, submission
+from tests.harness.tester.course.grade.made_up import FAILED, PASSED, a_rule, outcomes, submission
 from tests.harness.tester.instructor.release.a_tree import students_tree
 
 
@@ -138,7 +138,7 @@ def test_a_new_lab_gets_a_workflow_which_only_force_replaces(tmp_path):
 
 def test_a_tree_that_is_too_old_for_a_workflow_is_refused(tmp_path):
     tree = students_tree(tmp_path / "lab")
-    (tree / "tester" / "grade" / "classroom50_result.py").unlink()
+    (tree / "tester" / "course" / "grade" / "classroom50_result.py").unlink()
     with pytest.raises(UsageError, match="run tester update"):
         command("classroom50", tree, "--out", tmp_path)
 

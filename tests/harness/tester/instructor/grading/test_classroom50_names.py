@@ -2,7 +2,7 @@
 
 import pytest
 
-from tester.grade.read_submissions import take_all
+from tester.course.grade.read_submissions import take_all
 from tester.instructor.grading.classroom50_names import all_new
 from tester.instructor.grading.students_in_list import read_names
 

@@ -10,16 +10,16 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import load_course
-from tester.grade.grades_database import Store
-from tester.grade.job_plan import jobs_of
-from tester.grade.jobs_and_outcomes import Outcome, Submission
-from tester.grade.read_submissions import take_all
-from tester.grade.run_jobs import do_jobs
-from tester.grade.seeds import PublicSeeds
-from tester.grade.worker_pool import LocalPool, Pool
-from tests.harness.tester.grade import short_parts
-from tests.harness.tester.grade.a_class import make_class
+from tester.course.grade.course_rules import load_course
+from tester.course.grade.grades_database import Store
+from tester.course.grade.job_plan import jobs_of
+from tester.course.grade.jobs_and_outcomes import Outcome, Submission
+from tester.course.grade.read_submissions import take_all
+from tester.course.grade.run_jobs import do_jobs
+from tester.course.grade.seeds import PublicSeeds
+from tester.course.grade.worker_pool import LocalPool, Pool
+from tests.harness.tester.course.grade import short_parts
+from tests.harness.tester.course.grade.a_class import make_class
 from tests.harness.tester.instructor.grading.dask_cluster import DaskCluster
 
 pytest.importorskip("distributed", reason="Dask is not installed: pip install 'raftlab[grade]'")

@@ -11,19 +11,19 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.grade.allowances import Allowance, with_slip_days
-from tester.grade.course_rules import course_from
-from tester.grade.grades_database import Store
-from tester.grade.job_plan import jobs_of
-from tester.grade.jobs_and_outcomes import Submission
-from tester.grade.seeds import HiddenSeeds
+from tester.course.grade.allowances import Allowance, with_slip_days
+from tester.course.grade.course_rules import course_from
+from tester.course.grade.grades_database import Store
+from tester.course.grade.job_plan import jobs_of
+from tester.course.grade.jobs_and_outcomes import Submission
+from tester.course.grade.seeds import HiddenSeeds
 from tester.instructor.grading import lateness
 from tester.instructor.grading.exceptions_list import read_exceptions
 from tester.instructor.grading.gradescope_run import _secret_of_students
 from tester.instructor.grading.write_results import write
-from tests.harness.tester.grade.a_class import GIT
-from tests.harness.tester.grade.handed_in import make_folder
-from tests.harness.tester.grade.made_up import PASSED, MadeUpStore, a_rule, outcomes
+from tests.harness.tester.course.grade.a_class import GIT
+from tests.harness.tester.course.grade.handed_in import make_folder
+from tests.harness.tester.course.grade.made_up import PASSED, MadeUpStore, a_rule, outcomes
 from tests.harness.tester.instructor.grading.test_grade import command_line
 from tests.harness.tester.instructor.grading.test_lists import hand_ins
 

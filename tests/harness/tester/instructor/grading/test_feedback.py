@@ -14,8 +14,8 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.grade.allowances import Allowance
-from tester.grade.grades_database import Store
+from tester.course.grade.allowances import Allowance
+from tester.course.grade.grades_database import Store
 from tester.instructor.grading.gradebook import Filled, fill
 from tester.instructor.grading.write_results import write
 from tests.harness.tester.instructor.grading.test_gradebook import CANVAS, COURSE, graded, read

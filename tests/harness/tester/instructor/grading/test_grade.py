@@ -19,14 +19,14 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from labrpc.errors import UsageError
-from tester.attempts.graded import graded_tests
 from tester.cli import app
-from tester.grade import grading_options
-from tester.grade.grades_database import FILE, Store
+from tester.course.grade import grading_options
+from tester.course.grade.grades_database import FILE, Store
+from tester.engine.graded import graded_tests
 from tester.judge.elections import ONE_VOTE
-from tests.harness.tester.grade import short_parts
-from tests.harness.tester.grade.a_class import ROOT, Student, make_class
-from tests.harness.tester.grade.test_downloads import METADATA, unpacked
+from tests.harness.tester.course.grade import short_parts
+from tests.harness.tester.course.grade.a_class import ROOT, Student, make_class
+from tests.harness.tester.course.grade.test_downloads import METADATA, unpacked
 from tests.harness.verdicts import assert_breaks
 
 SECRET = "correct horse battery staple"
@@ -319,8 +319,8 @@ def wait_for(count: int, running: subprocess.Popen[str]) -> None:
 
 KILLED = f"""
 import os, signal
-from tester.grade import process_usage
-from tester.grade.grades_database import Store
+from tester.course.grade import process_usage
+from tester.course.grade.grades_database import Store
 
 keep = Store.add
 

@@ -12,12 +12,12 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.grade.course_rules import Course, LateRule
-from tester.grade.grades_database import Store
-from tester.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.course_rules import Course, LateRule
+from tester.course.grade.grades_database import Store
+from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.instructor.grading.gradebook import Filled, fill
 from tester.instructor.grading.write_results import write
-from tests.harness.tester.grade.made_up import FAILED, HARNESS, PASSED, a_rule, outcomes
+from tests.harness.tester.course.grade.made_up import FAILED, HARNESS, PASSED, a_rule, outcomes
 from tests.harness.tester.instructor.grading.test_lists import MOODLE
 
 RULES = [a_rule("2A", "test_initial_election", points=20, runs=2), a_rule("2A", "test_re_election", runs=2)]

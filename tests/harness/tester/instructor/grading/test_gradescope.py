@@ -21,7 +21,7 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.grade.grading_options import graded_here
+from tester.course.grade.grading_options import graded_here
 from tester.instructor.grading.gradescope_run import days_late
 from tester.instructor.grading.gradescope_zip import Settings, autograder_zip
 from tester.instructor.grading.results_json import fault_json
@@ -38,9 +38,9 @@ import json, subprocess, sys
 from pathlib import Path
 import tester
 from tester.instructor.grading import write_results
-from tester.grade.course_rules import load_course
+from tester.course.grade.course_rules import load_course
 from labrpc.base.verdict import ASSERTION
-from tester.grade.jobs_and_outcomes import Job, Outcome, Status, Submission
+from tester.course.grade.jobs_and_outcomes import Job, Outcome, Status, Submission
 
 options = dict(zip(sys.argv[2::2], sys.argv[3::2]))
 out, folder = Path(options["--out"]), Path(sys.argv[1])
@@ -71,8 +71,8 @@ write_results.write(Grades(), course, out)
 STOPS = """
 import signal, sys, time
 from pathlib import Path
-from tester.grade.jobs_and_outcomes import Job, Outcome, Status, Submission
-from tester.grade.grades_database import Store
+from tester.course.grade.jobs_and_outcomes import Job, Outcome, Status, Submission
+from tester.course.grade.grades_database import Store
 
 options = dict(zip(sys.argv[2::2], sys.argv[3::2]))
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(130))
@@ -153,7 +153,7 @@ def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) ->
     assert {
         "raftlab/tester/cli.py",
         "raftlab/labrpc/wire/codec.py",
-        "raftlab/tester/timeline/page/page.js",
+        "raftlab/tester/report/timeline/page/page.js",
     } < modes.keys()
     assert (modes["setup.sh"], modes["run_autograder"], modes["secret"]) == (0o755, 0o755, 0o600)
     assert [name for name in modes if name.startswith(("raftlab/raft/", "raftlab/kvraft/"))] == [

@@ -12,8 +12,8 @@ import pytest
 
 from tests.harness.conftest import REACH, ROOT
 from tests.harness.container import in_container, unavailable
-from tests.harness.tester.grade import short_parts
-from tests.harness.tester.grade.a_class import make_class
+from tests.harness.tester.course.grade import short_parts
+from tests.harness.tester.course.grade.a_class import make_class
 
 CANNOT = unavailable()
 

@@ -11,11 +11,11 @@ import openpyxl
 import pytest
 
 from labrpc.errors import UsageError
-from tester.grade.course_rules import course_from
-from tester.grade.download_names import Owner, owners_in
-from tester.grade.jobs_and_outcomes import Submission
-from tester.grade.one_for_each_student import Taken, one_for_each_student
-from tester.grade.submission_names import safe_name
+from tester.course.grade.course_rules import course_from
+from tester.course.grade.download_names import Owner, owners_in
+from tester.course.grade.jobs_and_outcomes import Submission
+from tester.course.grade.one_for_each_student import Taken, one_for_each_student
+from tester.course.grade.submission_names import safe_name
 from tester.instructor.grading import lateness
 from tester.instructor.grading.students_in_list import read_names
 

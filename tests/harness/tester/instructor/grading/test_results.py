@@ -24,14 +24,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from labrpc.errors import HarnessError, UsageError
-from tester.grade.course_rules import LateRule
-from tester.grade.jobs_and_outcomes import Refusal
+from tester.base.pages.markup import tag
+from tester.course.grade.course_rules import LateRule
+from tester.course.grade.jobs_and_outcomes import Refusal
 from tester.instructor.grading.results_folder import MADE, Tree
 from tester.instructor.grading.safe_text import cell, plain
 from tester.instructor.grading.write_results import write
-from tester.pages.markup import tag
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK
-from tests.harness.tester.grade.made_up import (
+from tests.harness.tester.course.grade.made_up import (
     COURSE,
     FAILED,
     HARNESS,

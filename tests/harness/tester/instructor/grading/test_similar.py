@@ -14,16 +14,16 @@ import pytest
 from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
+from tester.base.course_parts import use_course
 from tester.cli import app
-from tester.course_parts import use_course
-from tester.grade.course_rules import Course
-from tester.grade.grades_database import Store
-from tester.grade.jobs_and_outcomes import Submission
+from tester.course.grade.course_rules import Course
+from tester.course.grade.grades_database import Store
+from tester.course.grade.jobs_and_outcomes import Submission
 from tester.instructor.grading.fingerprints import fingerprints
 from tester.instructor.grading.similar_code import REFERENCE, Comparison, comparisons, pairs_in, similar_line
 from tester.instructor.grading.similar_export import export
 from tests.harness.conftest import ROOT
-from tests.harness.tester.grade.made_up import a_rule
+from tests.harness.tester.course.grade.made_up import a_rule
 
 CORRECT = ROOT / "tests" / "correct"
 

@@ -17,6 +17,7 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
+from tester.course.update.marker import MARKER
 from tester.instructor import mutants
 from tester.instructor.release.dead_links import without_dead_links
 from tester.instructor.release.release_rules import FILE, load_manifest
@@ -24,7 +25,6 @@ from tester.instructor.release.skeleton import SUBSTANTIAL
 from tester.instructor.release.students_pyproject import constraints, pyproject
 from tester.instructor.release.students_tree import make_tree
 from tester.instructor.release.tree_checks import check_tree, leaks, mentions, missing_modules, secret_lines, strangers
-from tester.update.marker import MARKER
 from tests.harness.conftest import ROOT
 
 OF_NO_BYTES = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
@@ -300,7 +300,9 @@ def test_what_students_do_not_have_is_not_named(manifest, text):
     [found] = mentions(manifest, spoilt)
     assert found.startswith("labrpc/wire/codec.py:2 mentions ")
     assert (
-        mentions(manifest, {"labrpc/wire/codec.py": b"# craft.rules, mytests/mutants, raft/raft.py, tester.run\n"})
+        mentions(
+            manifest, {"labrpc/wire/codec.py": b"# craft.rules, mytests/mutants, raft/raft.py, tester.clusters.run\n"}
+        )
         == []
     )
 
@@ -335,7 +337,7 @@ def test_nothing_that_a_mutant_changes_is_in_the_tree(tree):
 def test_no_link_leads_to_what_students_do_not_have(tree):
     pages = {file: content.decode() for file, content in tree.items() if file.endswith(".md")}
     assert [file for file, text in pages.items() if without_dead_links(file, text, tree) != text] == []
-    assert "- The double vote: the opposite" in tree["docs/handouts/2a.md"].decode()
+    assert "- The double vote: a server" in tree["docs/handouts/2a.md"].decode()
 
 
 def test_only_links_that_are_dead_become_text():
@@ -352,7 +354,7 @@ def test_dependencies_are_ours_and_pinned_as_ours(tree):
     assert made["project"]["entry-points"] == ours["project"]["entry-points"]
     assert "optional-dependencies" not in made["project"]
     assert "pytester" not in made["tool"]["pytest"]["ini_options"]["addopts"]
-    assert made["tool"].keys() == {"setuptools", "pytest"}
+    assert made["tool"].keys() == {"setuptools", "pytest", "mypy", "pyright"}
     pins = tree["constraints.txt"].decode().splitlines()[1:]
     assert set(pins) < set((ROOT / "constraints.txt").read_text().splitlines())
     names = {pin.partition("==")[0].lower() for pin in pins}
@@ -456,10 +458,10 @@ def test_force_replaces_a_release_but_not_what_was_added_or_changed(tmp_path, re
     assert "docs/old.md in" in str(refused.exception)
     assert "changed after the release" in str(refused.exception)
     (out / "docs" / "old.md").unlink()
-    (out / "labrpc" / "wal.py").unlink()
+    (out / "labrpc" / "errors.py").unlink()
     assert command_line(out, "--force").exit_code == 0
     assert (out / "mine.txt").read_text() == "notes"
-    assert (out / "labrpc" / "wal.py").exists()
+    assert (out / "labrpc" / "errors.py").exists()
     (out / "raft" / "raft.py").write_text("a student's own")
     assert "raft/raft.py in" in str(command_line(out, "--force").exception)
     assert (out / "raft" / "raft.py").read_text() == "a student's own"

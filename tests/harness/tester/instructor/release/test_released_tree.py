@@ -18,11 +18,11 @@ import pytest
 
 from labrpc.base.code_rules import IS_IMPLEMENTED
 from labrpc.base.verdict import Verdict
-from tester.attempts.graded import graded_tests
-from tester.grade.jobs_and_outcomes import Submission
-from tester.grade.read_submissions import take_all
+from tester.course.grade.jobs_and_outcomes import Submission
+from tester.course.grade.read_submissions import take_all
+from tester.course.update.marker import MARKER, Marker, digest_of, marker_in
+from tester.engine.graded import graded_tests
 from tester.parts import PARTS
-from tester.update.marker import MARKER, Marker, digest_of, marker_in
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
 from tests.harness.solutions import attempt, plant_mutant

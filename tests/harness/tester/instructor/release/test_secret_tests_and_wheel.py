@@ -13,16 +13,16 @@ import pytest
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.course_parts import use_course
+from tester.base.course_parts import use_course
+from tester.course.update.marker import marker_of
+from tester.course.update.small_lab import whole_tree
+from tester.course.update.students_wheel import wheel_of
 from tester.instructor.release.secret_tests import without_secret_tests
 from tester.instructor.release.write_release import write_release
-from tester.update.marker import marker_of
-from tester.update.small_lab import whole_tree
-from tester.update.students_wheel import wheel_of
 from tests.harness.conftest import ROOT
 from tests.harness.docs.documents import run
+from tests.harness.tester.base.test_course_parts import course as own_course  # noqa: F401
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
-from tests.harness.tester.test_course_parts import course as own_course  # noqa: F401
 
 pytestmark = pytest.mark.xdist_group("secret tests")  # they share a release
 

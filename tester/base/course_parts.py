@@ -1,0 +1,143 @@
+"""The parts that a course adds to the lab. Their files lie beside course.toml as the lab's own lie in a tree:
+
+    course.toml                        [part.7A] with a title and packages
+    twophase/                          a package: the reference solution
+    tests/labs/test_7a_commit.py       the graded tests, with their points
+    docs/handouts/7a.md                the handout
+
+A process has the parts of one course. Their tests are trusted code, so the course is never looked for in a submission.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+import tomllib
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+from labrpc.errors import UsageError
+from raftlab.labs import is_lab
+from tester.base.material import LABS, material_root
+from tester.base.stored_files import decoded
+from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, course_folder, part_of, set_course_parts
+
+__all__ = [
+    "FILE", "KEYS", "VARIABLE", "course_files", "files_of_tests", "use_course", "use_inherited_course",
+    "use_nearest_course",
+]  # fmt: skip
+
+FILE = "course.toml"
+"""The file's name in a course's folder, and beside the lab, where students have it."""
+
+KEYS = ("title", "packages")
+"""The keys of a table [part.NAME] that declare a part."""
+
+VARIABLE = "RAFTLAB_COURSE"
+"""The environment variable that tells a grading's workers the course's file."""
+
+_PACKAGE = re.compile(r"[a-z][a-z0-9_]*")
+_TAKEN = ("build", "dist", "docs", "labrpc", "pytest", "raftlab", "setup", "tester", "tests")
+"""Names that have another meaning in a student's tree."""
+
+
+def use_course(path: Path | None) -> dict[str, Any]:
+    """Gives this process and its workers the parts that the file declares; returns its TOML. None is no course.
+
+    Raises:
+        UsageError: the file cannot be read, a declaration is wrong, or a declared part has no tests.
+    """
+    data = {} if path is None else _read(path)
+    tables = data.get("part")
+    own = [
+        _declared(path, name, table)
+        for name, table in (tables.items() if isinstance(tables, dict) else ())
+        if path is not None and isinstance(table, dict) and table.keys() & KEYS
+    ]
+    set_course_parts(own)
+    if path is not None and own:
+        os.environ[VARIABLE] = str(path.absolute())
+    else:
+        os.environ.pop(VARIABLE, None)
+    return data
+
+
+def use_inherited_course() -> None:
+    """In a worker: uses the course that `VARIABLE` names, if any."""
+    if os.environ.get(VARIABLE) and course_folder() is None:
+        use_course(Path(os.environ[VARIABLE]))
+
+
+def use_nearest_course(places: Iterable[Path]) -> None:
+    """For pytest: uses the first course with tests in or above one of `places`, or else the one beside the lab."""
+    above = (folder for place in map(Path.resolve, places) for folder in (place, *place.parents))
+    found = (each / FILE for each in (*above, material_root()) if (each / FILE).is_file() and (each / LABS).is_dir())
+    use_course(next(found, None))
+
+
+def course_files(below: str) -> dict[str, Path]:
+    """Path in a tree -> file, for the files of the course's own parts in tests/labs or docs/handouts."""
+    return {path: file for each in TABLE.values() for path, file in _files_of(each, below).items()}
+
+
+def files_of_tests() -> list[Path]:
+    """The files of graded tests of the lab and of the course. A tree may have more, of a course that is not in use."""
+    files = {f"{LABS}/{file.name}": file for file in (material_root() / LABS).glob("test_*.py")} | course_files(LABS)
+    return [file for path, file in sorted(files.items()) if part_of(path) in ("", *TABLE)]
+
+
+def _files_of(part: Part, below: str) -> dict[str, Path]:
+    found = (part.folder / below).glob("*.py" if below == LABS else "*[!~]") if part.folder else ()
+    files = {f"{below}/{file.name}": file for file in sorted(found) if file.is_file()}
+    return {path: file for path, file in files.items() if part_of(path) == part.name}
+
+
+def _declared(path: Path, name: str, table: dict[str, Any]) -> Part:
+    where = f"{path}: part.{name}"
+    if any(name == each.name for each in LAB_PARTS):
+        raise UsageError(f"{where} is a part of the lab; remove title and packages, or give your part another name")
+    if not NAME.fullmatch(name):
+        raise UsageError(f"{where}: a part's name is a digit and a capital letter; write [part.7A], for example")
+    title, packages = map(table.get, KEYS)
+    if not isinstance(title, str) or not title.strip() or not title.isprintable():
+        raise UsageError(f'{where} needs a title on one line, such as title = "two-phase commit"')
+    if not isinstance(packages, list) or not packages:
+        raise UsageError(f'{where} needs a list of the folders that students hand in, such as packages = ["twophase"]')
+    for package in packages:
+        if not isinstance(package, str) or not _PACKAGE.fullmatch(package):
+            raise UsageError(f"{where}.packages names {package!r}; write a folder's name, of a-z, 0-9 and _")
+        if package in _TAKEN or package in sys.stdlib_module_names:
+            raise UsageError(f"{where}.packages names {package}, a name that Python or the lab uses; rename it")
+    part = Part(name, title, tuple(packages), folder=path.parent.resolve())
+    _check_tests(part, where)
+    return part
+
+
+def _check_tests(part: Part, where: str) -> None:
+    assert part.folder is not None
+    files = _files_of(part, LABS)
+    if not files and not is_lab(part.folder):  # a student's tree may get the tests later
+        raise UsageError(f"{where} has no tests; write them in {part.folder / LABS}/test_{part.name.lower()}_NAME.py")
+    names = "|".join((*LAB_PACKAGES, *part.packages))
+    for file in files.values():
+        text = file.read_text(encoding="utf-8", errors="replace")
+        if found := re.search(rf"^\s*(?:import\s+({names})\b|from\s+({names})\b[\w.]*\s+import\b)", text, re.MULTILINE):
+            package = found[1] or found[2]
+            raise UsageError(
+                f"{file} imports {package}, but the code under test must run only on hosts; "
+                f'name its classes as text, such as solution_cluster("{package}:Server", 3)'
+            )
+
+
+def _read(path: Path) -> dict[str, Any]:
+    try:
+        text = "\n".join(re.split("\r\n?|\n", decoded(path.read_bytes())))
+        return tomllib.loads(text.replace("\N{NO-BREAK SPACE}", " "))  # word processors and web pages have them
+    except OSError as error:
+        raise UsageError(f"{path} cannot be read: {error.strerror or error}") from None
+    except UnicodeDecodeError as error:
+        raise UsageError(f"{path} is not UTF-8 (byte {error.start}); save it as UTF-8") from None
+    except tomllib.TOMLDecodeError as error:
+        raise UsageError(f"{path} is not TOML: {error}") from None

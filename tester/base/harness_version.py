@@ -1,0 +1,82 @@
+"""Compares the installed harness with the one that a small lab was made for.
+
+A newer harness runs older labs, so a difference is only a warning. An older harness is refused.
+"""
+
+from __future__ import annotations
+
+import os
+import tomllib
+import zipfile
+import zlib
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from packaging.version import InvalidVersion, Version
+
+from labrpc.errors import UsageError
+from raftlab.labs import HARNESS, INSTALL, INSTALLED, MARKER, WHEELS, is_small_lab
+from tester.base.material import MATERIAL, place_of
+
+__all__ = ["harness_warning", "project_in", "version_in"]
+
+_CHECKED = "RAFTLAB_CHECKED"
+"""The environment variable that keeps child processes from repeating the check."""
+
+
+def harness_warning(lab: Path | None) -> str:
+    """What to do if `lab` is a small lab that was made for another harness; otherwise "".
+
+    Raises:
+        UsageError: the installed harness is older.
+    """
+    if lab is None or not is_small_lab(lab) or os.environ.get(_CHECKED) == str(lab):
+        return ""
+    wanted, installed = (
+        version_in({file.name: file.read_bytes()} if file.is_file() else {})
+        for file in (lab / "pyproject.toml", place_of(INSTALLED, "pyproject.toml"))
+    )
+    wheel = next((lab / WHEELS).glob("*.whl"), None)
+    is_same = wheel is not None and wanted == installed and _is_installed(wheel)
+    if wanted > installed:
+        raise UsageError(f"this lab needs raftlab {wanted}, but {installed} is installed; run `{INSTALL}` in {lab}")
+    os.environ[_CHECKED] = str(lab)
+    if is_same:
+        return ""
+    if wheel is None:
+        return f"this lab has no wheel in {WHEELS}/, so its version is unknown; run `tester update` in {lab}"
+    return (
+        f"this lab was made for raftlab {wanted}, but {'another build of ' * (wanted == installed)}{installed} is "
+        f"installed; in {lab}, run `tester update` to update the lab, or `{INSTALL}` to install the lab's own version"
+    )
+
+
+def version_in(files: Mapping[str, bytes]) -> Version:
+    """The version in the pyproject.toml among `files`; 0 if there is none."""
+    try:
+        return Version(str(project_in(files).get("version")))
+    except InvalidVersion:
+        return Version("0")
+
+
+def project_in(files: Mapping[str, bytes]) -> dict[str, Any]:
+    """The table [project] of the pyproject.toml among `files`; empty if there is none, or it is damaged."""
+    try:
+        return dict(tomllib.loads(files.get("pyproject.toml", b"").decode("utf-8-sig")).get("project", {}))
+    except ValueError:
+        return {}
+
+
+def _is_installed(wheel: Path) -> bool:
+    """Compares the harness's files. If a students' package is installed, compares its tests and handouts too."""
+    ignored = f"{MATERIAL}/{MARKER if (INSTALLED / MATERIAL / MARKER).exists() else ''}"
+    try:
+        with zipfile.ZipFile(wheel) as archive:
+            return all(
+                zlib.crc32((INSTALLED / member.filename).read_bytes()) == member.CRC
+                for member in archive.infolist()
+                if member.filename.partition("/")[0] in HARNESS and not member.filename.startswith(ignored)
+            )
+    except (OSError, zipfile.BadZipFile):
+        return False

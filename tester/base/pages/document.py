@@ -1,0 +1,56 @@
+"""Assembles a page as one file. Its content security policy forbids it to load anything."""
+
+from __future__ import annotations
+
+import base64
+import json
+import zlib
+from importlib import resources
+
+from tester.base.pages.markup import Markup, filled, join, tag
+
+__all__ = ["chart_page", "source", "static_page"]
+
+_POLICY = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'"
+_SCRIPTS = ("numbers.js", "elements.js", "canvas.js", "chart.js", "chart_input.js", "operations.js")
+
+
+def source(package: str, *names: str, folder: str = "page") -> Markup:
+    """The templates, styles or scripts `names` in a package's `folder`, one after the other."""
+    files = resources.files(package).joinpath(folder)
+    return Markup("\n".join(files.joinpath(name).read_text(encoding="utf-8") for name in names))
+
+
+def static_page(title: str, body: str, *, css: Markup) -> str:
+    """A page that runs no script. `css` comes after the common colours and font."""
+    return _document(title, body, css, _POLICY)
+
+
+def chart_page(title: str, body: str, *, css: Markup, js: Markup, data: object, is_served: bool = False) -> str:
+    """A page whose script `js` draws with chart.js, and gets `data` from `await pageData()`.
+
+    With `is_served` the script may ask the server that the page has come from.
+
+    Raises:
+        ValueError: a number in `data` is infinite or not a number.
+    """
+    written = json.dumps(data, allow_nan=False, separators=(",", ":")).encode("ascii")
+    packed = base64.b64encode(zlib.compress(written, 6)).decode("ascii")  # no text can end the element of base64
+    parts = [
+        body,
+        tag("div", id="tip", role="status", aria_live="polite", hidden=True),
+        tag("noscript", "This page needs JavaScript, which is switched off. It loads nothing from the network."),
+        tag("script", Markup(packed), id="data", type="text/plain"),
+        tag("script", _kit(*_SCRIPTS), js, type="module"),
+    ]
+    policy = f"{_POLICY}; script-src 'unsafe-inline'" + "; connect-src 'self'" * is_served
+    return _document(title, join(parts, "\n"), join([_kit("chart.css"), css]), policy)
+
+
+def _document(title: str, body: str, css: Markup, policy: str) -> str:
+    css = join([_kit("base.css"), css])
+    return str(filled(_kit("document.html"), title=title, body=body, css=css, policy=Markup(policy)))
+
+
+def _kit(*names: str) -> Markup:
+    return source("tester.base.pages", *names, folder=".")

@@ -1,0 +1,338 @@
+"""Clients of the key/value service for tests. Their operations and results form the history that is checked.
+
+clerk.put("x", "1", 0) --call from the test--> Clerk on its host --KV.put--> servers
+      |                                                        |
+      +--> history: call, return, result                       +--> ClerkRules: is the result one that a server gave?
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from labrpc import shard_of
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import Rule, Verdict, callers_place
+from labrpc.errors import CodeFault, UsageError
+from tester.base.text import short_repr
+from tester.judge.applied_commands import AppliedLogs
+from tester.judge.clerk_rules import ClerkRules
+from tester.judge.control_results import RESULT_TYPES, checked
+from tester.judge.linearizability import NotLinearizable, events_of, host_of, refutation_of
+from tester.judge.log_place import effect_time, log_index, log_place
+from tester.judge.operation_story import Answerer, OperationStory
+from tester.judge.trace.journal_reader import read
+from tester.porcupine import (
+    KvInput,
+    KvOutput,
+    Operation,
+    kv_model,
+)
+
+if TYPE_CHECKING:
+    from tester.clusters.cluster import Cluster
+
+__all__ = ["RIGHT_RESULT", "Clerk", "Clerks", "Lock", "NotLinearizable"]
+
+RIGHT_RESULT = Rule("right-result", "A get or put ends as the operations before it require, and only when it can.")
+"""The hosts are the clerk and the servers that answered it. The events are the operation's call and return.
+
+Facts: `call`, "get" or "put"; `is_refused`, whether a put that is named ended in VERSION; `shard`, the key's;
+`sent_again_after`, the answer after which a put that ended in MAYBE was sent again; `nothing_failed`, if the run has no
+faults.
+"""
+
+PATIENCE = 30.0
+"""Seconds of the run's clock that an operation may take: longer than any fault in the graded tests lasts."""
+
+
+class Clerk:
+    """A handle on one client, which does one operation at a time."""
+
+    def __init__(self, clerks: Clerks, name: str) -> None:
+        self.name = name
+        self._clerks = clerks
+        self._busy = False
+
+    def get(self, key: str) -> tuple[str, int, str]:
+        """Gets (value, version, err), where err is OK or NO_KEY.
+
+        Raises:
+            InvariantViolation: no server gave the clerk this result.
+        """
+        value, version, err = self._do("get", KvInput("get", key), key)
+        return value, version, err
+
+    def put(self, key: str, value: str, version: int) -> str:
+        """Puts `value` if the key is at `version`, and returns OK, NO_KEY, VERSION or MAYBE.
+
+        Raises:
+            InvariantViolation: the servers' replies do not allow this result.
+        """
+        err: str = self._do("put", KvInput("put", key, value, version), key, value, version)
+        return err
+
+    # -------------------------------------------------------------- for error messages
+
+    def demand(self, holds: object, why: str, **facts: Any) -> None:
+        """Checks a claim about its latest operation: `clerk.demand(clerk.put("k", "x", 0) == "OK", "but k is new")`.
+
+        Raises:
+            AssertionError: the claim does not hold. The text says how the operation ended, and `why` that is wrong.
+        """
+        __tracebackhide__ = True
+        if not holds:
+            raise self._clerks.blame(self.latest, why, place=callers_place(), **facts).error()
+
+    def told(self, why: str) -> str:
+        """How its latest operation ended, and `why` that is wrong; see `Clerks.blame`."""
+        return self._clerks.told(self.latest, why)
+
+    def source(self) -> str:
+        """Who answered its latest operation, as in ", says server 0"; "" if that is not known."""
+        who = self._clerks.who_answered(self.latest)
+        return f", says {who}" if who else ""
+
+    def what_it_did(self, since: float, until: float) -> str:
+        """How many requests it sent between two moments in seconds, or for how long it sent none."""
+        return self._clerks.story().what_it_did(self.name, round(since * 1e9), round(until * 1e9))
+
+    @property
+    def latest(self) -> Operation:
+        """Its latest operation, with times in ns."""
+        return next(each for each in reversed(self._clerks.history) if each.client_id == self.name)
+
+    # -------------------------------------------------------------- what it sent, and its locks
+
+    @property
+    def requests(self) -> int:
+        """How many requests it has sent to servers so far."""
+        return self._clerks.rules.requests.get(self.name, 0)
+
+    def lock(self, name: str) -> Lock:
+        """A handle on the lock `name`, with which this client acquires and releases it."""
+        return Lock(self, name)
+
+    @property
+    def rules(self) -> ClerkRules:
+        """What the judge knows of the clients."""
+        return self._clerks.rules
+
+    def who_wrote_over(self, key: str) -> str:
+        """For an error message: which other client has written to `key` since this one did; "" if none."""
+        return self._clerks.rules.who_wrote_over(self.name, key)
+
+    def leave(self) -> None:
+        """Stops the client for good."""
+        self._clerks.coordinator.crash(self.name)
+
+    def call(self, control: str, *args: Any) -> Any:
+        """Calls a method of the client's program."""
+        if self._busy:
+            raise UsageError(f"clerk {self.name} is in an operation: one client does one thing at a time")
+        self._busy = True
+        try:
+            value = self._clerks.coordinator.control(self.name, control, *args, limit_ns=self._clerks.patience_ns)
+            return checked(self.name, control, value)
+        finally:
+            self._busy = False
+
+    def _do(self, control: str, asked: KvInput, *args: Any) -> Any:
+        clerks = self._clerks
+        position = len(clerks.history)
+        called = clerks.coordinator.now
+        clerks.history.append(Operation(self.name, asked, called))
+        clerks.rules.begin(self.name)
+        result = self.call(control, *args)
+        if result is None and clerks.coordinator.is_up(self.name):
+            text = f"{host_title(self.name)}: {control}() returned nothing"
+            raise RESULT_TYPES.broken(text, self.name, call=control).error(CodeFault)
+        if result is None:
+            raise UsageError(f"clerk {self.name} is not running")
+        err, value, version = (result, "", 0) if control == "put" else (result[2], result[0], result[1])
+        output = KvOutput(err, value, version)
+        clerks.rules.judge(self.name, asked, output)
+        clerks.history[position] = Operation(self.name, asked, called, output, clerks.coordinator.now)
+        return result
+
+
+class Lock:
+    """A handle on a lock that the client keeps in a key of the store."""
+
+    def __init__(self, clerk: Clerk, name: str) -> None:
+        self._clerk = clerk
+        self._name = name
+
+    def acquire(self) -> None:
+        """Waits until this client holds the lock."""
+        self._clerk.call("acquire", self._name)
+
+    def acquire_with_another(self) -> None:
+        """Waits until another `Lock` object of this client holds the lock."""
+        self._clerk.call("acquire_with_another", self._name)
+
+    def release(self) -> None:
+        """Releases the lock."""
+        releasing = self._clerk.rules.releasing
+        releasing[self._clerk.name] = self._name
+        self._clerk.call("release", self._name)
+        del releasing[self._clerk.name]
+
+
+class Clerks:
+    """The clients of one cluster, and the history of their operations.
+
+    Args:
+        cluster: whose servers the clients call.
+        program, config: what runs on a client's host.
+        patience: seconds that an operation may take.
+        unjudged: see `ClerkRules`.
+    """
+
+    handle: type[Clerk] = Clerk
+    model_name = "kv"
+    """The model of `history`, as files of histories call it."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        *,
+        program: str = "tester.programs.clerk",
+        config: dict[str, Any] | None = None,
+        patience: float = PATIENCE,
+        unjudged: str = "",
+    ) -> None:
+        self._program, self._config = program, config or {}
+        self.patience_ns = round(patience * 1e9)
+        self.coordinator = cluster.coordinator
+        self.history: list[Operation] = []
+        """Operations in the order of their calls; times in ns of the run's clock."""
+        self.rules = ClerkRules(cluster.coordinator, unjudged)
+        self._applied: AppliedLogs | None = getattr(cluster, "applied", None)
+        self._servers = cluster.names
+        self._count = 0
+        cluster.journal.listeners.append(self.rules.observe)
+
+    def boot(self, servers: list[str] | None = None) -> Clerk:
+        """Starts one more client, on a host of its own, with ends to `servers` or to all."""
+        name = f"c{self._count}"
+        self._count += 1
+        self.coordinator.boot(name, self._program, servers or self._servers, self._config)
+        return self.handle(self, name)
+
+    def story(self) -> OperationStory:
+        """What the run's journal tells so far. Reads all of it: for error messages alone."""
+        return OperationStory(read(self.coordinator.journal))
+
+    def who_answered(self, operation: Operation) -> str:
+        """The server whose answer `operation` rests on, and why it may be wrong; "" if there is but one server."""
+        return self._answerer(operation, self.story()).told
+
+    def _answerer(self, operation: Operation, story: OperationStory) -> Answerer:
+        if self._applied is None:
+            return Answerer()
+        asked, since = operation.input, 0
+        for each in self.history:
+            is_put = each.input.op == "put" and each.input.key == asked.key and each.output == KvOutput("OK")
+            if is_put and each.return_time is not None and each.return_time <= operation.call_time:
+                since = max(since, effect_time(each, self._applied))
+        return story.answerer(operation, since=since)
+
+    def told(self, operation: Operation, why: str) -> str:
+        """For an error message: the text of `blame`."""
+        return self.blame(operation, why).text
+
+    def blame(self, operation: Operation, why: str, **fields: Any) -> Verdict:
+        """A verdict that says how `operation` ended, `why` that is wrong, and what led to it.
+
+        clerk 3's put('k', 'a', version 0) ended in OK, though the key had version 1; it was answered by server 0
+        """
+        story, clerk, asked = self.story(), host_of(operation), operation.input
+        clauses = [f"{host_title(clerk)}'s {_ending(operation)}, {why}"]
+        hosts = [clerk]
+        if _ended_in(operation, "MAYBE"):
+            cause, fields["sent_again_after"] = story.why_sent_again(operation)
+            clauses.append(cause)
+        else:
+            for each, what in (operation, "it"), (self._read_before(operation), "its version is from a get that"):
+                if each is not None and (who := self._answerer(each, story)).server:
+                    clauses.append(f"{what} was answered by {who.told}")
+                    hosts.append(who.server)
+                    fields["index"] = fields.get("index") or who.log_index
+        fields.update(call=asked.op, is_refused=_ended_in(operation, "VERSION"), shard=shard_of(asked.key))
+        text = "; ".join(filter(None, clauses))
+        return RIGHT_RESULT.broken(text, *hosts, events=events_of([operation], story.reading), **fields)
+
+    def _read_before(self, put: Operation) -> Operation | None:
+        """The get from which a client has the version of a refused `put`, if it read the key right before."""
+        if put.input.op != "put" or put.output is None or put.output.err == "OK":
+            return None
+        mine = [each for each in self.history if each.client_id == put.client_id and each.call_time < put.call_time]
+        read = mine[-1] if mine else put
+        is_it = (read.input.op, read.input.key) == ("get", put.input.key) and read.output is not None
+        return read if is_it and read.output.version == put.input.version else None
+
+    def first_in_doubt(self) -> Operation | None:
+        """The first put that ended in MAYBE."""
+        return next((each for each in self.history if _ended_in(each, "MAYBE")), None)
+
+    def assert_linearizable(self) -> None:
+        """Checks that the history so far is linearizable.
+
+        Raises:
+            NotLinearizable: it is not. The text names the operation that has no place in any order, and says why.
+        """
+        found = refutation_of(kv_model(), self.history)
+        if found is not None:
+            story = self.story()
+            more, servers, index = self._accounts(found.named, story)
+            more += self._refused_writer(found.culprit)
+            is_refused = any(_ended_in(each, "VERSION") for each in found.named)
+            call = None if found.culprit is None else found.culprit.input.op
+            verdict = found.verdict(story.reading, more, *servers, index=index, call=call, is_refused=is_refused)
+            raise verdict.error(NotLinearizable)
+
+    def _refused_writer(self, get: Operation | None) -> str:
+        """For a verdict: the put whose value `get` has read, if every put of that value was said to be refused."""
+        if get is None or get.input.op != "get" or not _ended_in(get, "OK"):
+            return ""
+        value = get.input.key, get.output.value
+        puts = [it for it in self.history if it.input.op == "put" and (it.input.key, it.input.value) == value]
+        if not puts or not all(_ended_in(each, "VERSION") or _ended_in(each, "NO_KEY") for each in puts):
+            return ""
+        return f"; {host_title(host_of(puts[0]))}'s {_ending(puts[0])}, though it has written that value"
+
+    def _accounts(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
+        """Where in the log each operation took effect, and who answered it: words, servers, the first index."""
+        applied, text, servers, index = self._applied, "", [], None
+        if applied is None:
+            return "", [], None
+        titles = [f"client {each.client_id}'s {each.input.op}" for each in named]
+        for number, (operation, title) in enumerate(zip(named, titles, strict=True)):
+            if titles.count(title) > 1:
+                title = f"client {operation.client_id}'s {'later' if number else 'earlier'} {operation.input.op}"
+            since = min((effect_time(each, applied) for each in named if each is not operation), default=0)
+            server, who, restored = story.answerer(operation, since=since)
+            servers += [server] if server else []
+            index = index or log_index(operation, applied) or restored
+            clauses = [log_place(operation, applied), f"was answered by {who}" if who else ""]
+            if any(clauses):
+                text += f"; {title} {' and '.join(clause for clause in clauses if clause)}"
+        return text, servers, index
+
+
+def _ending(operation: Operation) -> str:
+    """An operation and its result, as the subject and verb of a sentence."""
+    asked, result = operation.input, operation.output
+    if asked.op == "put":
+        title = f"put({asked.key!r}, {short_repr(asked.value)}, version {asked.version})"
+    else:
+        title = f"get({asked.key!r})"
+    if result is None:
+        return f"{title} has not ended"
+    if asked.op == "get" and result.err == "OK":
+        return f"{title} returned {short_repr(result.value)} (version {result.version})"
+    return f"{title} ended in {result.err}"
+
+
+def _ended_in(operation: Operation, err: str) -> bool:
+    return operation.output is not None and operation.output.err == err

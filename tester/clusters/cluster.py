@@ -1,0 +1,307 @@
+"""A cluster, as a test sees it: the test controls its servers, its network and its time.
+
+    cluster.server(1).start("x")        a call from the test: no network latency
+    cluster.network.disconnect(0)       a fault
+    cluster.sleep(0.5)                  virtual time: it costs nothing
+    cluster.crash(2); cluster.start(2)  a new incarnation, from what its disk holds
+
+Tests never touch the objects of a server, so the same test runs in every mode.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Sequence
+from types import TracebackType
+from typing import TYPE_CHECKING, Any
+
+from labrpc.base.host_names import check_server_name, group_of, is_clerk
+from labrpc.base.random_streams import Events, Stream
+from labrpc.base.verdict import Verdict
+from labrpc.errors import UsageError
+from labrpc.simulation.event_loop import HarnessTask
+from labrpc.simulation.network import check_per_thousand
+from labrpc.simulation.shutdown import Shutdown
+from labrpc.wire.journal import Journal
+from tester.clusters.run import Run
+from tester.judge.control_results import checked
+
+if TYPE_CHECKING:
+    from tester.judge.raft_judge import RaftJudge
+    from tester.judge.trace.run_elements import Reading
+    from tester.porcupine import Model, Operation
+    from tester.report.clues.clue import Clue
+
+__all__ = ["Cluster", "Server", "Task"]
+
+__tracebackhide__ = True  # what a test waits for is told by its own line, not by one of these
+
+
+class Server:
+    """Server `index`, whichever incarnation of it runs now. A call on a server that is down returns None."""
+
+    def __init__(self, cluster: Cluster, index: int) -> None:
+        self.index = index
+        self.name = cluster.names[index]
+        self._cluster = cluster
+
+    def call(self, control: str, *args: Any) -> Any:
+        """Calls a method of the server's program; see `Coordinator.control`."""
+        return self._cluster.coordinator.control(self.name, control, *args)
+
+    def ask(self, control: str, *args: Any) -> Any:
+        """As `call`; any result but those that `tester.judge.control_results` lists for `control` is a `CodeFault`."""
+        return checked(self.name, control, self.call(control, *args))
+
+    @property
+    def is_up(self) -> bool:
+        return self._cluster.coordinator.is_up(self.name)
+
+    def _happens(self, control: str, argument: Any) -> bool:
+        """Whether to make this call, which gives the server work. A shrunk run may leave it out."""
+        return self._cluster.events.happens(control, f"{self.name} {argument!r}")
+
+    def __repr__(self) -> str:
+        return f"<server {self.name}>"
+
+
+class Task:
+    """A part of the test that runs beside the rest."""
+
+    def __init__(self, cluster: Cluster, task: HarnessTask) -> None:
+        self._cluster = cluster
+        self._task = task
+
+    @property
+    def done(self) -> bool:
+        return self._task.done
+
+    def join(self) -> Any:
+        """Waits for the task to end. Returns what its function returned."""
+        return self._cluster.coordinator.join(self._task)
+
+
+class Cluster:
+    """Servers 0 to n-1, each running `program`. Methods take a server's number or its name.
+
+    Args:
+        run: the run that the cluster belongs to.
+        servers: the number of servers, or their names; see `labrpc.base.host_names`.
+        program: the module with `boot(host)`.
+        config: entries of `host.config` for each server's program, besides `me` and `servers`.
+        reliable: whether the network is reliable at first.
+        time_limit: seconds of its own clock that the run may take.
+        latency: one-way latency of a quiet link in seconds; None draws it from the seed.
+        stalls: "locks": threads often stall between two locks, where what they have seen may become old; "steps": they
+            often stall anywhere; "calls": so do those in which the test calls a server; see `Disturbance.stall`.
+    """
+
+    server_class: type[Server] = Server
+    protocol = ""
+    """Which of the lab's protocols the servers speak, if any. Reports choose their clues by it."""
+
+    def __init__(
+        self,
+        run: Run,
+        servers: int | Sequence[str],
+        *,
+        program: str,
+        config: dict[str, Any] | None = None,
+        reliable: bool = True,
+        time_limit: float = 120.0,
+        latency: float | None = None,
+        stalls: str = "",
+    ) -> None:
+        self.names = [str(index) for index in range(servers)] if isinstance(servers, int) else list(servers)
+        if not self.names:
+            raise UsageError(f"a cluster needs at least 1 server, not {servers or 0}")
+        for name in self.names:
+            check_server_name(name)
+        self.run = run
+        self.n = len(self.names)
+        self.rafts: list[RaftJudge] = []
+        """The judge of each of its Rafts."""
+        self.program = program
+        self._config = config or {}
+        self.coordinator, self.machines = run.world(time_limit=time_limit, latency=latency, stalls=stalls)
+        run.clusters.append(self)
+        self.network = self.coordinator.network
+        if not isinstance(servers, int):
+            self.network.name_of = self._host
+            self.network.places = {name: str(self.peers_of(name).index(name)) for name in self.names}
+        streams = self.coordinator.streams
+        self.events = Events(streams)
+        self._spared: set[str] = set()
+        """Servers whose crash was left out, so that their next start is left out too."""
+        self.random = _Choices(streams.stream("test"))
+        if not reliable:
+            self.network.reliable = False
+        self._servers = [self.server_class(self, index) for index in range(self.n)]
+
+    # -------------------------------------------------------------- servers
+
+    def start_all(self) -> None:
+        """Starts every server."""
+        for index in range(self.n):
+            self.start(index)
+
+    def start(self, index: int | str) -> None:
+        """Starts server `index` from the contents of its disk. It is connected, unless the test has cut it off.
+
+        Raises:
+            UsageError: the server is running.
+        """
+        name = self._name(index)
+        if name in self._spared:
+            self._spared.discard(name)
+            if self.coordinator.is_up(name):
+                return
+        self._boot(name)
+
+    def _boot(self, name: str) -> None:
+        peers = self.peers_of(name)
+        config = {"me": peers.index(name), "servers": len(peers), **self._config}
+        self.coordinator.boot(name, self.program, peers, config)
+
+    def server(self, index: int | str) -> Any:
+        """The object for server `index`."""
+        return self._servers[self.names.index(self._name(index))]
+
+    def group(self, group: int | str) -> list[str]:
+        """The names of the servers of a group.
+
+        Raises:
+            UsageError: there is no such group.
+        """
+        members = [name for name in self.names if group_of(name) == str(group)]
+        if not members:
+            raise UsageError(f"there is no group {group}; the servers are {', '.join(self.names)}")
+        return members
+
+    def peers_of(self, name: str) -> list[str]:
+        """The servers of the group of server `name`, including itself; if it has none, all servers that have none."""
+        return self.group(group_of(name))
+
+    def crash(self, index: int | str, *, before_effect: int = 0) -> None:
+        """Crashes server `index`, now or in place of its `before_effect`-th next effect; see `Coordinator.crash`.
+
+        It also takes a client's name. A shrunk run may leave the crash out.
+        """
+        name = self._host(index)
+        when = f"{name} before effect {before_effect}" if before_effect else name
+        if self.coordinator.is_up(name) and not self.events.happens("crash", when):
+            self._spared.add(name)
+            return
+        self.coordinator.crash(name, before_effect=before_effect)
+
+    def shutdown(self, index: int | str) -> Shutdown:
+        """Cuts server `index` off and calls `kill()`; see `Coordinator.shutdown`."""
+        return self.coordinator.shutdown(self._name(index))
+
+    def is_reachable(self, index: int | str) -> bool:
+        """Whether server `index` is up and not disconnected."""
+        return self.coordinator.is_up(self.network.name_of(index)) and self.network.is_connected(index)
+
+    def _host(self, host: int | str) -> str:
+        host = getattr(host, "name", host)  # a handle on a server or a client
+        return host if isinstance(host, str) and is_clerk(host) else self._name(host)
+
+    def _name(self, index: int | str) -> str:
+        if isinstance(index, int):
+            if not 0 <= index < self.n:
+                raise UsageError(f"server {index} is not in 0..{self.n - 1}")
+            return self.names[index]
+        if index not in self.names:
+            raise UsageError(f"there is no server {index!r}; there are {', '.join(map(repr, self.names))}")
+        return index
+
+    # -------------------------------------------------------------- time and tasks
+
+    @property
+    def now(self) -> float:
+        """Seconds since the run began."""
+        return self.coordinator.now / 1e9
+
+    def sleep(self, seconds: float) -> None:
+        """Lets time pass in the cluster."""
+        self.coordinator.sleep_ns(round(seconds * 1e9))
+
+    def wait_until(self, condition: Callable[[], object], *, within: float, every: float = 0.05) -> bool:
+        """Lets time pass until `condition()` is true, for at most `within` seconds. Returns whether it became true."""
+        deadline = self.now + within
+        while not condition():
+            if self.now >= deadline:
+                return False
+            self.sleep(every)
+        return True
+
+    def spawn(self, function: Callable[..., Any], *args: Any) -> Task:
+        """Runs `function(*args)` beside the rest of the test. An exception in it fails the test at once."""
+        if not callable(function):
+            raise UsageError(f"spawn takes a function and its arguments, not the result {function!r:.40}")
+        return Task(self, self.coordinator.spawn(functools.partial(function, *args)))
+
+    # -------------------------------------------------------------- what happened
+
+    @property
+    def journal(self) -> Journal:
+        return self.coordinator.journal
+
+    def operations(self) -> tuple[Model, Sequence[Operation]] | None:
+        """The model and the history of its clients, for the pages of a failure; None if there is none."""
+        return None
+
+    def clues(self, reading: Reading, verdict: str) -> list[Clue]:
+        """What a failed run tells about the cause. A subclass may override it to give clues of its own."""
+        from tester.report.clues.find_clues import find_clues
+
+        failure = self.coordinator.failure
+        known = Verdict.of(failure) if failure is not None and str(failure) == verdict else verdict
+        return find_clues(reading, known, self.protocol)
+
+    def rpc_count(self, index: int | None = None) -> int:
+        """Number of requests that servers have sent to server `index`, or to all servers."""
+        return self.network.total.rpcs if index is None else self.network.counts(index).rpcs
+
+    def byte_count(self) -> int:
+        """Bytes of all messages sent so far."""
+        return self.network.total.bytes
+
+    def close(self) -> None:
+        """Ends the run of this cluster."""
+        for judge in self.rafts:
+            judge.close()
+        self.coordinator.close()
+
+    def __enter__(self) -> Cluster:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.close()
+
+
+class _Choices:
+    """The test's own random choices. They are a function of the seed, like everything else."""
+
+    def __init__(self, stream: Stream) -> None:
+        self._stream = stream
+
+    def below(self, bound: int) -> int:
+        """A number in [0, bound)."""
+        return self._stream.draw(bound)
+
+    def chance(self, per_thousand: int) -> bool:
+        """Returns True in `per_thousand` of 1000 cases."""
+        check_per_thousand(per_thousand)
+        return self._stream.draw(1000) < per_thousand
+
+    def between(self, low: float, high: float) -> float:
+        """A number in [low, high], in steps of a millionth of the range."""
+        return low + (high - low) * self._stream.draw(1_000_001) / 1_000_000
+
+    def sample(self, population: list[Any], k: int) -> list[Any]:
+        """`k` different members of `population`, in drawn order."""
+        rest = list(population)
+        return [rest.pop(self._stream.draw(len(rest))) for _ in range(k)]

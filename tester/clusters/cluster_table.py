@@ -1,0 +1,48 @@
+"""The table of clusters: what a graded test can name as its argument. pytest's fixtures are made from it."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from tester.clusters.cluster import Cluster
+from tester.clusters.mapreduce_cluster import MapReduceCluster
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
+from tester.clusters.shard_cluster import ShardCluster
+from tester.clusters.solution_cluster import SolutionCluster
+from tester.clusters.txn_cluster import TxnCluster
+
+__all__ = ["CLUSTERS", "ClusterKind"]
+
+
+class ClusterKind(NamedTuple):
+    """One kind of cluster. A test gets `cls` with the run as its first argument.
+
+    Attributes:
+        builds, example: what it builds, and the arguments of a typical call, for `pytest --fixtures`.
+        elective: a package that a whole solution may lack. pytest then skips the test.
+    """
+
+    cls: type[Cluster]
+    builds: str
+    example: str
+    elective: str = ""
+
+
+CLUSTERS = {
+    "mapreduce_cluster": ClusterKind(
+        MapReduceCluster, "the coordinator and the storage of a job", 'files, job="count", reduces=3', "mapreduce"
+    ),
+    "raft_cluster": ClusterKind(RaftCluster, "a Raft cluster", "servers=3, reliable=True"),
+    "kv_cluster": ClusterKind(KVCluster, "one key/value server and room for clients", "reliable=True"),
+    "rsm_cluster": ClusterKind(RSMCluster, "a replicated counter", "servers=3, max_raft_state=-1"),
+    "replicated_kv_cluster": ClusterKind(
+        ReplicatedKVCluster, "the replicated key/value service", "servers=5, max_raft_state=-1"
+    ),
+    "shard_cluster": ClusterKind(
+        ShardCluster, "the sharded store, with group 1 at work", "groups=3, max_raft_state=-1", "shardkv"
+    ),
+    "txn_cluster": ClusterKind(TxnCluster, "the sharded store with transactions", "groups=2", "txnkv"),
+    "solution_cluster": ClusterKind(SolutionCluster, "servers of any class of the solution", '"package:Server", 3'),
+}
+"""The name of the argument -> its kind. `raftlab.used_fixtures`, which may import no lab, repeats the names."""

@@ -1,0 +1,164 @@
+"""The cluster of part 1A: a coordinator, the storage, and workers w0, w1, … that the test starts.
+
+The output must be right whenever somebody says that the job is done: the coordinator by `done()`, or a worker by
+returning from `run()`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from msgspec.structs import replace
+
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import Verdict
+from labrpc.errors import CodeFault, InvariantViolation
+from labrpc.wire.journal import Annotated
+from tester.clusters.cluster import Task
+from tester.clusters.own_cluster import ClassCluster
+from tester.clusters.run import Run
+from tester.judge.control_results import RESULT_TYPES
+from tester.judge.graded_rules import JOB_ENDS, TASKS_GO_ON, WORKERS_LEAVE
+from tester.judge.job_output import ExpectedOutput
+
+__all__ = ["TASK_TIMEOUT", "MapReduceCluster"]
+
+__tracebackhide__ = True
+
+TASK_TIMEOUT = 10.0
+"""Seconds after which a coordinator gives a task to another worker."""
+
+PATIENCE = 30.0
+"""Seconds within which a job ends once nothing fails any more, and within which its workers then leave."""
+
+_TIME_LIMIT = 300.0
+_SERVERS = {
+    "coordinator": "tester.programs.mapreduce_coordinator:build",
+    "storage": "tester.programs.mapreduce_storage:Storage",
+}
+
+
+class MapReduceCluster(ClassCluster):
+    """Starts the coordinator and the storage of one job. Methods know workers by their names.
+
+    Args:
+        inputs: the name of each input file -> its contents.
+        job: one of `tester.programs.mapreduce_jobs.JOBS`.
+        reduces: the number of reduce tasks.
+    """
+
+    protocol = "mapreduce"
+
+    clients_letter = "w"
+    passes_timeouts = False
+
+    def __init__(
+        self, run: Run, inputs: Mapping[str, str], *, job: str = "count", reduces: int = 3, **options: Any
+    ) -> None:
+        arguments = {"files": list(inputs), "reduces": reduces, "inputs": dict(inputs)}
+        super().__init__(run, _SERVERS, arguments=arguments, patience=_TIME_LIMIT, time_limit=_TIME_LIMIT, **options)
+        self._job = job
+        self._expected = ExpectedOutput(job, inputs, reduces)
+        self._runs: dict[str, Task] = {}
+        self.began: dict[str, dict[str, float]] = {"map": {}, "reduce": {}}
+        """function -> worker -> when it first called the function, in seconds."""
+        self.journal.subscribe(self._annotated, [Annotated])
+
+    def worker(self, *, map_takes: float = 0.0, reduce_takes: float = 0.0) -> str:
+        """Starts one more worker, whose first map and first reduce take these seconds. Returns its name."""
+        arguments = {"job": self._job, "takes": {"map": map_takes, "reduce": reduce_takes}}
+        client = self.client("tester.programs.mapreduce_worker:WatchedWorker", arguments=arguments)
+
+        def run() -> None:
+            client.run()
+            if client.is_up:
+                self._demand_output(f"{host_title(client.name)} has returned from run()")
+
+        self._runs[client.name] = self.spawn(run)
+        return client.name
+
+    def is_at_work(self, worker: str) -> bool:
+        """Whether a worker has neither crashed nor returned."""
+        return self.coordinator.is_up(worker) and not self._runs[worker].done
+
+    def calls_of(self, worker: str) -> list[tuple[str, str]]:
+        """("map", file) or ("reduce", key) for each call that a worker has made."""
+        try:
+            return [(str(function), str(subject)) for function, subject in self.control(worker, "calls")]
+        except (TypeError, ValueError):
+            text = f"{host_title(worker)} has changed the lab's record of its calls"
+            raise RESULT_TYPES.broken(text, worker, call="calls").error(CodeFault) from None
+
+    def is_done(self) -> bool:
+        """Whether the coordinator says that the job is done.
+
+        Raises:
+            InvariantViolation: it does, but the output is not right.
+        """
+        done = self.coordinator.control("coordinator", "done")
+        if type(done) is not bool:
+            text = f"Coordinator.done returned {done!r:.60}, not True or False"
+            raise RESULT_TYPES.broken(text, "coordinator", call="done").error(CodeFault)
+        if done:
+            self._demand_output("done() is True")
+        return done
+
+    def wait_for_call(self, worker: str, function: str) -> None:
+        """Waits until `worker`, which is the only one that can work, calls "map" or "reduce".
+
+        Raises:
+            AssertionError: it does not.
+        """
+        deadline = self.now + PATIENCE
+        while not self.wait_until(lambda: worker in self.began[function], within=1):
+            if self.is_done() or self.now >= deadline:
+                raise TASKS_GO_ON.failed(
+                    f"{host_title(worker)} has not called {function} within {PATIENCE:g} s, though no other worker can"
+                    f"{self._who_is_gone()}",
+                    worker,
+                )
+
+    def wait_for_job(self) -> None:
+        """Waits until the coordinator says that the job is done.
+
+        Raises:
+            AssertionError: it does not, or the output is not right.
+        """
+        if not (
+            self.wait_until(self.is_done, within=0.3, every=0.1)
+            or self.wait_until(self.is_done, within=PATIENCE, every=0.5)
+        ):
+            fault = self._fault() or "the output is complete"
+            raise JOB_ENDS.failed(f"done() is still False after {PATIENCE:g} s; {fault}{self._who_is_gone()}")
+
+    def finish(self) -> None:
+        """Waits until the job is done and all workers have left, and ends the run.
+
+        Raises:
+            AssertionError: that does not happen, or the output is not right.
+        """
+        self.wait_for_job()
+        for worker, task in self._runs.items():
+            if not self.wait_until(lambda task=task: task.done, within=PATIENCE):  # type: ignore[misc]
+                raise WORKERS_LEAVE.failed(
+                    f"{host_title(worker)} is still in run(), {PATIENCE:g} s after the job was done", worker
+                )
+        if not self.is_done():
+            raise JOB_ENDS.failed("done() was True, and is False again")
+        self.close()
+
+    def _annotated(self, event: Annotated) -> None:
+        if event.tag in ("map()", "reduce()"):
+            self.began[event.tag.removesuffix("()")].setdefault(event.host, event.at / 1e9)
+
+    def _fault(self) -> Verdict | None:
+        return self._expected.fault_in(self.control("storage", "outputs"))
+
+    def _demand_output(self, why: str) -> None:
+        if fault := self._fault():
+            raise replace(fault, text=f"{why}, but {fault}").error(InvariantViolation)
+
+    def _who_is_gone(self) -> str:
+        gone = [host_title(worker) for worker in self._runs if not self.coordinator.is_up(worker)]
+        return f"; {', '.join(gone)} crashed: is a task handed out again after {TASK_TIMEOUT:g} s?" if gone else ""

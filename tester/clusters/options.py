@@ -1,0 +1,201 @@
+"""The options of a run: the clock, the kind of servers, the code under test, and how much it is disturbed.
+
+command line --> Options --bundle()--> the code under test, compiled
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import NamedTuple
+
+from labrpc.base.systems import CAN_FORK, demand_fork
+from labrpc.errors import UsageError
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.code.coverage import Coverage
+from labrpc.hosts.code.project import Project
+from labrpc.hosts.fork_server import shared_fork_server
+from labrpc.hosts.sandbox.confinement import PROTECTIONS
+from labrpc.simulation.disturbance import Disturbance, check_schedule
+from labrpc.virtual.untrusted_child import Bounds
+from tester.base.material import reference_root
+from tester.clusters.own.find_project import find_project
+from tester.parts import PACKAGES, course_folder
+
+__all__ = [
+    "CLOCKS",
+    "PROGRAMS",
+    "SERVERS",
+    "Options",
+    "forget_compiled_code",
+    "parse_seed",
+    "protections",
+    "reference_root",
+]
+
+CLOCKS = ("virtual", "real")
+SERVERS = ("threads", "processes")
+
+PROGRAMS = Path(__file__).parents[1] / "programs"
+
+_SERVICE = ("service", "bench", "load", "scenarios")
+"""Folders of kvraft/: the store as a service, and what is built on it. They never run on a host, and
+compiling them would take most of the time of a start."""
+
+
+def parse_seed(text: str) -> int:
+    """A seed as written on a command line, decimal or 0x…
+
+    Raises:
+        UsageError: it is neither, or negative.
+    """
+    try:
+        seed = int(text, 0)
+    except ValueError:
+        raise UsageError(f"--seed {text} is not a number; write it in decimal or as 0x…") from None
+    if seed < 0:
+        raise UsageError(f"--seed {text} is negative; seeds are 0 or more")
+    return seed
+
+
+@dataclass(frozen=True)
+class Options:
+    """The options of a run.
+
+    Attributes:
+        clock: one of `CLOCKS`.
+        servers: one of `SERVERS`.
+        solution: the folder with the code under test; None is this repository's own.
+        schedule: how threads are preempted, and how rough disks and network are: one of `SCHEDULES`.
+        programs: more program modules by name, for tests of the harness itself.
+        sandbox: whether the processes of servers and clerks can reach only the supervisor; see `labrpc.hosts.sandbox`.
+            `protections` names what this machine cannot enforce.
+        bounds: limits on what a child process may send and use.
+        switch_interval: seconds that a thread may keep the interpreter's lock while others wait for it; None leaves
+            Python's own.
+        disturbance: preemption, disk speed and network profile, if `schedule` is not to draw them from the seed.
+        project: the code under test, if it is no solution of the lab; see `tester.clusters.own_cluster`.
+        covers: whether to record which branches of the code under test run; see `coverage`. It changes no run.
+        breaches_fail: whether a breach of Figure 2's invariants ends the run as a failure, instead of being a warning.
+    """
+
+    clock: str = "virtual"
+    servers: str = "threads"
+    solution: Path | None = None
+    schedule: str = "mix"
+    programs: Mapping[str, Path] = field(default_factory=dict)
+    sandbox: bool = False
+    bounds: Bounds = field(default_factory=Bounds)
+    switch_interval: float | None = None
+    disturbance: Disturbance | None = None
+    project: Project | None = None
+    covers: bool = False
+    breaches_fail: bool = False
+
+    def __post_init__(self) -> None:
+        if self.clock not in CLOCKS:
+            raise UsageError(f"--clock {self.clock} is not one of {', '.join(CLOCKS)}")
+        if self.servers not in SERVERS:
+            raise UsageError(f"--servers {self.servers} is not one of {', '.join(SERVERS)}")
+        check_schedule(self.schedule)
+        if self.is_real and self.schedule not in ("mix", "none"):
+            raise UsageError(
+                f"--schedule {self.schedule} needs --clock virtual: real threads are not the lab's to order"
+            )
+        if self.switch_interval is not None:
+            if self.clock != "real":
+                raise UsageError(
+                    "--gil-switch-interval needs --clock real: on the virtual clock no two threads run at once"
+                )
+            if not 1e-6 <= self.switch_interval <= 10:
+                raise UsageError(f"--gil-switch-interval {self.switch_interval:g} is not in 0.000001..10 seconds")
+        if self.sandbox and (self.is_real or self.servers != "processes"):
+            raise UsageError("a sandbox needs --clock virtual --servers processes")
+        if self.covers and (self.is_real or self.servers != "threads"):
+            raise UsageError("branches are recorded with --clock virtual --servers threads only")
+        if self.servers == "processes":
+            demand_fork("the sandbox" if self.sandbox else "--servers processes", "use --servers threads")
+        if self.solution is not None and not self.solution.is_dir():
+            raise UsageError(f"--solution {self.solution} is not a folder; name the one that holds your packages")
+
+    @property
+    def is_real(self) -> bool:
+        """Whether time is real. Such a run cannot be repeated."""
+        return self.clock == "real"
+
+    def bundle(self, *, instrumented: bool = True) -> CodeBundle:
+        """Compiles the code under test and the programs around it, once per process.
+
+        Args:
+            instrumented: whether to add preemption points, which virtual hosts need.
+
+        Raises:
+            UsageError: the solution holds no server package.
+        """
+        code = self.project or _folders_of(self.solution)
+        return _bundle(code, tuple(sorted(self.programs.items())), instrumented, self.covers)
+
+    def coverage(self) -> Coverage:
+        """The branches of the code under test, which all runs with these options in this process mark.
+
+        Raises:
+            UsageError: `covers` is off.
+        """
+        coverage = self.bundle().coverage
+        if coverage is None:
+            raise UsageError("these options record no branches; set covers=True")
+        return coverage
+
+
+class _Solution(NamedTuple):
+    """The folder of a solution, and (name, folder) of each package, whether it exists or not."""
+
+    root: Path
+    packages: tuple[tuple[str, Path], ...]
+
+
+def _folders_of(solution: Path | None) -> _Solution:
+    """A course's reference is the packages in its folder and the lab's. Any other solution stands alone."""
+    root, course = (solution or reference_root()).resolve(), course_folder()
+    packages = {name: root / name for name in PACKAGES}
+    if course is not None and (solution is None or root == course):
+        packages = {name: (course if (course / name).is_dir() else reference_root()) / name for name in PACKAGES}
+    return _Solution(root, tuple(packages.items()))
+
+
+@functools.lru_cache(maxsize=8)
+def _bundle(
+    code: _Solution | Project, extra: tuple[tuple[str, Path], ...], instrumented: bool, covers: bool
+) -> CodeBundle:
+    programs = {
+        f"tester.programs.{path.stem}": path for path in sorted(PROGRAMS.glob("*.py")) if path.stem != "__init__"
+    }
+    programs.update(extra)
+    if isinstance(code, Project):
+        return CodeBundle.of_project(code, programs, instrumented=instrumented, covers=covers)
+    packages = dict(code.packages)
+    service = [packages["kvraft"] / name for name in _SERVICE]
+    has_service = (service[0] / "kvraft_pb2.py").is_file()  # else these are folders of a student's own
+    left_out = service if has_service else ()
+    return CodeBundle.build(
+        code.root, programs, packages=packages, instrumented=instrumented, covers=covers, left_out=left_out
+    )
+
+
+def forget_compiled_code() -> None:
+    """Has later runs read the code under test from its files again."""
+    _bundle.cache_clear()
+    find_project.cache_clear()
+
+
+def protections() -> dict[str, str]:
+    """The parts of a sandbox, each with the reason why this machine cannot enforce it; "" if it can.
+
+    `labrpc.hosts.sandbox.confinement.PROTECTIONS` describes them. The first call in a process tries them.
+    """
+    if not CAN_FORK:
+        return dict.fromkeys(PROTECTIONS, "Windows has no such sandbox; WSL has")
+    missing = shared_fork_server(sandboxed=True).missing
+    return {name: missing.get(name, "") for name in PROTECTIONS}

@@ -1,0 +1,343 @@
+"""A cluster of servers of one's own classes, with clients whose operations are checked against a model.
+
+    cluster = own_cluster(Replica, 3)        the fixture: starts three servers
+    cluster.server(0).status()               a call from the test: any public method, without a network
+    cluster.client(Client).write("x")        an operation: the same, on a client's host, and kept in the history
+    cluster.assert_linearizable(Register)
+
+docs/guides/own-servers.md is the guide.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import inspect
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from labrpc.base.host_names import host_title
+from labrpc.errors import NoEffect, UsageError
+from labrpc.storage.file_system.disks import DISK_SIZE, Disks
+from labrpc.wire.codec import CodecError, Record, decode, encode
+from tester.clusters.cluster import Cluster, Server
+from tester.clusters.own.class_model import Asked, Told, class_model
+from tester.clusters.own.find_project import ProjectSettings, find_project, name_of
+from tester.clusters.own.project_messages import ProjectMessages
+from tester.clusters.own.script import Script
+from tester.clusters.run import Run
+from tester.judge.linearizability import NotLinearizable, Undecided, refutation_of
+from tester.judge.trace.journal_reader import read
+from tester.porcupine import Model, Operation
+
+__all__ = ["Asked", "ClassCluster", "OwnClient", "OwnCluster", "OwnServer", "Script", "Told", "Undecided"]
+
+__tracebackhide__ = True
+
+Class = type | str | Script
+"""A class, its name as `module:Class`, or for a server a script."""
+
+
+class _Methods:
+    """Makes `handle.name(…)` short for `handle.call("name", …)`."""
+
+    def call(self, control: str, *args: Any) -> Any:
+        raise NotImplementedError
+
+    def __getattr__(self, name: str) -> Callable[..., Any]:
+        if name.startswith("_"):
+            raise AttributeError(name)
+
+        def method(*args: Any, **named: Any) -> Any:
+            if named:
+                raise UsageError(f"pass {', '.join(named)} to {name}() by position: keywords cannot be sent")
+            return self.call(name, *args)
+
+        method.__qualname__ = name
+        return method
+
+
+class OwnServer(_Methods, Server):
+    """A handle on one server. It has the public methods of the server's class; they return None while it is down."""
+
+    _cluster: ClassCluster
+
+    def call(self, control: str, *args: Any) -> Any:
+        """Calls the method with the name `control`."""
+        return self._cluster.control(self.name, control, *args)
+
+    def ask(self, *args: Any) -> Any:
+        """Calls the server's own method `ask`."""
+        return self.call("ask", *args)
+
+
+class OwnClient(_Methods):
+    """A handle on one client. It has the public methods of the client's class, and does one of them at a time."""
+
+    def __init__(self, cluster: ClassCluster, name: str) -> None:
+        self.name = name
+        self._cluster = cluster
+        self._busy = False
+        self._unfinished = 0
+        """How many of its operations never returned. To the checker it is a new client after each."""
+
+    @property
+    def is_up(self) -> bool:
+        return self._cluster.coordinator.is_up(self.name)
+
+    def call(self, control: str, *args: Any) -> Any:
+        """Calls the method with the name `control`, and adds that to the history. None if the client has crashed.
+
+        Raises:
+            TimeoutError: the method has raised it. The operation may take effect at any later time, or never.
+            NoEffect: the method has raised it. The operation is left out of the history.
+        """
+        if self._busy:
+            raise UsageError(f"{host_title(self.name)} is in an operation; start one client for each task")
+        if not self.is_up:
+            return None
+        history, coordinator = self._cluster.history, self._cluster.coordinator
+        client = f"{self.name}/{self._unfinished}" if self._unfinished else self.name
+        asked = Operation(client, Asked(control, self._cluster._copy(args)), coordinator.now)
+        history.append(asked)
+        self._busy = self._cluster._has_operations = True
+        try:
+            result = self._cluster.control(self.name, control, *args)
+        except TimeoutError:
+            self._unfinished += 1
+            raise
+        except NoEffect:
+            del history[_place(asked, history)]
+            raise
+        finally:
+            self._busy = False
+        if result is not None or self.is_up:
+            told = Told(self._cluster._copy(result))
+            history[_place(asked, history)] = dataclasses.replace(asked, output=told, return_time=coordinator.now)
+        return result
+
+
+class ClassCluster(Cluster):
+    """Starts servers of classes of the run's code under test.
+
+    Args:
+        classes: one class for all servers, or a list with a class for each, or a dict from names to classes.
+        servers: how many servers of the one class there are, in each group.
+        groups: if not 0, there are groups 1 to `groups`, and server 0 of group 2 is called "2.0".
+        arguments: values for constructors that have parameters of these names.
+        patience: seconds that a method may take which the test calls.
+        threads_may_die: whether an exception that ends a thread is only a warning, as for Python itself.
+        disks: keeps the hosts' files across crashes. Without it each start finds its folder empty.
+        options: those of `Cluster`.
+
+    Raises:
+        UsageError: the arguments do not fit each other, or hosts cannot import a class.
+    """
+
+    server_class = OwnServer
+    root = Path()
+    """The folder from which the paths of scripts count."""
+    clients_letter = "c"
+    """How the names of its clients begin; see `labrpc.base.host_names`."""
+    passes_timeouts = True
+    """Whether a method's `TimeoutError` or `NoEffect` is raised in the test. Otherwise it fails the run."""
+
+    def __init__(
+        self,
+        run: Run,
+        classes: Class | Sequence[Class] | Mapping[str, Class],
+        servers: int | None = None,
+        *,
+        groups: int = 0,
+        arguments: Mapping[str, Any] | None = None,
+        patience: float = 30.0,
+        threads_may_die: bool = False,
+        disks: Disks | None = None,
+        **options: Any,
+    ) -> None:
+        by_name = _by_name(classes, servers, groups)
+        self._classes = {name: cls if isinstance(cls, Script) else name_of(cls) for name, cls in by_name.items()}
+        self._threads_may_die = threads_may_die
+        self._messages: ProjectMessages | None = None
+        if run.options.project is not None:
+            self._messages = ProjectMessages(run.options.bundle(), is_sandboxed=run.options.sandbox)
+        self._arguments = self._encoded(arguments or {}, list(by_name.values()))
+        self._patience_ns = round(patience * 1e9)
+        self._clients = 0
+        self._has_operations = False
+        self._checked: tuple[Model, Sequence[Operation]] | None = None
+        self.history: list[Operation] = []
+        """The clients' operations in the order of their calls. Inputs are `Asked`, outputs `Told`, times in ns."""
+        super().__init__(run, list(by_name), program="tester.programs.own_class", **options)
+        self.coordinator.disks = disks
+        self.start_all()
+
+    def client(self, cls: type | str, *, arguments: Mapping[str, Any] | None = None) -> OwnClient:
+        """Starts a client of class `cls`, on a host of its own.
+
+        Raises:
+            UsageError: its module is not under test.
+        """
+        module, _, title = name_of(cls).partition(":")
+        if self.run.options.project is not None and module not in self.run.options.bundle().modules:
+            raise UsageError(f"{module} is not among the servers' code; build the cluster with clients=[{title}]")
+        number = self._clients
+        self._clients += 1
+        name = f"{self.clients_letter}{number}"
+        given = self._encoded(arguments or {}, [cls])
+        self._boot_object(name, name_of(cls), me=number, arguments=given)
+        return OwnClient(self, name)
+
+    def control(self, host: str, method: str, *args: Any) -> Any:
+        """Calls a method of the object on `host`, and returns a copy of its result; None if the host is down.
+
+        Raises:
+            TimeoutError, NoEffect: the method has raised it.
+        """
+        if not isinstance(method, str):
+            raise UsageError(f"call takes the name of a method first, not {method!r:.40}")
+        sent = args if self._messages is None else self._messages.for_hosts(args)
+        result = self.coordinator.control(host, method, *sent, limit_ns=self._patience_ns)
+        if self.passes_timeouts and isinstance(result, Record) and result.type_name == "RaisedTimeout":
+            raise TimeoutError(f"{method}() of {host_title(host)} timed out: {result.fields.get('text')}")
+        if self.passes_timeouts and isinstance(result, Record) and result.type_name == "RaisedNoEffect":
+            raise NoEffect(f"{method}() of {host_title(host)} had no effect: {result.fields.get('text')}")
+        return result if self._messages is None else self._messages.for_test(result)
+
+    def assert_linearizable(
+        self, model: Callable[[], Any] | Model, *, key: Callable[..., Hashable] | None = None, timeout: float = 30.0
+    ) -> None:
+        """Checks that the clients' operations so far could have been done one after the other on `model`.
+
+        Args:
+            model: a class with the clients' methods, or a `Model` of `Asked` and `Told`.
+            key: for a class: takes an operation's method and arguments. Different keys are checked apart.
+            timeout: seconds of wall time that the check may take.
+
+        Raises:
+            AssertionError: they could not. The text names an operation that has no place in any order.
+            Undecided: the time did not suffice to find out.
+            UsageError: there are no operations, the class lacks a method, or `timeout` is not positive.
+        """
+        if not timeout > 0:
+            raise UsageError(f"timeout {timeout} is not positive; pass math.inf for no limit")
+        if not (self.history or self._has_operations):
+            raise UsageError("the history is empty: only calls of a cluster.client(…) are in it, not those of servers")
+        if not (callable(model) or isinstance(model, Model)):
+            raise UsageError(f"pass the class {type(model).__name__} itself as the model, not an object of it")
+        chosen = model if isinstance(model, Model) else class_model(model, key)
+        found = refutation_of(chosen, self.history, timeout=timeout)
+        self._checked = chosen, list(self.history)
+        if found is not None:
+            raise found.verdict(read(self.journal)).error(NotLinearizable)
+
+    def operations(self) -> tuple[Model, Sequence[Operation]] | None:
+        return self._checked
+
+    def _copy(self, value: Any) -> Any:
+        """A copy of `value` whose messages have the test's own classes, if it has imported them."""
+        if self._messages is not None:
+            return self._messages.for_test(value)
+        data = encode(value)
+        try:
+            return decode(data)
+        except CodecError:
+            return value
+
+    def _encoded(self, arguments: Mapping[str, Any], classes: Sequence[Class]) -> bytes:
+        """Encodes the `arguments` of constructors.
+
+        Raises:
+            UsageError: none of the classes takes one of them, or it cannot be sent.
+        """
+        built = [cls for cls in classes if not isinstance(cls, Script)]
+        for name in arguments:
+            if not any(isinstance(cls, str) or _takes(cls, name) for cls in built):
+                titles = " or ".join(dict.fromkeys(name_of(cls).partition(":")[2] for cls in built)) or "a script"
+                raise UsageError(f"arguments has {name!r}, which is no parameter of {titles}")
+        return encode(dict(arguments) if self._messages is None else self._messages.for_hosts(dict(arguments)))
+
+    def _boot(self, name: str) -> None:
+        peers, cls = self.peers_of(name), self._classes[name]
+        if not isinstance(cls, Script):
+            self._boot_object(name, cls, me=peers.index(name), peers=peers, arguments=self._arguments)
+            return
+        if self.run.options.is_real:
+            raise UsageError("a script needs the virtual clock; leave out --clock real")
+        config = {**cls.config(self.root, self.run.options.bundle().modules), "threads_may_die": self._threads_may_die}
+        self.coordinator.boot(name, "tester.programs.own_script", self.names, config)
+
+    def _boot_object(self, host: str, cls: str, **more: Any) -> None:
+        config = {"class": cls, "names": self.names, "passes_timeouts": self.passes_timeouts, **more}
+        config |= {"threads_may_die": True} if self._threads_may_die else {}
+        self.coordinator.boot(host, self.program, self.names, config)
+
+
+class OwnCluster(ClassCluster):
+    """Starts servers of one's own classes. It puts their project under test, in place of a solution of the lab.
+
+    Args:
+        clients: classes of clients that lie in other packages than the servers' classes.
+        settings: the project's; the fixture reads them from pytest's configuration.
+        power_loss, disk_size, files: see `labrpc.storage.file_system.disks.Disks`.
+        classes, servers, groups, arguments, patience, options: see `ClassCluster`.
+    """
+
+    def __init__(
+        self,
+        run: Run,
+        classes: Class | Sequence[Class] | Mapping[str, Class],
+        servers: int | None = None,
+        *,
+        groups: int = 0,
+        arguments: Mapping[str, Any] | None = None,
+        clients: Sequence[Class] = (),
+        patience: float = 30.0,
+        settings: ProjectSettings | None = None,
+        power_loss: bool = False,
+        disk_size: int = DISK_SIZE,
+        files: Mapping[str, bytes | str] | None = None,
+        **options: Any,
+    ) -> None:
+        settings = settings or ProjectSettings(Path.cwd())
+        self.root, wanted = settings.root, (*_by_name(classes, servers, groups).values(), *clients)
+        scripts = [each.place(self.root) for each in wanted if isinstance(each, Script)]
+        names = [name_of(each).partition(":")[0] for each in wanted if not isinstance(each, Script)]
+        modules = tuple(sorted({*names, *(module for module, _ in scripts)}))
+        project = find_project(modules, settings, tuple(dict.fromkeys(folder for _, folder in scripts)))
+        run.options = dataclasses.replace(run.options, project=project, solution=None)
+        self._disks = options["disks"] = Disks(power_loss=power_loss, disk_size=disk_size, files=files)
+        super().__init__(run, classes, servers, groups=groups, arguments=arguments, patience=patience, **options)
+
+    def files(self, host: int | str) -> dict[str, bytes]:
+        """The contents of each file of a server or a client, by its absolute path. Also while the host is down."""
+        return self._disks.of(self._host(host)).files()
+
+
+def _by_name(
+    classes: Class | Sequence[Class] | Mapping[str, Class], servers: int | None, groups: int
+) -> dict[str, Class]:
+    """The name of each server -> its class."""
+    if isinstance(classes, Mapping):
+        if servers is not None or groups:
+            raise UsageError("a dict names every server; leave out the numbers of servers and groups")
+        return dict(classes)
+    if isinstance(classes, str) or not isinstance(classes, Sequence):
+        classes = [classes] * (1 if servers is None else servers)
+    if servers not in (None, len(classes)):
+        raise UsageError(f"there are classes for {len(classes)} servers, not for {servers}; leave out the number")
+    prefixes = [f"{group}." for group in range(1, groups + 1)] or [""]
+    return {f"{prefix}{number}": cls for prefix in prefixes for number, cls in enumerate(classes)}
+
+
+@functools.cache
+def _takes(cls: type, name: str) -> bool:
+    return any(
+        each.name == name or each.kind is each.VAR_KEYWORD for each in inspect.signature(cls).parameters.values()
+    )
+
+
+def _place(operation: Operation, history: Sequence[Operation]) -> int:
+    """Where `operation` is now: earlier ones may have been left out since its call."""
+    return next(place for place in reversed(range(len(history))) if history[place] is operation)

@@ -1,0 +1,281 @@
+"""One run of one test: its seed, its options, and the clusters it builds.
+
+    Options (command line) + seed (+ Plan) --> Run --world()--> Cluster(s) --> journal hash, warnings, failure
+
+The same seed, options and code under test make the same run.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import os
+import sys
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, NamedTuple
+
+from labrpc.analysis.recording.host import Recorder
+from labrpc.base.decision_ledger import Decision, Ledger
+from labrpc.base.random_streams import Overrides, Streams
+from labrpc.base.verdict import Verdict
+from labrpc.errors import UsageError
+from labrpc.hosts.code.loader import warm
+from labrpc.hosts.fork_server import shared_fork_server
+from labrpc.real.clock import RealClock
+from labrpc.real.processes import RealProcessMachines
+from labrpc.real.thread_machines import RealMachines, ThreadMachines
+from labrpc.simulation.clock import Clock
+from labrpc.simulation.coordinator import Coordinator
+from labrpc.simulation.disturbance import Disturbance
+from labrpc.simulation.network import Network
+from labrpc.virtual.clock import VirtualClock
+from labrpc.virtual.in_process_machines import InProcessMachines
+from labrpc.virtual.processes import ProcessMachines
+from labrpc.virtual.step_machine import StepMachines
+from labrpc.wire.journal import Printed
+from tester.clusters.options import CLOCKS, PROGRAMS, SERVERS, Options, parse_seed, protections, reference_root
+
+if TYPE_CHECKING:
+    from tester.clusters.cluster import Cluster
+
+__all__ = [
+    "CLOCKS",
+    "PROGRAMS",
+    "SERVERS",
+    "Enough",
+    "Options",
+    "Plan",
+    "Run",
+    "Stretch",
+    "World",
+    "parse_seed",
+    "protections",
+    "reference_root",
+]
+
+
+class Enough(AssertionError):
+    """Ends a run that has shown all that was wanted of it. It is no verdict."""
+
+
+class Stretch(NamedTuple):
+    """The part of a run's cluster number `cluster` from `begin` ns until its journal has `most_events`."""
+
+    cluster: int = 0
+    begin: int = 0
+    most_events: int = sys.maxsize
+
+
+@dataclass(frozen=True)
+class Plan:
+    """How a run departs from what its seed decides.
+
+    Attributes:
+        overrides: decisions to replace.
+        calm: whether to leave out all random faults and events that `overrides` do not name; see
+            `labrpc.base.random_streams`.
+        recorded: whether to keep `Run.decisions`.
+        longest_s: seconds of its own clock after which a cluster's run fails, unless its own limit is lower.
+        carries_on: whether a broken invariant is added to `Coordinator.tolerated` instead of ending the run.
+        most_events: the length of a journal at which its run ends with `Enough`; 0: there is none.
+        records_code: what `Run.code_recorder` records of the code under test; None: there is no recorder.
+    """
+
+    overrides: Overrides = field(default_factory=dict)
+    calm: bool = False
+    recorded: bool = False
+    longest_s: float = math.inf
+    carries_on: bool = False
+    most_events: int = 0
+    records_code: Stretch | None = None
+
+
+class World(NamedTuple):
+    """Where the servers of one cluster live."""
+
+    coordinator: Coordinator
+    """Drives the run; it has the network, the journal and the random streams."""
+    machines: StepMachines
+    """Makes virtual hosts. The judge's throwaway servers are such hosts, also when the clock is real."""
+
+
+class Run:
+    """One run under one seed.
+
+    Args:
+        seed: determines the run, together with the test and the code under test.
+        overrides: random decisions to replace; short for a `Plan` with them.
+    """
+
+    def __init__(
+        self,
+        seed: int,
+        options: Options | None = None,
+        *,
+        overrides: Overrides | None = None,
+        plan: Plan | None = None,
+    ) -> None:
+        self.seed = seed
+        self.options = options or Options()
+        self.plan = plan or Plan(overrides or {})
+        self.is_stormy = False
+        """Whether its clusters are for storms. Then no verdict depends on which faults and commands there were."""
+        self.placements: list[tuple[str, int]] = []
+        """The decisions that would add one more fault to its small scenario; see `storm.small_scenario`."""
+        self.clusters: list[Cluster] = []
+        self.code_recorder: Recorder | None = None
+        """Of the cluster that `Plan.records_code` names, once that is built."""
+        self.on_simulator: Callable[[Coordinator], None] | None = None
+        """Is called with the coordinator of each cluster, before its first host starts."""
+        self.on_output: Callable[[Printed], None] | None = None
+        """Is called with each line that a host prints or logs, but not when the run is repeated."""
+        self._ledgers: list[Ledger] = []
+
+    def restart(self, plan: Plan, options: Options | None = None) -> None:
+        """Ends all clusters and starts again by another plan, and with other `options` if they are given.
+
+        Whoever holds this object, such as a fixture, builds the new run's clusters from now on.
+        """
+        self.discard()
+        self.clusters.clear()
+        self._ledgers.clear()
+        self.is_stormy, self.on_output = False, None
+        self.placements, self.code_recorder = [], None
+        self.plan = plan
+        self.options = options or self.options
+
+    @contextlib.contextmanager
+    def aside(self, plan: Plan) -> Iterator[None]:
+        """Temporarily runs another plan, then restores this run with its clusters."""
+        kept = self.plan, self.clusters, self._ledgers, self.code_recorder, self.is_stormy, self.placements
+        self.clusters, self._ledgers = [], []
+        self.restart(plan)
+        try:
+            yield
+        finally:
+            self.discard()
+            self.plan, self.clusters, self._ledgers, self.code_recorder, self.is_stormy, self.placements = kept
+
+    # -------------------------------------------------------------- a cluster's simulator
+
+    def world(self, *, time_limit: float = 120.0, latency: float | None = None, stalls: str = "") -> World:
+        """Makes the simulator of the next cluster.
+
+        Args:
+            stalls: where threads stall often, whatever the seed draws; see `Disturbance.stall`.
+            time_limit: seconds of its own clock that the cluster's run may take.
+            latency: one-way latency of a quiet link in seconds; None draws it from the seed.
+        """
+        ledger = Ledger() if self.plan.recorded else None
+        if ledger is not None:
+            self._ledgers.append(ledger)
+        streams = Streams(self.seed, self.plan.overrides, calm=self.plan.calm, ledger=ledger)
+        if self.clusters:  # the first cluster has the seed's own streams
+            streams = streams.sub(f"cluster-{len(self.clusters)}")
+        options = self.options
+        schedule = "none" if options.is_real else options.schedule
+        disturbance = options.disturbance or Disturbance(streams, schedule)
+        if self.is_stormy:
+            disturbance.storm()
+        if stalls:
+            disturbance.stall(stalls)
+        latency_ns = None if latency is None else round(latency * 1e9)
+        network = Network(streams, latency_ns=latency_ns, climate=disturbance.climate)
+        stretch = self.plan.records_code
+        if stretch is not None and stretch.cluster == len(self.clusters):
+            self.code_recorder = Recorder(
+                options.bundle(), ledger, begin=stretch.begin, most_events=stretch.most_events
+            )
+            machines: StepMachines = self.code_recorder
+        else:
+            machines = self.machines(ledger)
+        clock: Clock = RealClock(self.real_machines()) if options.is_real else VirtualClock(machines)
+        limit_ns = round(min(time_limit, self.plan.longest_s) * 1e9)
+        coordinator = Coordinator(streams, clock, disturbance=disturbance, network=network, limit_ns=limit_ns)
+        coordinator.breaches_fail = options.breaches_fail
+        if isinstance(machines, Recorder):
+            machines.listen_to(coordinator)
+        if most := self.plan.most_events:
+            enough = Enough(f"the run has {most} events")
+            coordinator.journal.listeners.append(
+                lambda _: len(coordinator.journal) == most and coordinator.interrupt(enough)
+            )
+        if self.plan.carries_on:
+            coordinator.tolerated = []
+        if self.on_output is not None:
+            coordinator.journal.subscribe(self.on_output, [Printed])
+        if self.on_simulator is not None:
+            self.on_simulator(coordinator)
+        return World(coordinator, machines)
+
+    def machines(self, ledger: Ledger | None = None) -> StepMachines:
+        """What makes the virtual hosts of one cluster. Hosts in this process record their decisions in `ledger`.
+
+        A subclass may give hosts of another kind.
+
+        Raises:
+            UsageError: hosts in processes of their own cannot record.
+        """
+        bundle = self.options.bundle()
+        if self.options.is_real or self.options.servers == "threads":
+            return InProcessMachines(bundle, ledger)
+        if ledger is not None:
+            raise UsageError("a run is recorded with --servers threads only")
+        fork_server = shared_fork_server(sandboxed=self.options.sandbox)
+        return ProcessMachines(bundle, fork_server, cpu=_own_cpu(), bounds=self.options.bounds)
+
+    def real_machines(self) -> RealMachines:
+        """What makes the hosts of one cluster on the real clock."""
+        bundle = self.options.bundle(instrumented=False)
+        if any(module.startswith("asyncio") for imports in bundle.imports.values() for module, *_ in imports):
+            warm()  # or real time passes while the judge's first throwaway server, a virtual one, compiles it
+        if self.options.servers == "processes":
+            return RealProcessMachines(bundle, shared_fork_server(), self.options.switch_interval)
+        return ThreadMachines(bundle, self.options.switch_interval)
+
+    # -------------------------------------------------------------- what happened
+
+    @property
+    def decisions(self) -> list[Decision]:
+        """A recorded run's decisions that differ from a fault-free run: cluster by cluster, in the order made."""
+        return [decision for ledger in self._ledgers for decision in ledger]
+
+    @property
+    def journal_hash(self) -> str:
+        """The journal's hash; with several clusters their hashes joined by +; "" before the first cluster."""
+        return "+".join(cluster.journal.digest() for cluster in self.clusters)
+
+    @property
+    def warnings(self) -> list[str]:
+        """The lab's warnings about the code under test."""
+        return [text for cluster in self.clusters for text in cluster.coordinator.warnings]
+
+    @property
+    def breaches(self) -> list[Verdict]:
+        """The first breach of Figure 2's invariants in each line of the code under test, cluster by cluster."""
+        first: dict[str, Verdict] = {}
+        for cluster in self.clusters:
+            for breach in cluster.coordinator.breaches:
+                first.setdefault(breach.place, breach)
+        return list(first.values())
+
+    def close(self) -> None:
+        """Ends all its clusters. Their journals can still be read."""
+        for cluster in self.clusters:
+            cluster.close()
+
+    def discard(self) -> None:
+        """Ends all its clusters and frees their journals: the run can no longer be looked at."""
+        self.close()
+        for cluster in self.clusters:
+            cluster.journal.close()
+
+
+def _own_cpu() -> int | None:
+    """The CPU for this process and its children. Parallel test workers take different ones."""
+    if not hasattr(os, "sched_getaffinity"):
+        return None
+    cpus = sorted(os.sched_getaffinity(0))
+    worker = os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw")
+    return cpus[int(worker) % len(cpus)] if worker.isdigit() else cpus[0]

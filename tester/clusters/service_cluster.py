@@ -1,0 +1,227 @@
+"""Clusters of the services in kvraft: a replicated counter, a single key/value server, and the replicated store."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, ClassVar
+
+from labrpc.base.verdict import Verdict, callers_place
+from labrpc.errors import UsageError
+from labrpc.wire.journal import Booted, Saving
+from tester.clusters.clerks import Clerk, Clerks
+from tester.clusters.cluster import Cluster
+from tester.clusters.raft_cluster import RaftCluster, RaftServer
+from tester.clusters.run import Run
+from tester.judge.graded_rules import RIGHT_COUNT, SUBMIT_SUCCEEDS
+from tester.judge.replica_records import ReplicaRecord, difference, unrestored
+from tester.porcupine import Model, Operation, kv_model
+
+__all__ = ["KVCluster", "RSMCluster", "RSMServer", "ReplicatedKVCluster", "ReplicatedKVServer", "WithClerks"]
+
+
+SHORTENED = 0.9
+"""Raft state that shrinks to less than this share of its size has been compacted."""
+
+
+class _ServiceCluster(RaftCluster):
+    """Servers of a service on Raft.
+
+    Args:
+        max_raft_state: bytes of Raft state after which a server takes a snapshot; -1: never.
+        serves_early: whether Raft answers its peers while the service is still being built; see `RaftTap`.
+    """
+
+    service_program: ClassVar[str]
+
+    def __init__(
+        self, run: Run, servers: int, *, max_raft_state: int = -1, serves_early: bool = False, **options: Any
+    ) -> None:
+        config: dict[str, Any] = {"max_raft_state": max_raft_state}
+        if serves_early:
+            config["serves_early"] = True
+        super().__init__(run, servers, program=self.service_program, opaque_snapshots=True, config=config, **options)
+        self._max_raft_state = max_raft_state
+
+    def compactions(self, server: int) -> list[Booted | Saving]:
+        """The saves, and starts, at which a snapshot has made the Raft state of `server` shorter."""
+        size, has_a_snapshot, found = 0, False, []
+        for event in self._states(server):
+            has_a_snapshot |= event.snapshot_size > 0
+            # A save without a vote, or without a few replaced entries, is a little shorter too.
+            if has_a_snapshot and event.raft_state_size < SHORTENED * size:
+                found.append(event)
+            size = event.raft_state_size
+        return found
+
+    def has_saved_a_snapshot(self, server: int) -> bool:
+        return any(event.snapshot_size > 0 for event in self._states(server))
+
+    def _states(self, server: int) -> list[Booted | Saving]:
+        return [event for event in self.journal if isinstance(event, Booted | Saving) and event.host == str(server)]
+
+    def last_compaction(self, server: int) -> str:
+        """For the message that a server has too much Raft state: when a snapshot last made it shorter."""
+        if not self.has_saved_a_snapshot(server):
+            return "it has saved no snapshot"
+        shortened = "".join(
+            f"at {event.at / 1e9:.3f} s, to {event.raft_state_size} bytes" for event in self.compactions(server)[-1:]
+        )
+        if not shortened:
+            return "it has saved a snapshot, but its log has not become shorter: is the log not compacted?"
+        return f"the state was last shortened {shortened}; the next snapshot was due at {self._max_raft_state} bytes"
+
+
+class RSMServer(RaftServer):
+    """A handle on one replica of the counter; each method gives None when the server is down."""
+
+    def submit(self, request: str) -> tuple[str, Any] | None:
+        """Submits `request`, which is "inc", "dec" or "null"; (err, the counter's new value).
+
+        If a shrunk run leaves this request out, the result is the one of a server that does not lead.
+        """
+        if not self._happens("submit", request):
+            return "WRONG_LEADER", None
+        return self.submit_surely(request)
+
+    def submit_surely(self, request: str) -> tuple[str, Any] | None:
+        """As `submit`, but no shrunk run leaves the request out: for callers that need its result."""
+        result: tuple[str, Any] | None = self.ask("submit", request)
+        return result
+
+    def counter(self) -> int | None:
+        """The counter's value on this replica."""
+        value: int | None = self.ask("counter")
+        return value
+
+    def has_done_decs(self) -> bool:
+        """Whether this replica has done a "dec"."""
+        decs = self.ask("decs")
+        return type(decs) is int and decs > 0
+
+
+class RSMCluster(_ServiceCluster):
+    """A counter replicated by `RSM`."""
+
+    server_class = RSMServer
+    service_program = "tester.programs.rsm_server"
+
+    def __init__(self, run: Run, servers: int, **options: Any) -> None:
+        super().__init__(run, servers, **options)
+        self.unsure = 0
+        """The number of increments that a leader accepted but did not answer with OK: each may have taken effect."""
+
+    def submit(self, request: str) -> tuple[int, Any]:
+        """Submits `request` to the leader; (the leader, the counter's new value).
+
+        If the leader is deposed before it answers OK, the request goes to the next leader; see `unsure`.
+
+        Raises:
+            AssertionError: no server has answered OK within 10 s.
+        """
+        deadline = self.now + 10
+        while self.now < deadline:
+            for index in range(self.n):
+                state = self.server(index).get_state() if self.is_reachable(index) else None
+                if state is not None and state[1]:
+                    result = self.server(index).submit_surely(request)
+                    if result is not None and result[0] == "OK":
+                        return index, result[1]
+                    self.unsure += request == "inc"
+            self.sleep(0.05)
+        raise SUBMIT_SUCCEEDS.failed(f"no server did a submitted {request} within 10 s")
+
+    def assert_count(self, value: Any, done: int) -> None:
+        """Checks that the counter can have `value` after `done` increments, given those in `unsure`.
+
+        Raises:
+            AssertionError: it cannot.
+        """
+        if not done <= value <= done + self.unsure:
+            unsure = f" and {self.unsure} whose leader lost its place" if self.unsure else ""
+            raise _miscounted(f"the counter is {value} after {done} increments{unsure}", unrestored(self.records()))
+
+    def wait_for_counter(self, done: int, servers: int) -> None:
+        """Waits until `servers` replicas have the same counter, with a value that `done` increments can have made.
+
+        From time to time it submits a "null", because a new leader cannot commit entries of earlier terms before it
+        has committed one of its own (§5.4.2).
+
+        Raises:
+            AssertionError: after 10 s they still differ, or have another value.
+        """
+        deadline = self.now + 10
+        nudge = self.now + 0.5
+        while True:
+            values = {index: self.server(index).counter() for index in range(self.n)}
+            if any(list(values.values()).count(done + more) >= servers for more in range(self.unsure + 1)):
+                return
+            if self.now >= deadline:
+                records = self.records()
+                cause = unrestored(records) or difference(records)
+                raise _miscounted(f"{servers} counters should show {done} increments; they show {values}", cause)
+            if nudge <= self.now < deadline - 0.5:  # `difference` needs replicas that have done all there is
+                self.submit("null")
+                nudge = self.now + 0.5
+            self.sleep(0.02)
+
+    def records(self) -> dict[int, Any]:
+        """server -> the `ReplicaRecord` of each reachable replica that has one."""
+        answers = {index: self.server(index).ask("record") for index in range(self.n) if self.is_reachable(index)}
+        records = {index: ReplicaRecord.read(answer) for index, answer in answers.items()}
+        return {index: record for index, record in records.items() if record is not None}
+
+
+def _miscounted(text: str, cause: Verdict | None) -> AssertionError:
+    hosts, index, more = ((), None, "") if cause is None else (cause.hosts, cause.index, f": {cause}")
+    return RIGHT_COUNT.broken(text + more, *hosts, index=index, place=callers_place()).error()
+
+
+class WithClerks:
+    """Adds clients to a cluster of a key/value service."""
+
+    clerks: Clerks
+
+    def clerk(self) -> Clerk:
+        """Starts one more client."""
+        return self.clerks.boot()
+
+    def assert_linearizable(self) -> None:
+        """See `Clerks.assert_linearizable`."""
+        self.clerks.assert_linearizable()
+
+    def operations(self) -> tuple[Model, Sequence[Operation]] | None:
+        """See `Cluster.operations`."""
+        return (kv_model(), self.clerks.history) if self.clerks.history else None
+
+
+class KVCluster(WithClerks, Cluster):
+    """One key/value server that keeps its state in memory, and its clients."""
+
+    protocol = "raft"
+
+    def __init__(self, run: Run, servers: int = 1, **options: Any) -> None:
+        if servers != 1:
+            raise UsageError(f"part 3A has 1 server, not {servers}")
+        super().__init__(run, servers, program="tester.programs.kv_server", **options)
+        self.clerks = Clerks(self)
+        self.start_all()
+
+
+class ReplicatedKVServer(RaftServer):
+    """A handle on one server of the service; each method gives None when the server is down."""
+
+    def snapshot_bytes(self) -> int | None:
+        """The size of its snapshot on stable storage, in bytes."""
+        size: int | None = self.ask("snapshot_bytes")
+        return size
+
+
+class ReplicatedKVCluster(WithClerks, _ServiceCluster):
+    """The replicated key/value service and its clients."""
+
+    server_class = ReplicatedKVServer
+    service_program = "tester.programs.replicated_kv_server"
+
+    def __init__(self, run: Run, servers: int, **options: Any) -> None:
+        super().__init__(run, servers, **options)
+        self.clerks = Clerks(self)

@@ -1,0 +1,288 @@
+"""The cluster of part 5: a store of configurations, groups of Raft servers, clerks and controllers.
+
+0               the store of configurations, a server of part 3A
+1.0 1.1 1.2     group 1, which has all shards at first. Other groups run from `start_group` on
+c0, k0          a clerk, a controller
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable
+from typing import Any
+
+from labrpc import SHARDS, Configuration
+from labrpc.base.host_names import group_of, host_title
+from labrpc.errors import CodeFault, UsageError
+from labrpc.wire.journal import Sent
+from tester.clusters.clerks import Clerk, Clerks
+from tester.clusters.cluster import Cluster
+from tester.clusters.run import Run
+from tester.clusters.service_cluster import WithClerks
+from tester.judge.control_results import RESULT_TYPES, checked
+from tester.judge.graded_rules import CHANGE_SUCCEEDS, NOT_LEFT_FROZEN, RIGHT_CONFIGURATION
+from tester.judge.raft_judge import RaftJudge
+from tester.judge.shard_rules import ShardRules
+from tester.judge.trace.payload_decoding import message_body
+from tester.judge.trace.shard_moves import move_of
+
+__all__ = ["Controller", "ShardCluster", "Steps", "described"]
+
+__tracebackhide__ = True
+
+STORE = "0"
+GROUP_SIZE = 3
+PATIENCE = 60.0
+"""Seconds that an operation may take. A change moves up to twelve shards, and a clerk may have to wait for all."""
+
+
+class Steps:
+    """Counts the requests of a controller or a clerk, to cut it off at one of them."""
+
+    def __init__(self, cluster: ShardCluster, name: str) -> None:
+        self.name = name
+        self._cluster = cluster
+        cluster.steps[name] = self
+        self._steps_left = 0
+        """At which of its next steps it is cut off; 0: at none."""
+        self._counts_answers = False
+        self._requests: set[Hashable] = set()
+
+    def cut_off_at(self, step: int, *, answers: bool = False) -> None:
+        """Disconnects it when it sends its `step`-th request from now on, which is lost.
+
+        A request that it repeats, as in search of the leader, is no new step.
+
+        Args:
+            answers: whether the store's answers to its puts are steps too. Losing one makes the put end in MAYBE.
+        """
+        self._steps_left, self._counts_answers = step, answers
+
+    @property
+    def is_cut_off(self) -> bool:
+        return not self._cluster.network.is_connected(self.name)
+
+    @property
+    def has_reached_step(self) -> bool:
+        """Whether it has come to the step of `cut_off_at`. A shrunk run may leave out that it is cut off there."""
+        return not self._steps_left
+
+    def observe(self, event: Sent) -> None:
+        """Takes a message from or to this host, before the network does."""
+        if not self._steps_left:
+            return
+        if event.reply_to:
+            is_step = self._counts_answers and (event.source, event.method) == (STORE, "KV.put")
+        else:
+            request = self._identity(event)
+            is_step = request not in self._requests
+            self._requests.add(request)
+        self._steps_left -= is_step
+        if not self._steps_left:
+            self._cluster.network.disconnect(self.name)
+
+    def _identity(self, request: Sent) -> Hashable:
+        """What a request has in common with its repetitions."""
+        return request.method, request.payload
+
+
+class Controller(Steps):
+    """A handle on one controller."""
+
+    def _identity(self, request: Sent) -> Hashable:
+        """Each request to the store is a step of its own."""
+        return move_of(request.method, request.target, message_body(request.payload)) or request.message
+
+    def current(self) -> Configuration:
+        """The configuration that is published."""
+        return self.parsed(self.call("current"))
+
+    def parsed(self, text: str) -> Configuration:
+        """The configuration that its `current` has returned."""
+        try:
+            return Configuration.parse(text)
+        except UsageError as error:
+            verdict = RESULT_TYPES.broken(f"{host_title(self.name)}: {error}", self.name, call="current")
+            raise verdict.error(CodeFault) from None
+
+    def change_to(self, new: Configuration) -> bool:
+        """Whether it says that `new` was published; False if it dies first."""
+        return self.call("change_to", str(new)) is True
+
+    def recover(self) -> None:
+        self.call("recover")
+
+    def send(self, group: int, kind: str, *fields: Any) -> tuple[str, Any]:
+        """Sends a group a freeze, install or delete of the test's own from this host. Returns (err, state)."""
+        err, state = checked(self.name, "send", self.call("send", self._cluster.group(group), kind, *fields) or ())
+        return err, state
+
+    def call(self, control: str, *args: Any) -> Any:
+        """Calls a method of the controller's program."""
+        return self._cluster.coordinator.control(self.name, control, *args, limit_ns=round(PATIENCE * 1e9))
+
+
+class ShardCluster(WithClerks, Cluster):
+    """Starts the store of configurations and group 1, and has a first controller store configuration 1.
+
+    Args:
+        groups: how many groups the run may use.
+        max_raft_state: bytes of Raft state after which a server takes a snapshot; -1: never.
+    """
+
+    protocol = "shards"
+    server_program = "tester.programs.shard_server"
+    client_program = "tester.programs.shard_client"
+
+    def __init__(self, run: Run, groups: int = 2, *, max_raft_state: int = -1, **options: Any) -> None:
+        numbers = [str(group) for group in range(1, groups + 1)]
+        names = [STORE, *(f"{group}.{number}" for group in numbers for number in range(GROUP_SIZE))]
+        super().__init__(run, names, program=self.server_program, **{"time_limit": 600.0, **options})
+        self._max_raft_state = max_raft_state
+        self.rafts = [
+            RaftJudge(self.coordinator, self.machines, GROUP_SIZE, opaque_snapshots=True, group=each)
+            for each in numbers
+        ]
+        self.rules = self._new_rules()
+        self.journal.subscribe(self.rules.observe, self.rules.observes)
+        self.journal.subscribe(self._count_steps, [Sent])
+        self.clerks = self._new_clerks()
+        self.steps: dict[str, Steps] = {}
+        """A host -> what counts its requests."""
+        self._controllers = 0
+        self.configuration = Configuration(1, [1] * SHARDS, {1: self.group(1)})
+        """The latest configuration that the test knows to be published."""
+        self.start(STORE)
+        self.start_group(1)
+        self.controller = self.new_controller()
+        """The controller that `change_to` uses: the first one, or the latest that `take_over` has started."""
+        self.controller.call("start", str(self.configuration))
+
+    def _new_rules(self) -> ShardRules:
+        return ShardRules(self.coordinator)
+
+    def _new_clerks(self) -> Clerks:
+        return Clerks(
+            self, program=self.client_program, config={"names": self.names}, patience=PATIENCE, unjudged=STORE
+        )
+
+    # -------------------------------------------------------------- groups
+
+    def start_group(self, *groups: int) -> None:
+        """Starts those servers of the groups that are down."""
+        for name in (name for group in groups for name in self.group(group)):
+            if not self.coordinator.is_up(name):
+                self.start(name)
+
+    def crash_group(self, *groups: int) -> None:
+        """Crashes those servers of the groups that are up."""
+        for name in (name for group in groups for name in self.group(group)):
+            if self.coordinator.is_up(name):
+                self.crash(name)
+
+    def restart_group(self, *groups: int) -> None:
+        """Crashes all servers of the groups, and starts them again."""
+        self.crash_group(*groups)
+        self.start_group(*groups)
+
+    def leaders(self, group: int) -> list[str]:
+        """The servers of a group that believe that they lead it."""
+        return [name for name in self.group(group) if (self.server(name).ask("get_state") or (0, False))[1]]
+
+    def snapshot(self, server: str) -> bytes:
+        """The snapshot on a server's disk."""
+        return self.coordinator.disk(server).durable.snapshot
+
+    def misled_clerk(self, group: int) -> Clerk:
+        """Starts a clerk that reaches `group`, whichever group it asks."""
+        return self.clerks.boot([STORE, *self.group(group) * (self.n // GROUP_SIZE)])
+
+    # -------------------------------------------------------------- configurations
+
+    def joined(self, *groups: int) -> Configuration:
+        """The successor of `configuration` in which these groups have joined."""
+        return self.configuration.joined({group: self.group(group) for group in groups})
+
+    def moved(self, shards: Iterable[int], group: int) -> Configuration:
+        """The successor of `configuration` in which `group` has these shards too. It joins if it has to."""
+        old, moving = self.configuration, set(shards)
+        owners = [group if shard in moving else owner for shard, owner in enumerate(old.shards)]
+        return Configuration(old.number + 1, owners, {**old.groups, group: self.group(group)})
+
+    def shards_of(self, group: int) -> list[int]:
+        """The shards that a group has in `configuration`."""
+        return [shard for shard, owner in enumerate(self.configuration.shards) if owner == group]
+
+    def change_to(self, new: Configuration) -> None:
+        """Has `controller` change the configuration, while no other controller is at work.
+
+        Raises:
+            AssertionError: it says that it has not, or `new` is not published.
+        """
+        if not self.controller.change_to(new):
+            raise CHANGE_SUCCEEDS.failed(
+                f"{host_title(self.controller.name)}'s change_to returned False for configuration {new.number}, which "
+                "follows the current one, though no other controller is at work (did a put end in MAYBE?)",
+                self.controller.name,
+            )
+        self.demand_current([new], "after change_to has returned True")
+
+    def demand_current(self, allowed: Iterable[Configuration], when: str) -> None:
+        """Reads the published configuration into `configuration`. No change may be under way.
+
+        Raises:
+            AssertionError: it is not among those `allowed`, or a shard is left frozen.
+        """
+        found, expected = self.controller.current(), list(allowed)
+        if found not in expected:
+            raise RIGHT_CONFIGURATION.failed(
+                f"{when}, current is {described(found)}; it must be {' or '.join(map(described, expected))}"
+            )
+        for move in self.rules.left_frozen():
+            raise NOT_LEFT_FROZEN.failed(
+                f"{when}, group {move.group} still keeps shard {move.shard}, which it froze under number {move.number} "
+                "(a shard is deleted at its old group before the configuration is published)",
+                shard=move.shard,
+            )
+        self.configuration = found
+
+    # -------------------------------------------------------------- controllers
+
+    def new_controller(self) -> Controller:
+        """Starts one more controller."""
+        controller = Controller(self, f"k{self._controllers}")
+        self._controllers += 1
+        self.coordinator.boot(controller.name, self.client_program, self.names, {"names": self.names})
+        return controller
+
+    def take_over(self, *wanted: Configuration) -> None:
+        """Starts a new `controller`, which recovers after others have tried to change to one of `wanted`.
+
+        Raises:
+            AssertionError: a change that was begun is not finished then.
+        """
+        old = self.configuration
+        self.controller = self.new_controller()
+        self.controller.recover()
+        has_begun = wanted and self.rules.has_frozen_for(old.number + 1)
+        self.demand_current(wanted if has_begun else (old, *wanted), "after a new controller has recovered")
+
+    def _count_steps(self, event: Sent) -> None:
+        steps = self.steps.get(event.target if event.reply_to else event.source)
+        if steps is not None:
+            steps.observe(event)
+
+    def _boot(self, name: str) -> None:
+        if name == STORE:
+            self.coordinator.boot(name, "tester.programs.kv_server", [], {})
+            return
+        peers = self.peers_of(name)
+        config = {"me": peers.index(name), "max_raft_state": self._max_raft_state, "group": int(group_of(name))}
+        self._boot_in_group(name, peers, config)
+
+    def _boot_in_group(self, name: str, peers: list[str], config: dict[str, Any]) -> None:
+        self.coordinator.boot(name, self.program, peers, config)
+
+
+def described(configuration: Configuration) -> str:
+    """A configuration in an error message."""
+    return f"configuration {configuration.number} (shards at groups {' '.join(map(str, configuration.shards))})"

@@ -1,0 +1,125 @@
+"""What the tests of part 5 do again and again: keys that must keep their values, busy clerks, interrupted changes."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import itertools
+from collections.abc import Iterable, Iterator, Sequence
+
+from labrpc import SHARDS, Configuration, shard_of
+from tester.clusters.clerks import Clerk
+from tester.clusters.cluster import Task
+from tester.clusters.kv_traffic import TrafficClient, put_alone
+from tester.clusters.shard_cluster import PATIENCE, Controller, ShardCluster
+from tester.judge.graded_rules import TAKES_SNAPSHOTS
+
+__all__ = ["Keys", "busy_clerks", "change_until_cut_off", "force_snapshots", "key_in"]
+
+_PAUSE_PER_CLERK = 0.15
+"""Seconds; see `tester.clusters.kv_traffic.PAUSE_PER_CLIENT`."""
+
+_MOST_PUTS = 60
+
+
+@functools.cache
+def key_in(shard: int, prefix: str = "k") -> str:
+    """A key of this shard."""
+    return next(key for number in itertools.count() if shard_of(key := f"{prefix}{number}") == shard)
+
+
+class Keys:
+    """One key in each of `shards`, which only this object puts. So it knows what every get must return."""
+
+    def __init__(self, cluster: ShardCluster, shards: Iterable[int] = range(SHARDS)) -> None:
+        self.clerk = cluster.clerk()
+        self._cluster = cluster
+        self._entries = dict.fromkeys(shards, ("", 0))
+        self.put()
+
+    def put(self, shards: Iterable[int] = range(SHARDS), *, clerk: Clerk | None = None) -> None:
+        """Gives its keys in these shards new values."""
+        for shard in self._among(shards):
+            version = self._entries[shard][1]
+            value = f"{shard}-{version + 1}"
+            put_alone(clerk or self.clerk, key_in(shard), value, version)
+            self._entries[shard] = value, version + 1
+
+    def check(self, shards: Iterable[int] = range(SHARDS), *, clerk: Clerk | None = None) -> None:
+        """Reads its keys in these shards.
+
+        Raises:
+            AssertionError: one has another value or version than was put last.
+        """
+        reader = clerk or self.clerk
+        for shard in self._among(shards):
+            value, version = self._entries[shard]
+            reader.demand(
+                reader.get(key_in(shard)) == (value, version, "OK"),
+                f"but {value!r} (version {version}) was put last into this key of shard {shard}",
+            )
+
+    def check_aside(self, shard: int, clerk: Clerk | None = None) -> Task:
+        """Has another clerk check the key of `shard`, while the test goes on."""
+        reader = clerk or self._cluster.clerk()
+        return self._cluster.spawn(lambda: self.check([shard], clerk=reader))
+
+    def _among(self, shards: Iterable[int]) -> list[int]:
+        return [shard for shard in shards if shard in self._entries]
+
+
+@contextlib.contextmanager
+def busy_clerks(cluster: ShardCluster, count: int, shards: Sequence[int]) -> Iterator[None]:
+    """While the block runs, `count` clerks put and get one key in each of `shards`. Then the history is checked."""
+    keys = [key_in(shard, "busy") for shard in shards]
+    clients = [TrafficClient(cluster, cluster.clerk(), keys, _PAUSE_PER_CLERK * count**0.5) for _ in range(count)]
+    goes_on = True
+    tasks = [cluster.spawn(client.work, lambda: goes_on) for client in clients]
+    yield
+    goes_on = False
+    for task in tasks:
+        task.join()
+    cluster.assert_linearizable()
+
+
+def change_until_cut_off(
+    cluster: ShardCluster, controller: Controller, new: Configuration, *, recovers: bool = False
+) -> Task:
+    """Has `controller` change to `new`, and waits until it is cut off or done. The task returns what it says.
+
+    Args:
+        recovers: whether it recovers first.
+    """
+
+    def change() -> bool:
+        if recovers:
+            controller.recover()
+        return controller.change_to(new)
+
+    task = cluster.spawn(change)
+    cluster.wait_until(lambda: task.done or controller.is_cut_off, within=2 * PATIENCE, every=0.01)
+    return task
+
+
+def force_snapshots(cluster: ShardCluster, clerk: Clerk, shard: int) -> None:
+    """Puts into `shard` until each server of its group has a snapshot of all that the group has done so far.
+
+    Raises:
+        AssertionError: a server takes no snapshots.
+    """
+    servers = cluster.group(cluster.configuration.shards[shard])
+    key = key_in(shard, "filler")
+    cluster.sleep(0.3)  # for followers to catch up
+    seen = {name: {cluster.snapshot(name)} for name in servers}
+    first = clerk.get(key)[1]
+    for version in range(first, first + _MOST_PUTS):
+        put_alone(clerk, key, "x" * 600, version)
+        for name in servers:
+            seen[name].add(cluster.snapshot(name))
+        lacking = [name for name in servers if len(seen[name]) < 3]  # the first new one may have been under way
+        if not lacking:
+            return
+        cluster.sleep(0.002 * (version - first))
+    raise TAKES_SNAPSHOTS.failed(
+        f"server {lacking[0]} took fewer than 2 snapshots in {_MOST_PUTS} puts of 600 bytes each", lacking[0]
+    )

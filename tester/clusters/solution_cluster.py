@@ -1,0 +1,43 @@
+"""A cluster of any classes of the solution under test, for parts that have no cluster of their own.
+
+    cluster = solution_cluster("twophase:Participant", 3)
+    cluster.client("twophase:Client").commit()
+
+It offers what `tester.clusters.own_cluster.OwnCluster` does. Classes are named as text, since only hosts may import a
+solution.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labrpc.errors import UsageError
+from tester.clusters.own_cluster import ClassCluster
+from tester.parts import PACKAGES
+
+__all__ = ["SolutionCluster"]
+
+__tracebackhide__ = True
+
+
+class MethodTimedOut(TimeoutError, AssertionError):
+    """A method of the solution has raised `TimeoutError`. If the test does not catch this, the solution has failed."""
+
+
+class SolutionCluster(ClassCluster):
+    """Starts servers of classes in the solution's packages; the arguments are those of `ClassCluster`.
+
+    Raises:
+        UsageError: a class is in no package of a part.
+    """
+
+    def control(self, host: str, method: str, *args: Any) -> Any:
+        try:
+            return super().control(host, method, *args)
+        except TimeoutError as error:
+            raise MethodTimedOut(str(error)) from None
+
+    def _boot_object(self, host: str, cls: str, **more: Any) -> None:
+        if cls.partition(":")[0].partition(".")[0] not in PACKAGES:
+            raise UsageError(f"{cls} is in none of {', '.join(PACKAGES)}; add its package to its part's packages")
+        super()._boot_object(host, cls, **more)

@@ -1,0 +1,20 @@
+"""Storms: one generated adversary for every kind of cluster.
+
+    seed --> Storm --steps--> a fault, or work for the cluster --> calm: progress is due
+               ^                 |
+               +--- moments <-- journal         a step may wait for a vote, a save, a new leader, …
+
+    storm = Storm(lab_run)
+    cluster = own_cluster(Replica, storm.random.choice(3, 5))
+    storm.rage(cluster, {write: [cluster.client(Client) for _ in range(3)]})
+    storm.settle()
+
+While it rages only safety is judged. Each step is one decision of the ledger, and its own random choices do not depend
+on other steps. So a shrunk run can leave out any of them.
+"""
+
+from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
+from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.faults import FAULTS
+
+__all__ = ["CLIENTS_BEAR", "FAULTS", "Draws", "Storm"]

@@ -1,0 +1,231 @@
+"""Draws a storm's steps, and takes them: each is a fault or some work, now or at the next moment of a kind."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
+from typing import Any
+
+import pytest
+
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.base.random_streams import Streams
+from labrpc.errors import UsageError
+from tester.base.text import listed, span
+from tester.clusters.cluster import Cluster, Task
+from tester.clusters.run import Run
+from tester.clusters.storm import calm
+from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.faults import FAULTS, UPSET_TIMERS, Blow, Lasting, race
+from tester.clusters.storm.mix import ACTS, Act, Job, Mix
+from tester.clusters.storm.moments import Moment, Moments
+from tester.clusters.storm.small_scenario import SmallDraws, SmallScenario, is_small
+
+__all__ = ["CLIENTS_BEAR", "Storm"]
+
+__tracebackhide__ = True
+
+
+CLIENTS_BEAR = frozenset({"disconnect", "cut", "lag", "lose", "pause", "stall"})
+"""The faults of clients, unless a test says otherwise. A request that arrives twice would be done twice."""
+
+
+class Storm:
+    """The storm of one run. Make it before the cluster, whose size the test draws with `random`.
+
+    On the real clock the test is skipped.
+    """
+
+    def __init__(self, run: Run) -> None:
+        if run.options.is_real:
+            pytest.skip("a storm needs the virtual clock")
+        run.is_stormy = True
+        self._is_small = is_small(run)
+        draws = SmallDraws if self._is_small else Draws
+        self.random = draws(Streams(run.seed).sub(f"storm-{len(run.clusters)}").stream("test"))
+        self._jobs: dict[tuple[Job, int], Task] = {}
+        """(job, the place of an actor in its list) -> the task that it has done last."""
+        self._is_over = False
+        self._end = 0.0
+        self._stalled: list[str] = []
+
+    def rage(
+        self,
+        cluster: Cluster,
+        work: Mapping[Job, Sequence[Any]],
+        *,
+        faults: Collection[str] | Callable[[str], Collection[str]] = tuple(FAULTS),
+        pace: float = 1.0,
+        until: Callable[[], object] = lambda: False,
+    ) -> None:
+        """Disturbs `cluster` for a few seconds, now and then for a minute. At the end no fault is in force.
+
+        Args:
+            work: job -> its actors, such as clients. The storm calls `job(random, actor)` in a task, for one or more
+                actors that are not busy with this job.
+            faults: the names in `FAULTS` that the servers must bear; or a function that gives them for any host.
+            pace: by how much the protocol's timeouts are longer than Raft's. The storm is as much slower.
+            until: whether the storm may end early.
+
+        Raises:
+            UsageError: there is no such fault or pace, the cluster is older than the storm, or the storm is over.
+        """
+        if not cluster.coordinator.disturbance.is_stormy:
+            raise UsageError("make the Storm before its cluster")
+        if self._is_over:
+            raise UsageError("this storm is over; make a new Storm, and then a new cluster")
+        if not pace > 0:
+            raise UsageError(f"pace {pace} must be more than 0; 1 fits Raft's timeouts")
+        bears = faults if callable(faults) else lambda host: CLIENTS_BEAR & {*faults} if is_clerk(host) else faults
+        if unknown := {name for host in cluster.coordinator.hosts for name in bears(host)} - FAULTS.keys():
+            raise UsageError(f"there is no fault {listed(sorted(unknown))}; there are {listed(FAULTS)}")
+        self._cluster, self._work, self._bears, self._pace = cluster, work, bears, pace
+        self._streams = cluster.coordinator.streams
+        self._lasting, self._moments = Lasting(cluster), Moments(cluster.journal)
+        for judge in cluster.rafts:
+            judge.begin_storm(self._streams.sub("storm").stream(f"probes {judge.group}"))
+            judge.timers.judges = not self._is_small
+        cluster.coordinator.calls_wait_until_ns = 1 << 62
+        cluster.events.are_certain = cluster.network.events.are_certain = True
+        if self._is_small:
+            self._jobs = SmallScenario(cluster, bears, pace).play(work, until)
+        else:
+            self._take_steps(cluster, until)
+        while cluster.now < self._end and not until():
+            cluster.sleep(min(1, self._end - cluster.now + 1e-6))
+        self._is_over = True
+        self._moments.cancel()
+        self._lasting.end_all()
+        cluster.coordinator.calls_wait_until_ns = cluster.coordinator.now
+
+    def wait_for(self, *jobs: Job) -> None:
+        """Waits until these jobs are done; without arguments, all."""
+        for (job, _), task in list(self._jobs.items()):
+            if job in jobs or not jobs:
+                task.join()
+
+    def settle(self, then: Callable[[], object] = lambda: None, *, handlers_return: bool = True) -> None:
+        """Demands progress of the calm cluster; see `tester.clusters.storm.calm`.
+
+        Args:
+            then: gives the cluster new work, once its Rafts have converged without any.
+            handlers_return: False for servers whose handlers may wait for good.
+        """
+        if not self._is_over:
+            raise UsageError("call rage before settle")
+        cluster = self._cluster
+        messages = cluster.coordinator.messages
+        calm.converge(cluster)
+        then()
+        self.wait_for()
+        if handlers_return:
+            calm.demand_answers(cluster, messages)
+
+    def without_a_minority(self, work: Callable[[], object]) -> None:
+        """In half of all storms, cuts off a minority of the calm servers, mostly with the leader, for `work`.
+
+        Without this every fault would end, and code that only waits for that would seem to make progress.
+        """
+        cluster, random = self._cluster, Draws(self._streams.sub("storm").stream("minority"))
+        first = [] if random.one_in(4) else [self._moments.busiest("")]
+        order = dict.fromkeys(filter(None, (*first, *random.shuffled(cluster.names))))
+        away = sorted(list(order)[: (len(order) - 1) // 2])
+        sentence = f"the test cuts off {listed(map(host_title, away))} until the others have done some work"
+        if random.one_in(2) or not away or not self._streams.event("event/storm/minority", 0, sentence):
+            return
+        for server in away:
+            cluster.network.disconnect(server)
+        work()
+        for server in away:
+            cluster.network.connect(server)
+
+    # -------------------------------------------------------------- steps
+
+    def _take_steps(self, cluster: Cluster, until: Callable[[], object]) -> None:
+        course = self._streams.sub("storm")
+        mix = self._draw_mix(course)
+        cluster.sleep(mix.first_gap)
+        for step in range(mix.steps):
+            for number, act in enumerate(mix.step(step, Draws(course.stream(f"step {step}"))), step * ACTS):
+                self._arm(act, number, course.sub(f"act {number}"))
+                cluster.sleep(act.gap)
+            if until():
+                return
+
+    def _draw_mix(self, course: Streams) -> Mix:
+        hosts = [*self._cluster.coordinator.hosts, "c0"]
+        borne = [name for name in FAULTS if any(name in self._bears(host) for host in hosts)]
+        return Mix(Draws(course.stream("mix")), borne, list(self._work), self._pace)
+
+    def _arm(self, act: Act, number: int, streams: Streams) -> None:
+        take = partial(self._fault if isinstance(act.what, str) else self._job, act, number, streams)
+
+        def strike(moment: Moment) -> None:
+            when = f"{span(act.delay) if act.delay else 'right'} after {moment}, "
+            self._cluster.coordinator.spawn_after(round(act.delay * 1e9), partial(take, moment, when))
+
+        if act.moment:
+            self._moments.wait(act.moment, act.skipped, strike)
+        elif act.what is not None:
+            take(None, "")
+
+    def _happens(self, kind: str, number: int, sentence: str) -> bool:
+        return not self._is_over and self._streams.event(f"event/storm/{kind}", number, sentence)
+
+    def _job(self, act: Act, number: int, streams: Streams, _: Moment | None, when: str) -> None:
+        job, random = act.what, Draws(streams.stream("actors"))
+        assert callable(job)
+        actors = self._work[job]
+        chosen = sorted(random.shuffled(range(len(actors)))[: random.choice(1, 2, None, None, None)])
+        idle = [place for place in chosen if (job, place) not in self._jobs or self._jobs[job, place].done]
+        names = dict.fromkeys(host_title(actors[place].name) for place in idle if hasattr(actors[place], "name"))
+        sentence = f"{when}the test runs {job.__name__}{f' for {listed(names)}' if names else ''}"
+        if idle and self._happens("work", number, sentence):
+            are_alike = random.one_in(2)  # actors that do the same make equal lengths and equal numbers
+            for place in idle:
+                own = Draws(streams.stream("job" if are_alike else f"job {place}"))
+                self._jobs[job, place] = self._cluster.spawn(job, own, actors[place])
+
+    def _fault(self, act: Act, number: int, streams: Streams, moment: Moment | None, when: str) -> None:
+        name, random = str(act.what), Draws(streams.stream("fault"))
+        hosts, others = self._victims(act, random, moment)
+        if name == "stall":
+            self._stalled = hosts
+        fault = race if act.is_race else FAULTS[name]
+        sentence, begin = fault(Blow(self._cluster, self._lasting, random, hosts, others, act.seconds))
+        if hosts and self._happens(name, number, when + sentence):
+            for judge in self._cluster.rafts if name in UPSET_TIMERS else ():
+                judge.timers.judges = False
+            begin()
+            if act.is_outage:
+                self._end = self._cluster.now + act.seconds
+
+    def _victims(self, act: Act, random: Draws, moment: Moment | None) -> tuple[list[str], list[str]]:
+        """(the hosts that a fault strikes, the other servers that they talk to).
+
+        They are drawn by their roles, so that a step means the same when a shrunk run has another leader.
+        """
+        cluster, is_up = self._cluster, self._cluster.coordinator.is_up
+        able = [host for host in cluster.coordinator.hosts if act.what in self._bears(host)]
+        client = random.shuffled([host for host in able if is_clerk(host) and is_up(host)])[:1]
+        groups = {group_of(host) for host in able if not is_clerk(host)}
+        if len(groups) > 1 and not random.one_in(4):
+            groups.discard("")  # the servers beside the groups
+        group = next(iter(random.shuffled(sorted(groups))), None)
+        servers = [] if group is None else cluster.group(group)
+        leader = "" if group is None else self._moments.busiest(group)
+        rest = random.shuffled([server for server in servers if server != leader])
+        hosts = {
+            "leader": [leader] if leader else rest[:1],
+            "other": rest[:1] or [leader],
+            "two": [leader, *rest[:1]],
+            "others": rest,
+            "all": servers,
+            "client": client or rest[:1],
+            "same": self._stalled,
+        }[act.aim if servers else "client"]
+        if moment is not None and not act.is_elsewhere and (whom := random.below(6)):
+            hosts = [moment.peer if whom == 1 and moment.peer else moment.host]
+        hosts = sorted(host for host in hosts if host in able and is_up(host))
+        peers = cluster.names if not hosts or is_clerk(hosts[0]) else cluster.peers_of(hosts[0])
+        return hosts, [server for server in peers if server not in hosts]

@@ -1,0 +1,71 @@
+"""What is due when a storm is over: Rafts converge without a further command, handlers return, and traffic ebbs."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from labrpc.base.host_names import host_title, is_clerk
+from labrpc.base.verdict import Rule
+from labrpc.wire.journal import Sent
+from tester.clusters.cluster import Cluster
+
+__all__ = ["COMES_TO_REST", "converge", "demand_answers", "demand_rest"]
+
+__tracebackhide__ = True
+
+COMES_TO_REST = Rule("comes-to-rest", "In a calm, idle cluster no server calls another 200 times a second for good.")
+
+PATIENCE = 30.0
+"""Seconds. A leader that goes back by one entry a heartbeat repairs every log of a storm in less time."""
+
+_MOST_REQUESTS = 50
+_WINDOW = 0.25
+
+
+def converge(cluster: Cluster) -> None:
+    """Waits until each Raft has a leader, and all its servers have applied what that leader has committed.
+
+    Raises:
+        AssertionError: that does not happen.
+    """
+    since = cluster.coordinator.now
+    for judge in cluster.rafts:
+        if not cluster.wait_until(lambda judge=judge: not judge.convergence.lack(since), within=PATIENCE):  # type: ignore[misc]
+            verdict = judge.convergence.lack(since, waited=PATIENCE)
+            assert verdict is not None
+            raise verdict.error()
+
+
+def demand_answers(cluster: Cluster, messages: int) -> None:
+    """Waits until every handler has returned whose request is among the run's first `messages`.
+
+    Raises:
+        CodeFault: one does not.
+    """
+    if not cluster.wait_until(lambda: not cluster.coordinator.unanswered(messages), within=PATIENCE, every=0.25):
+        cluster.coordinator.blame_handler(messages, PATIENCE)
+
+
+def demand_rest(cluster: Cluster) -> None:
+    """Waits until no server calls another one much more often than heartbeats need.
+
+    Raises:
+        AssertionError: one goes on.
+    """
+    sent: Counter[tuple[str, str, str]] = Counter()
+
+    def count(event: Sent) -> None:
+        sent[event.source, event.target, event.method] += not event.reply_to and not is_clerk(event.source)
+
+    cluster.journal.subscribe(count, [Sent])
+    for _ in range(round(5 / _WINDOW)):
+        sent.clear()
+        cluster.sleep(_WINDOW)
+        if max(sent.values(), default=0) <= _MOST_REQUESTS:
+            return
+    [((source, target, method), times)] = sent.most_common(1)
+    text = (
+        f"{host_title(source)} sends {method} to {host_title(target)} {times / _WINDOW:.0f} times a second, though "
+        "nothing has failed and nothing was asked for 5 s"
+    )
+    raise COMES_TO_REST.broken(text, source, target).error()

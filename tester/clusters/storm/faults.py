@@ -1,0 +1,217 @@
+"""The faults of a storm. Each begins on some hosts, lasts for a while, and ends by itself or with the storm.
+
+    FAULTS[name](blow) --> its sentence, and what begins it
+
+A function here makes all its random choices before the fault begins, and changes nothing itself.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from labrpc.base.host_names import host_title, is_clerk
+from tester.base.text import listed, span
+from tester.clusters.cluster import Cluster
+from tester.clusters.storm.draws import Draws
+
+__all__ = ["FAULTS", "UPSET_TIMERS", "Blow", "Lasting", "race"]
+
+Action = Callable[[], object]
+
+
+class Lasting:
+    """The faults that are in force in `cluster`. If two are the same, the later end counts."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._counts: Counter[Hashable] = Counter()
+        self._ends: dict[Hashable, Action] = {}
+
+    def __len__(self) -> int:
+        return len(self._ends)
+
+    def add(self, key: Hashable, begin: Action, end: Action, seconds: float) -> None:
+        """Begins a fault, and has it end after `seconds`."""
+        begin()
+        self._counts[key] += 1
+        self._ends[key] = end
+        self._cluster.coordinator.spawn_after(round(seconds * 1e9), partial(self._end, key))
+
+    def end_all(self) -> None:
+        """Ends them now."""
+        self._counts.clear()
+        while self._ends:
+            self._ends.pop(next(iter(self._ends)))()
+
+    def _end(self, key: Hashable) -> None:
+        self._counts[key] -= 1
+        if not self._counts[key] and key in self._ends:
+            self._ends.pop(key)()
+
+
+@dataclass
+class Blow:
+    """One fault that is about to begin.
+
+    Attributes:
+        hosts: its victims, which are up.
+        others: the other servers of their group; for clients, all servers.
+        seconds: how long it lasts.
+    """
+
+    cluster: Cluster
+    lasting: Lasting
+    random: Draws
+    hosts: Sequence[str]
+    others: Sequence[str]
+    seconds: float
+
+    @property
+    def is_long(self) -> bool:
+        """Whether it lasts so long that it must be mild, or nothing would happen in the storm."""
+        return self.seconds > 5
+
+    def on_each(self, name: str, begin: Callable[[str], object], end: Callable[[str], object]) -> Action:
+        """What makes a fault last on each of the hosts."""
+        return self.for_each(
+            lambda host: self.lasting.add((name, host), partial(begin, host), partial(end, host), self.seconds)
+        )
+
+    def for_each(self, act: Callable[[str], object]) -> Action:
+        """What calls `act` for each of the hosts."""
+        return lambda: [act(host) for host in self.hosts]
+
+    def told(self, sentence: str) -> str:
+        """`sentence` with the hosts in place of {}, and how long the fault lasts."""
+        return f"{sentence.format(listed(map(host_title, self.hosts)))} for {span(self.seconds)}"
+
+
+Fault = tuple[str, Action]
+
+
+def _disconnect(blow: Blow) -> Fault:
+    network = blow.cluster.network
+    return blow.told("the storm cuts off {}"), blow.on_each("disconnect", network.disconnect, network.connect)
+
+
+def _partition(blow: Blow) -> Fault:
+    """Clients reach both sides."""
+    network = blow.cluster.network
+    begin = partial(network.partition, blow.hosts, blow.others)
+    action = partial(blow.lasting.add, "partition", begin, network.partition, blow.seconds)
+    return blow.told("the storm parts {} from the other servers"), action
+
+
+def _cut(blow: Blow) -> Fault:
+    """One way, or both ways to some servers only."""
+    network, way = blow.cluster.network, blow.random.choice("to", "from", "to and from")
+    others = sorted(blow.random.shuffled(blow.others)[: blow.random.choice(1, 2, None)])
+    links = [(host, other) for host in blow.hosts for other in others if way != "from"]
+    links += [(other, host) for host in blow.hosts for other in others if way != "to"]
+
+    def begin() -> None:
+        for link in links:
+            blow.lasting.add(link, partial(network.cut, *link), partial(network.mend, *link), blow.seconds)
+
+    return blow.told(f"the storm cuts the way of {{}} {way} {listed(map(host_title, others))}"), begin
+
+
+def _lag(blow: Blow) -> Fault:
+    network, late = blow.cluster.network, blow.random.seconds(0.002, 0.1 if blow.is_long else 2)
+    to = blow.random.choice(None, next(iter(blow.random.shuffled(blow.others)), None))
+    action = blow.on_each(
+        f"lag {to}", partial(network.lag, seconds=late, to=to), partial(network.lag, seconds=0, to=to)
+    )
+    return blow.told(f"messages of {{}}{f' to {host_title(to)}' if to else ''} are {span(late)} late"), action
+
+
+def _echo(blow: Blow) -> Fault:
+    network, later = blow.cluster.network, blow.random.seconds(0.001, 4)
+    action = blow.on_each("echo", partial(network.echo, seconds=later), partial(network.echo, seconds=0))
+    return blow.told(f"requests of {{}} arrive again after {span(later)}"), action
+
+
+def _lose(blow: Blow) -> Fault:
+    network = blow.cluster.network
+    begin, end = partial(setattr, network, "reliable", False), partial(setattr, network, "reliable", True)
+    return blow.told("the network is unreliable"), partial(blow.lasting.add, "lose", begin, end, blow.seconds)
+
+
+def _pause(blow: Blow) -> Fault:
+    cluster = blow.cluster
+    return blow.told("the storm pauses {}"), blow.on_each("pause", cluster.network.pause, partial(_resume, cluster))
+
+
+def _resume(cluster: Cluster, host: str) -> None:
+    if cluster.coordinator.is_paused(host):
+        cluster.network.resume(host)
+
+
+def _crash(blow: Blow) -> Fault:
+    """A server restarts when the fault ends, and a client never does."""
+    cluster, effect = blow.cluster, blow.random.choice(0, 0, 1 + blow.random.below(8))
+
+    def crash(host: str, before_effect: int = 0) -> None:
+        _resume(cluster, host)
+        if cluster.coordinator.is_up(host):
+            cluster.crash(host, before_effect=before_effect)
+
+    def restart(host: str) -> None:
+        crash(host)  # if it has not come to that effect
+        if not is_clerk(host):
+            cluster.start(host)
+
+    when = f", {effect - 1} effects later," if effect else ""
+    return blow.told(f"the storm crashes {{}}{when}"), blow.on_each("crash", lambda host: crash(host, effect), restart)
+
+
+def _slow_disk(blow: Blow) -> Fault:
+    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.004, 0.06 if blow.is_long else 0.5)
+    begin, end = partial(disturb, kind="slow disk", seconds=each), partial(disturb, kind="slow disk", seconds=0)
+    return blow.told(f"each save of {{}} takes {span(each)}"), blow.on_each("slow disk", begin, end)
+
+
+def _stall(blow: Blow) -> Fault:
+    """What a thread has seen under a lock is old when it takes the next one. The timeline says where threads stall."""
+    disturb, is_between = blow.cluster.coordinator.disturb, not blow.random.one_in(3)
+    each = blow.random.seconds(0.3, 2.4) if is_between else blow.random.seconds(0.01, 1)
+    begin = partial(disturb, kind="stall", seconds=each, choice=2 * blow.random.below(1000) + is_between)
+    action = blow.on_each("stall", begin, partial(disturb, kind="stall", seconds=0))
+    where = "between two locks" if is_between else "before each lock"
+    return blow.told(f"in some functions, threads of {{}} stall {span(each)} {where}"), action
+
+
+def race(blow: Blow) -> Fault:
+    """A kind of stall. One under a lock only delays; one outside may let another thread change what this one uses."""
+    disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.002, 0.2)
+    begin = partial(disturb, kind="race", seconds=each, choice=blow.random.below(1000))
+    action = blow.on_each("race", begin, partial(disturb, kind="race", seconds=0))
+    return blow.told(f"at some steps, threads of {{}} stall {span(each)} while they hold no lock"), action
+
+
+def _hurry(blow: Blow) -> Fault:
+    """Timers fire early, and on several hosts together."""
+    seconds = blow.random.seconds(0.2, 1.6)
+    sentence = f"time jumps {span(seconds)} ahead on {listed(map(host_title, blow.hosts))}"
+    return sentence, blow.for_each(partial(blow.cluster.coordinator.disturb, kind="hurry", seconds=seconds))
+
+
+FAULTS: dict[str, Callable[[Blow], Fault]] = {
+    "disconnect": _disconnect,
+    "partition": _partition,
+    "cut": _cut,
+    "lag": _lag,
+    "echo": _echo,
+    "lose": _lose,
+    "pause": _pause,
+    "crash": _crash,
+    "slow disk": _slow_disk,
+    "stall": _stall,
+    "hurry": _hurry,
+}
+
+UPSET_TIMERS = frozenset({"pause", "slow disk", "stall", "hurry"})
+"""After one of these, an election may seem to start at any time."""

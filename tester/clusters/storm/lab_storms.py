@@ -1,0 +1,214 @@
+"""The storms of the lab's parts: which cluster, which work, which faults, and what is due afterwards."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Any
+
+from labrpc.base.host_names import host_title, is_clerk
+from tester.clusters.clerks import Clerk
+from tester.clusters.cluster import Cluster
+from tester.clusters.kv_traffic import MOST_RAFT_STATES, demand_short_logs
+from tester.clusters.mapreduce_cluster import MapReduceCluster
+from tester.clusters.raft_cluster import RaftCluster, RaftServer
+from tester.clusters.run import Run
+from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster, RSMServer, WithClerks
+from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
+from tester.clusters.storm.calm import demand_rest
+from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.faults import FAULTS
+from tester.clusters.storm.mix import Job
+from tester.judge.graded_rules import DISTINCT_RESULTS, RIGHT_COUNT
+
+__all__ = ["KeyWork", "faults_of_store", "job_storm", "kv_storm", "raft_storm", "rsm_storm", "service_storm"]
+
+__tracebackhide__ = True
+
+TIME_LIMIT = 400.0
+
+_SIZES = (3, 3, 3, 3, 3, 5, 5, 4)
+
+
+def raft_storm(
+    build: Callable[..., RaftCluster], run: Run, *, commands: bool = True, crashes: bool = True, snapshots: bool = False
+) -> None:
+    """Parts 2A to 2D. The flags say what the Raft can do already."""
+    storm = Storm(run)
+    size = storm.random.choice(*_SIZES)
+    intervals = {server: storm.random.choice(2, 3, 5, 10) for server in range(size) if snapshots}
+    cluster = build(servers=size, config={"snapshot_intervals": intervals}, time_limit=TIME_LIMIT)
+
+    def get_state(random: Draws, server: RaftServer) -> None:
+        for _ in range(random.spread(1, 8)):
+            server.get_state()
+            cluster.sleep(random.seconds(0.0001, 0.03))
+
+    def start_commands(random: Draws, server: RaftServer) -> None:
+        pause = random.choice(0, 0, random.seconds(0.001, 0.1))
+        for _ in range(random.spread(1, 12)):
+            if not (server.start_surely(random.below(100_000) * 10 + server.index) or (0, 0, False))[2]:
+                return
+            cluster.sleep(pause)
+
+    def keep_the_service_busy(random: Draws, server: RaftServer) -> None:
+        if random.one_in(2):
+            server.ask("be_busy", random.seconds(0.01, 0.6))
+
+    servers = [cluster.server(index) for index in range(size)]
+    work: dict[Job, Sequence[Any]] = {start_commands: servers} if commands else {get_state: servers}
+    if commands and storm.random.one_in(3):
+        work[keep_the_service_busy] = servers
+    storm.rage(cluster, work, faults=FAULTS.keys() - (() if crashes else {"crash", "slow disk"}))
+    storm.settle(lambda: cluster.one(0, size) if commands else cluster.next_leader(range(size)))
+    if snapshots:
+        cluster.demand_compacted()
+    storm.without_a_minority(lambda: cluster.one(1, size // 2 + 1) if commands else cluster.one_leader())
+    demand_rest(cluster)
+
+
+def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
+    """Part 3B: increments go to any server. Each returns a value that fits those before it."""
+    storm = Storm(run)
+    size = storm.random.choice(*_SIZES)
+    cluster = build(servers=size, max_raft_state=storm.random.choice(-1, 200, 1000), time_limit=TIME_LIMIT)
+    results: list[int] = []
+
+    def increment(random: Draws, server: RSMServer) -> None:
+        for _ in range(random.spread(1, 3)):
+            highest = max(results, default=0)
+            cluster.unsure += 1
+            err, value = server.submit_surely("inc") or ("", 0)
+            if err != "OK":
+                return
+            cluster.unsure -= 1
+            told = f"an increment at server {server.name} returned {value!r:.40}"
+            if value in results:
+                raise DISTINCT_RESULTS.failed(f"{told}, as an earlier one did", server.name)
+            results.append(value)
+            if type(value) is not int or not highest < value <= len(results) + cluster.unsure:
+                raise RIGHT_COUNT.failed(
+                    f"{told}, but the counter had reached {highest}, and there were at most "
+                    f"{len(results) + cluster.unsure} increments",
+                    server.name,
+                )
+
+    storm.rage(cluster, {increment: [cluster.server(index) for index in range(size)] * 2})
+    storm.settle(lambda: cluster.submit("null"))
+    cluster.wait_for_counter(len(results), size)
+    storm.without_a_minority(lambda: cluster.submit("null"))
+
+
+def faults_of_store(cluster: Cluster, clerk: Clerk, key: str) -> Collection[str]:
+    """All faults, unless the store answers gets without its log: it may hold a lease, which needs true clocks."""
+    entries = []
+    for _ in range(3):
+        clerk.get(key)
+        entries.append(sum(len(judge.applied.moments) for judge in cluster.rafts))
+    return FAULTS.keys() - (() if entries[0] < entries[1] < entries[2] else {"hurry"})
+
+
+class KeyWork:
+    """Gets and puts of a few clerks on a few keys."""
+
+    def __init__(self, cluster: Any, keys: Sequence[str], clerks: int) -> None:
+        self._cluster, self._keys = cluster, keys
+        self._versions: dict[tuple[str, str], int] = {}
+        """(clerk, key) -> the version that the clerk believes the key to have."""
+        self._puts = 0
+        busy = [cluster.clerk() for _ in range(clerks)]
+        self.work: dict[Job, Sequence[Any]] = {self.get_and_put: busy, self.ask_in_vain: [cluster.clerk()]}
+
+    def get_and_put(self, random: Draws, clerk: Clerk) -> None:
+        pause = random.choice(0, 0, random.seconds(0.001, 0.1))
+        for _ in range(random.spread(1, 6)):
+            key = random.choice(*self._keys)
+            if random.one_in(3) or (clerk.name, key) not in self._versions:
+                self._versions[clerk.name, key] = clerk.get(key)[1]
+            if not random.one_in(4):
+                self._puts += 1
+                version = self._versions.pop((clerk.name, key))
+                if clerk.put(key, "" if random.one_in(8) else f"{clerk.name}-{self._puts}", version) == "OK":
+                    self._versions[clerk.name, key] = version + 1
+            self._cluster.sleep(pause)
+
+    def ask_in_vain(self, random: Draws, clerk: Clerk) -> None:
+        """Requests that change nothing: gets of a missing key, and puts at a version that no key reaches."""
+        for _ in range(random.spread(1, 8)):
+            if random.one_in(2):
+                clerk.get("missing")
+            else:
+                clerk.put(random.choice(*self._keys), "refused", 1_000_000)
+
+    def faults_of_servers(self) -> Collection[str]:
+        """See `faults_of_store`."""
+        return faults_of_store(self._cluster, self.work[self.ask_in_vain][0], self._keys[0])
+
+    def check(self) -> None:
+        """Has a new clerk read all keys, and checks the whole history."""
+        cluster: WithClerks = self._cluster
+        clerk = cluster.clerk()
+        for key in self._keys:
+            clerk.get(key)
+        cluster.assert_linearizable()
+
+
+def kv_storm(build: Callable[..., KVCluster], run: Run) -> None:
+    """Part 3A: one server that never crashes, with clerks that share keys and a lock."""
+    storm = Storm(run)
+    cluster = build(time_limit=TIME_LIMIT)
+    keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(1, 2, 4))
+    holders: list[Clerk] = []
+
+    def hold_the_lock(random: Draws, clerk: Clerk) -> None:
+        for _ in range(random.spread(1, 3)):
+            clerk.lock("lock").acquire()
+            if holders:
+                text = f"{host_title(clerk.name)} got the lock while {host_title(holders[0].name)} held it"
+                raise clerk.rules.lock_taken(text, holders[0].name, "lock", clerk.name).error()
+            holders.append(clerk)
+            cluster.sleep(random.seconds(0.0001, 0.5))
+            holders.clear()
+            clerk.lock("lock").release()
+
+    lockers = [cluster.clerk() for _ in range(storm.random.choice(2, 3))]
+    storm.rage(cluster, {**keys.work, hold_the_lock: lockers}, faults=CLIENTS_BEAR)
+    storm.settle()
+    hold_the_lock(storm.random, lockers[0])
+    keys.check()
+
+
+def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapshots: bool = False) -> None:
+    """Parts 4A and 4B."""
+    storm = Storm(run)
+    limit = storm.random.choice(300, 1000) if snapshots else -1
+    cluster = build(servers=storm.random.choice(*_SIZES), max_raft_state=limit, time_limit=TIME_LIMIT)
+    keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(2, 2, 3, 4))
+    storm.rage(cluster, keys.work, faults=keys.faults_of_servers())
+    clerk = cluster.clerk()
+    storm.settle(lambda: clerk.get("a"))
+    storm.without_a_minority(lambda: clerk.get("a"))
+    keys.check()
+    demand_rest(cluster)
+    if snapshots:
+        demand_short_logs(cluster, MOST_RAFT_STATES * 1000)
+
+
+def job_storm(build: Callable[..., MapReduceCluster], run: Run, inputs: Mapping[str, str]) -> None:
+    """Part 1A: workers come, stall and crash, for less and for more than a task's timeout."""
+    storm = Storm(run)
+    files = dict(list(inputs.items())[: storm.random.spread(1, len(inputs))])
+    cluster = build(files, job=storm.random.choice("count", "index"), reduces=storm.random.choice(1, 2, 3))
+    workers: list[str] = []
+
+    def add_a_worker(random: Draws, _: object) -> None:
+        if sum(map(cluster.is_at_work, workers)) < 4:
+            map_takes, reduce_takes = (random.choice(0, random.seconds(0.01, 9), 11) for _ in range(2))
+            workers.append(cluster.worker(map_takes=map_takes, reduce_takes=reduce_takes))
+
+    def bears(host: str) -> Collection[str]:
+        return ("crash", "pause", "stall") if is_clerk(host) else ("stall",)
+
+    add_a_worker(storm.random, None)
+    storm.rage(cluster, {add_a_worker: [None]}, faults=bears, pace=16, until=cluster.is_done)
+    cluster.worker()
+    cluster.finish()

@@ -1,0 +1,140 @@
+"""Draws what a storm consists of. It does not look at the cluster.
+
+    mix:   which faults and jobs are on, and how strong; lasting faults from the first step on
+    step:  [work]  a fault that takes a server away  [work]  [a lesser fault]  [something at the next moment]  a gap
+
+A storm with all kinds of faults at once hides mistakes that one with few shows (Groce et al., Swarm Testing, 2012).
+Most mistakes need several changes of the leader, each with requests under way. So work comes right before and after a
+fault, and most faults and gaps outlast an election timeout.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.moments import MOMENTS
+
+__all__ = ["ACTS", "Act", "Job", "Mix"]
+
+Job = Callable[[Draws, Any], object]
+
+ACTS = 16
+"""No step has more acts."""
+
+_TAKE_AWAY = ("disconnect", "partition", "pause", "crash", "hurry", "cut")
+_LASTING = {"slow disk": 2, "lag": 4, "echo": 6, "lose": 6}
+"""A fault that may last for the whole storm -> in one of how many storms it does."""
+_OUTAGES = ("disconnect", "crash", "pause")
+_AIMS = {"leader": 3, "other": 3, "two": 1, "others": 1, "all": 1, "client": 2}
+_MAIN_AIMS = {"leader": 9, "other": 4, "two": 2, "others": 1, "all": 1}
+
+
+@dataclass
+class Act:
+    """One decision of a storm, and the `gap` until the next. Times are in seconds.
+
+    Attributes:
+        what: a fault's name, or a job; None: only the gap.
+        aim, seconds: whom a fault strikes, and for how long.
+        moment, skipped, delay: if it waits, for which kind of moment, how many of them pass, and how much later it is.
+        is_race: whether it is a stall where no lock is held.
+        is_elsewhere: whether it strikes whom `aim` says, and not the host of its moment.
+        is_outage: whether the storm lasts until this fault ends.
+    """
+
+    what: str | Job | None
+    gap: float = 0.0
+    aim: str = "all"
+    seconds: float = 0.0
+    moment: str = ""
+    skipped: int = 0
+    delay: float = 0.0
+    is_race: bool = False
+    is_elsewhere: bool = False
+    is_outage: bool = False
+
+
+class Mix:
+    """The character of one storm, made of the `faults` that its cluster bears and its `jobs`; see `Storm.rage`."""
+
+    def __init__(self, random: Draws, faults: Sequence[str], jobs: Sequence[Job], pace: float) -> None:
+        self._pace = pace
+        main = random.shuffled([name for name in faults if name in _TAKE_AWAY] or faults)
+        self._main = main[: random.choice(1, 2, 2, 6)]
+        self._lesser = random.shuffled(faults)[: random.choice(1, 2, 4, None)]
+        self._lasting = [name for name, one_in in _LASTING.items() if random.one_in(one_in) and name in faults]
+        self._jobs = {job: random.choice(0, 0, 1, 3) for job in jobs}
+        if jobs and not random.one_in(8):
+            self._jobs[jobs[0]] = 3
+        self._work_in_ten = random.choice(4, 7, 10) if any(self._jobs.values()) else 0
+        self._lesser_in_ten, self._aimed_in_ten = random.choice(0, 3, 7), random.choice(0, 4, 8)
+        self._hurries = "hurry" in faults and random.one_in(2)
+        """Whether an early timer follows each fault. Then elections cost little idle time."""
+        self._holds_up_clients = random.one_in(2) and "pause" in faults
+        self._stalls = random.one_in(3) and "stall" in faults
+        self._outages = [name for name in _OUTAGES if name in faults]
+        self.steps = random.choice(6, 10, 16) * (2 if self._hurries else 1)
+        self._outage = random.below(self.steps) if random.one_in(8) else -1
+        self.first_gap = random.choice(0, 0.6, 0.6, 0.6)
+        self._races = random.one_in(2) and "stall" in faults and not self._stalls
+        self._churns = random.one_in(4) and "hurry" in faults and bool(jobs)
+        """Whether leaders only follow each other quickly, each in the middle of some work, and no link fails."""
+        if self._churns:
+            self.steps, self._jobs[jobs[0]], self._work_in_ten, self._outage = 14, 9, 10, -1
+            self._lasting, self._stalls = [name for name in self._lasting if name != "lose"], False
+
+    def step(self, number: int, random: Draws) -> Iterator[Act]:
+        """The acts of a step."""
+        pace = self._pace / 4 if self._hurries else self._pace
+        for name in self._lasting if number == 0 else ():
+            yield Act(name, aim=random.choice("all", "all", "other", "two"), seconds=30 * self._pace)
+        if self._stalls:  # each time in other functions
+            aim = random.choice("other", "other", "other", "leader", "all")
+            yield Act("stall", aim=aim, seconds=random.seconds(0.4, 1.6) * pace)
+        if self._races:  # each time at other steps
+            yield Act("stall", aim=random.choice("all", "leader", "others"), seconds=0.5 * pace, is_race=True)
+        yield self._work(random, gap=random.choice(0, random.seconds(0.0002, 0.03)) + 0.15 * self._stalls)
+        if self._churns:
+            moment, skipped = random.choice("apply", "apply", "apply", "request", "save"), random.below(8)
+            hurry = Act("hurry", aim="other", moment=moment, skipped=skipped, is_elsewhere=True)
+            yield replace(hurry, delay=random.seconds(0.0005, 0.01))
+            yield replace(hurry, delay=random.seconds(0.015, 0.04)) if random.one_in(2) else Act(None)
+            yield self._fault(random, pace / 4) if random.below(20) < self._lesser_in_ten else Act(None)
+            yield Act(None, random.seconds(0.05, 0.4) * self._pace)
+            return
+        if number == self._outage and self._outages:
+            aim, seconds = random.choice("all", "all", "others", "leader"), random.seconds(4, 60)
+            yield Act(random.choice(*self._outages), aim=aim, seconds=seconds, is_outage=True)
+            yield from (Act(job) for job in list(self._jobs)[:4])
+        elif self._main:
+            name = random.choice(*self._main)
+            aim = random.choice("other", "other", "others") if name == "hurry" else random.weighted(_MAIN_AIMS)
+            seconds = random.choice(*[random.seconds(0.4, 1.6)] * 3, random.seconds(0.001, 0.4)) * pace
+            if self._stalls and not random.one_in(3):  # the world changes while a thread is halfway through something
+                name, aim, seconds = random.choice(name, *self._outages[:1]), "same", random.seconds(0.05, 0.4) * pace
+            yield Act(name, random.seconds(0.0002, 0.03), aim, seconds)
+            yield self._work(random, gap=random.seconds(0.0002, 0.03))
+            yield self._fault(random, pace) if random.below(10) < self._lesser_in_ten else Act(None)
+            yield self._aimed(self._fault(random, pace), random) if random.below(10) < self._aimed_in_ten else Act(None)
+            yield self._aimed(self._work(random), random, "turn" if random.one_in(2) else "")
+            if self._holds_up_clients:
+                yield self._aimed(Act("pause", aim="client", seconds=random.seconds(0.1, 1) * pace), random, "client")
+            yield Act("hurry" if self._hurries and not random.one_in(4) else None, aim="other")
+        yield Act(None, random.choice(*[random.seconds(0.3, 1.2)] * 2, random.seconds(0.005, 0.3)) * pace)
+
+    def _work(self, random: Draws, gap: float = 0.0) -> Act:
+        return Act(random.weighted(self._jobs) if random.below(10) < self._work_in_ten else None, gap)
+
+    def _fault(self, random: Draws, pace: float) -> Act:
+        seconds = random.choice(random.seconds(0.001, 0.3), random.seconds(0.3, 2)) * pace
+        return Act(random.choice(*self._lesser), aim=random.weighted(_AIMS), seconds=seconds)
+
+    def _aimed(self, act: Act, random: Draws, moment: str = "") -> Act:
+        if act.what is not None:
+            act.moment = moment or random.weighted(MOMENTS)
+            act.skipped = random.choice(0, 0, 1, 1, 2, random.below(12))
+            act.delay = random.choice(0, random.seconds(0.0001, 0.03))
+        return act

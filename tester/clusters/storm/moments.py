@@ -1,0 +1,122 @@
+"""Moments at which a storm strikes: what has just happened, in terms that fit any protocol.
+
+    journal event --> ("turn", host, peer, words) --> the steps that wait for such a moment
+
+In Raft, a turn is a new candidate, a new leader or the first snapshot that a leader sends. A new answer is a vote, a
+first refusal, or a server's WRONG_LEADER.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable, Hashable
+from typing import NamedTuple
+
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.storage.file_system.server_disk import SYNC_TOPIC, WRITE_TOPIC
+from labrpc.wire.journal import Annotated, Applied, Booted, Faulted, Journal, Saving, Sent
+from tester.judge.trace.payload_decoding import err_of, message_body
+
+__all__ = ["MOMENTS", "Moment", "Moments"]
+
+MOMENTS = {
+    "turn": 4,
+    "new answer": 3,
+    "request": 1,
+    "answer": 1,
+    "client": 2,
+    "save": 2,
+    "snapshot": 2,
+    "apply": 1,
+    "start": 2,
+}
+"""The kinds of moments, with their weights. `client` is a new answer to a client; `start` also a return."""
+
+_LATEST = 6
+"""Of so many latest requests within a group, the server that leads has sent most."""
+
+
+class Moment(NamedTuple):
+    """`host` has just done `deed`, perhaps towards `peer`."""
+
+    host: str
+    deed: str
+    peer: str = ""
+
+    def __str__(self) -> str:
+        return f"{host_title(self.host)} has {self.deed}"
+
+
+class Moments:
+    """Listens to a journal, and tells those who wait."""
+
+    def __init__(self, journal: Journal) -> None:
+        self._waiting: dict[str, list[tuple[int, Callable[[Moment], None]]]] = defaultdict(list)
+        self._last: dict[tuple[str, bool], Hashable] = {}
+        """(host, whether of its replies) -> what its latest message was like."""
+        self._callers: dict[str, deque[str]] = defaultdict(lambda: deque(maxlen=_LATEST))
+        journal.subscribe(self._sent, [Sent])
+        journal.subscribe(self._of_host, [Saving, Applied, Booted])
+        journal.subscribe(self._faulted, [Faulted])
+        journal.subscribe(self._of_file, [Annotated])
+
+    def wait(self, kind: str, skipped: int, then: Callable[[Moment], None]) -> None:
+        """Lets `skipped` moments of this kind pass, and calls `then` at the next. It must not touch the cluster."""
+        self._waiting[kind].append((skipped, then))
+
+    def cancel(self) -> None:
+        """Forgets all that wait."""
+        self._waiting.clear()
+
+    def busiest(self, group: str) -> str:
+        """The server of `group` that calls the others most at present: its leader, or a candidate; "" if none does."""
+        callers = self._callers[group]
+        return max(reversed(callers), key=callers.count, default="")
+
+    def _sent(self, event: Sent) -> None:
+        is_reply, like = bool(event.reply_to), event.method
+        is_of_a_client = is_clerk(event.source) or is_clerk(event.target)
+        if is_reply and (body := message_body(event.payload)) is not None:
+            like += f" {err_of(body)} {[value for value in body.fields.values() if type(value) is bool]}"
+        elif not is_reply and not is_of_a_client:
+            self._callers[group_of(event.source)].append(event.source)
+        is_new = self._last.get((event.source, is_reply)) != like
+        self._last[event.source, is_reply] = like
+        if (
+            is_reply
+            and is_clerk(event.target)
+            and self._last.get((event.target, True)) != (outcome := like.partition(" ")[2])
+        ):
+            self._last[event.target, True] = outcome
+            self._tell("client", Moment(event.target, "been sent a new kind of answer", event.source))
+        if self._waiting:
+            deed = f"{'answered' if is_reply else 'sent'} {event.method.rpartition('.')[2]}"
+            moment = Moment(event.source, deed, event.target)
+            self._tell("answer" if is_reply else "request", moment)
+            if is_new:
+                self._tell("new answer" if is_reply else "turn", moment)
+
+    def _of_host(self, event: Saving | Applied | Booted) -> None:
+        if isinstance(event, Saving):
+            self._tell("save", Moment(event.host, "begun a save"))
+            if event.snapshot_size > 0:
+                self._tell("snapshot", Moment(event.host, "begun to save a snapshot"))
+        elif isinstance(event, Applied):
+            self._tell("apply", Moment(event.host, "applied an entry"))
+        else:
+            self._tell("start", Moment(event.host, "started"))
+
+    def _of_file(self, event: Annotated) -> None:
+        if event.tag in (WRITE_TOPIC, SYNC_TOPIC) and not event.number:  # a server's own notes have numbers
+            self._tell("save", Moment(event.host, "changed a file" if event.tag == WRITE_TOPIC else "used fsync"))
+
+    def _faulted(self, event: Faulted) -> None:
+        if event.kind in ("connect", "resume"):
+            self._tell("start", Moment(event.detail, "come back"))
+
+    def _tell(self, kind: str, moment: Moment) -> None:
+        for skipped, then in self._waiting.pop(kind, ()):
+            if skipped:
+                self.wait(kind, skipped - 1, then)
+            else:
+                then(moment)

@@ -1,0 +1,108 @@
+"""The storm of parts 5A to 5C: clerks work while controllers move their shards."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+
+from labrpc import SHARDS, Configuration
+from labrpc.base.host_names import host_title, is_clerk
+from tester.clusters.run import Run
+from tester.clusters.shard_cluster import STORE, Controller, ShardCluster, described
+from tester.clusters.shard_traffic import key_in
+from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
+from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.lab_storms import KeyWork
+from tester.judge.graded_rules import CHANGE_SUCCEEDS, RIGHT_CONFIGURATION
+
+__all__ = ["Changes", "shard_storm"]
+
+__tracebackhide__ = True
+
+
+class Changes:
+    """Changes of the configuration. One number never stands for two published configurations."""
+
+    def __init__(self, cluster: ShardCluster, groups: int, shards: list[int], *, is_alone: bool) -> None:
+        self._cluster, self._groups, self._shards, self._is_alone = cluster, groups, shards, is_alone
+        self.controllers = {0: cluster.controller}
+        self._published = {cluster.configuration.number: cluster.configuration}
+        self._wanted = [cluster.configuration]
+
+    def change_configuration(self, random: Draws, place: int) -> None:
+        controller = self.controllers.get(place)
+        if controller is None or not self._is_up(controller):
+            controller = self.controllers[place] = self._cluster.new_controller()
+            controller.recover()
+        text = controller.call("current")
+        if not self._is_up(controller):
+            return
+        current = controller.parsed(text)
+        self._is_published(current, controller)
+        new = self._successor(current, random)
+        self._wanted.append(new)
+        if controller.change_to(new):
+            self._is_published(new, controller)
+        elif self._is_alone:
+            who = host_title(controller.name)
+            text = f"{who}'s change_to returned False for configuration {new.number}, though it is the only controller"
+            raise CHANGE_SUCCEEDS.failed(text, controller.name)
+
+    def check(self, when: str) -> None:
+        """Demands the latest configuration that is known to be published, or a later one that was wanted."""
+        latest = max(self._published)
+        later = (each for each in self._wanted if each.number > latest)
+        self._cluster.demand_current([self._published[latest], *later], when)
+
+    def _is_up(self, controller: Controller) -> bool:
+        return self._cluster.coordinator.is_up(controller.name)
+
+    def _successor(self, current: Configuration, random: Draws) -> Configuration:
+        group = 1 + random.below(self._groups)
+        members = {group: self._cluster.group(group)}
+        if random.one_in(6) and group in current.groups and len(current.groups) > 1:
+            return current.left([group])
+        moving = random.shuffled(self._shards)[: random.choice(1, 1, 2)]
+        if current.shards[moving[0]] == group:
+            group = group % self._groups + 1
+            members = {group: self._cluster.group(group)}
+        owners = [group if shard in moving else owner for shard, owner in enumerate(current.shards)]
+        return Configuration(current.number + 1, owners, {**current.groups, **members})
+
+    def _is_published(self, found: Configuration, controller: Controller) -> None:
+        known = self._published.setdefault(found.number, found)
+        if known != found or found not in self._wanted:
+            but = f"{described(known)} was published" if known != found else "nobody has asked for it"
+            text = f"{host_title(controller.name)} says that {described(found)} is published, but {but}"
+            raise RIGHT_CONFIGURATION.failed(text, controller.name)
+
+
+def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: int = 1, they_fail: bool = False) -> None:
+    """Runs it with so many controllers at once. If they fail, they crash, and a successor recovers."""
+    storm = Storm(run)
+    groups = storm.random.choice(2, 2, 2, 3)
+    cluster = build(groups=groups, max_raft_state=storm.random.choice(-1, 500, 2000))
+    cluster.start_group(*range(2, groups + 1))
+    shards = storm.random.shuffled(range(SHARDS))[: storm.random.choice(1, 2, 3)]
+    keys = KeyWork(cluster, [key_in(shard) for shard in shards], storm.random.choice(1, 2, 3))
+    changes = Changes(cluster, groups, shards, is_alone=not they_fail)
+    of_servers = keys.faults_of_servers()
+
+    def bears(host: str) -> Collection[str]:
+        if host.startswith("k") and they_fail:
+            return {*CLIENTS_BEAR, "crash"}
+        return CLIENTS_BEAR if is_clerk(host) or host == STORE else of_servers
+
+    def finish_changes() -> None:
+        if controllers == 1:
+            storm.wait_for(changes.change_configuration)
+        if they_fail:
+            cluster.controller = cluster.new_controller()
+            cluster.controller.recover()
+        if controllers > 1:  # one that was under way may have begun another change, but all of them are alive now
+            storm.wait_for(changes.change_configuration)
+            cluster.controller.recover()
+        changes.check("after the storm")
+
+    storm.rage(cluster, {changes.change_configuration: range(controllers), **keys.work}, faults=bears)
+    storm.settle(finish_changes)
+    keys.check()

@@ -1,0 +1,57 @@
+"""The storm of parts 6A and 6B: clerks transfer money, audit it and put, on shards of two groups."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Collection, Sequence
+from typing import Any
+
+from labrpc import SHARDS
+from labrpc.base.host_names import is_clerk
+from tester.clusters.run import Run
+from tester.clusters.shard_cluster import STORE
+from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
+from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.lab_storms import faults_of_store
+from tester.clusters.storm.mix import Job
+from tester.clusters.storm.shard_storm import Changes
+from tester.clusters.txn_cluster import ClerkDied, TxnCluster
+from tester.clusters.txn_traffic import Bank
+
+__all__ = ["txn_storm"]
+
+__tracebackhide__ = True
+
+
+def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = False) -> None:
+    """Runs it. In a harsh one, clerks also crash, and a controller moves the accounts' shards."""
+    storm = Storm(run)
+    cluster = build(max_raft_state=storm.random.choice(-1, 1000, 3000))
+    shards = storm.random.shuffled(range(SHARDS))[: storm.random.choice(2, 3, 4)]
+    cluster.start_group(2)
+    cluster.change_to(cluster.moved(shards[::2], 2))
+    bank = Bank(cluster, shards)
+    of_servers = faults_of_store(cluster, bank.clerk, bank.accounts[0])
+    clerks = [cluster.clerk() for _ in range(storm.random.choice(2, 3, 4))]
+    changes = Changes(cluster, 2, shards, is_alone=True)
+
+    def use_accounts(random: Draws, place: int) -> None:
+        if not cluster.coordinator.is_up(clerks[place].name):
+            clerks[place] = cluster.clerk()
+        with contextlib.suppress(ClerkDied):
+            for _ in range(random.spread(1, 4)):
+                random.choice(bank.transfer, bank.transfer, bank.audit, bank.rewrite)(random, clerks[place])
+
+    def bears(host: str) -> Collection[str]:
+        if is_harsh and any(host == clerk.name for clerk in clerks):
+            return {*CLIENTS_BEAR, "crash"}
+        return CLIENTS_BEAR if is_clerk(host) or host == STORE else of_servers
+
+    work: dict[Job, Sequence[Any]] = {use_accounts: range(len(clerks))}
+    if is_harsh:
+        work[changes.change_configuration] = [0]
+    storm.rage(cluster, work, faults=bears)
+    storm.settle()
+    bank.check()
+    bank.goes_on("commit")
+    bank.check()

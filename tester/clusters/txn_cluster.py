@@ -1,0 +1,114 @@
+"""The cluster of part 6: that of part 5, whose servers and clerks have transactions.
+
+The messages of a transaction are the student's own, so clerks are judged by their history alone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from labrpc.base.host_names import host_title, is_clerk
+from labrpc.errors import CodeFault
+from labrpc.wire.journal import Delivered, Sent
+from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
+from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
+from tester.judge.control_results import RESULT_TYPES
+from tester.judge.linearizability import SERIALIZABLE, refutation_of
+from tester.judge.shard_rules import ShardRules
+from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
+from tester.porcupine.transaction_effects import ENDINGS
+
+__all__ = ["ClerkDied", "TxnClerk", "TxnCluster"]
+
+__tracebackhide__ = True
+
+
+class ClerkDied(Exception):
+    """The test has crashed a clerk in the middle of an operation. Its outcome is unknown."""
+
+
+class TxnClerk(Clerk):
+    """A handle on one client with transactions. Each operation raises `ClerkDied` if the clerk is crashed in it."""
+
+    def commit(self, expected: Mapping[str, int], writes: Mapping[str, str]) -> str:
+        """Returns COMMITTED, STALE or CONFLICT."""
+        asked = TxnInput("commit", expected=tuple(expected.items()), writes=tuple(writes.items()))
+        outcome: str = self._do("commit", asked, dict(expected), dict(writes))
+        return outcome
+
+    def _do(self, control: str, asked: KvInput | TxnInput, *args: Any) -> Any:
+        history, coordinator = self._clerks.history, self._clerks.coordinator
+        if not coordinator.is_up(self.name):
+            raise ClerkDied
+        if isinstance(asked, KvInput):
+            asked = TxnInput(asked.op, asked.key, asked.value, asked.version)
+        position, called = len(history), coordinator.now
+        history.append(Operation(self.name, asked, called))
+        result = self.call(control, *args)
+        if result is None:
+            raise ClerkDied
+        output = KvOutput(result[2], *result[:2]) if control == "get" else KvOutput(result)
+        if output.err not in ENDINGS[control]:
+            allowed = " or ".join(ENDINGS[control])
+            text = f"{host_title(self.name)}: {control}() ended in {output.err:.40}, not in {allowed}"
+            raise RESULT_TYPES.broken(text, self.name, call=control).error(CodeFault)
+        # A nanosecond early, so that what the test calls next comes after it in the history.
+        history[position] = Operation(self.name, asked, called, output, max(called, coordinator.now - 1))
+        return result
+
+
+class _TxnClerks(Clerks):
+    handle = TxnClerk
+    model_name = "txn-kv"
+
+    def __init__(self, cluster: ShardCluster) -> None:
+        config = {"names": cluster.names}
+        super().__init__(cluster, program=cluster.client_program, config=config, patience=PATIENCE, unjudged=STORE)
+        self._sent_at: dict[int, int] = {}
+        """Message number of a clerk's request -> when it was sent."""
+        self._longest_ns = 0
+        """The longest time in which such a request was under way, or in its handler."""
+        cluster.journal.subscribe(self._time_request, [Sent, Delivered])
+
+    def _time_request(self, event: Sent | Delivered) -> None:
+        if isinstance(event, Sent) and is_clerk(event.source):
+            self._sent_at[event.message] = event.at
+        request = event.reply_to if isinstance(event, Sent) else event.message
+        self._longest_ns = max(self._longest_ns, event.at - self._sent_at.get(request, event.at))
+
+    def model(self, unit_ns: float = 1) -> Model:
+        return transaction_model(late=self._longest_ns / unit_ns)
+
+    def assert_linearizable(self) -> None:
+        found = refutation_of(self.model(1e9), self.history)
+        if found is not None:
+            raise found.verdict(self.story().reading, rule=SERIALIZABLE).error(NotLinearizable)
+
+
+class TxnCluster(ShardCluster):
+    """See `ShardCluster`. Its `assert_linearizable` checks that the history is strictly serializable."""
+
+    server_program = "tester.programs.txn_server"
+    client_program = "tester.programs.txn_client"
+    clerks: _TxnClerks
+
+    def clerk(self) -> TxnClerk:
+        """Starts one more client."""
+        clerk = self.clerks.boot()
+        assert isinstance(clerk, TxnClerk)
+        return clerk
+
+    def operations(self) -> tuple[Model, Sequence[Operation]] | None:
+        """See `Cluster.operations`."""
+        return (self.clerks.model(), self.clerks.history) if self.clerks.history else None
+
+    def _new_rules(self) -> ShardRules:
+        return ShardRules(self.coordinator, judges_answers=False)
+
+    def _new_clerks(self) -> Clerks:
+        return _TxnClerks(self)
+
+    def _boot_in_group(self, name: str, peers: list[str], config: dict[str, Any]) -> None:
+        names = list(dict.fromkeys([*peers, *self.names]))
+        self.coordinator.boot(name, self.program, names, {**config, "names": names, "servers": len(peers)})

@@ -1,0 +1,181 @@
+"""What the tests of part 6 do again and again: transfers between accounts, and commits that are cut off halfway."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Protocol
+
+from labrpc.base.host_names import host_title
+from tester.clusters.shard_cluster import PATIENCE, Steps
+from tester.clusters.shard_traffic import key_in
+from tester.clusters.txn_cluster import ClerkDied, TxnClerk, TxnCluster
+from tester.judge.graded_rules import COMMITS_IN_TIME
+
+__all__ = ["GOES_ON_WITHIN", "Bank", "CutOffCommit"]
+
+__tracebackhide__ = True
+
+GOES_ON_WITHIN = 10.0
+"""Seconds for which a clerk that has died or paused may hold up another one, on a reliable network."""
+
+_BALANCE = 100
+_MOST_STEPS = 40
+
+
+class _Random(Protocol):
+    def below(self, bound: int) -> int: ...
+
+
+class Bank:
+    """An account in each of `shards`. A value is a balance and a mark that makes it unique, such as `95 #7`."""
+
+    def __init__(self, cluster: TxnCluster, shards: Sequence[int], name: str = "a") -> None:
+        self.cluster, self.clerk = cluster, cluster.clerk()
+        self.accounts = [key_in(shard, f"{name}{place}-") for place, shard in enumerate(shards)]
+        self._marks = itertools.count(1)
+        opened = {key: self.value(_BALANCE) for key in self.accounts}
+        self.demand(self.clerk, dict.fromkeys(self.accounts, 0), opened, "COMMITTED")
+
+    def value(self, balance: int) -> str:
+        """A value that no key has had."""
+        return f"{balance} #{next(self._marks)}"
+
+    def read(self, clerk: TxnClerk, keys: Sequence[str] = ()) -> tuple[dict[str, int], dict[str, int]]:
+        """(key -> version, key -> balance) of these accounts or of all, by one get after the other."""
+        found = {key: clerk.get(key) for key in keys or self.accounts}
+        if not all(value.partition(" #")[0].lstrip("-").isdecimal() for value, _, _ in found.values()):
+            self.cluster.assert_linearizable()  # which fails: nobody has written that
+        return {key: it[1] for key, it in found.items()}, {key: int(it[0].split()[0]) for key, it in found.items()}
+
+    def plan(self, clerk: TxnClerk, keys: Sequence[str]) -> tuple[dict[str, int], dict[str, str]]:
+        """The arguments of a commit that moves money between the first two accounts, and only reads the others."""
+        versions, balances = self.read(clerk, keys)
+        return versions, self.transferred(balances)
+
+    def transferred(self, balances: Mapping[str, int]) -> dict[str, str]:
+        """New values for the first two of these accounts."""
+        return {key: self.value(balances[key] + more) for key, more in zip(balances, (-5, 5), strict=False)}
+
+    def demand(self, clerk: TxnClerk, expected: Mapping[str, int], writes: Mapping[str, str], outcome: str) -> None:
+        """Commits while no other clerk is at work on these keys, so that only one outcome is right."""
+        found = clerk.commit(expected, writes)
+        if found != outcome:
+            self.cluster.assert_linearizable()
+        assert found == outcome, f"{host_title(clerk.name)}'s commit ended in {found}, but must end in {outcome}"
+
+    def check(self) -> None:
+        """Checks that the history is strictly serializable, and that no money is lost. No clerk may be at work."""
+        _, balances = self.read(self.clerk)
+        self.cluster.assert_linearizable()
+        total = _BALANCE * len(self.accounts)
+        assert sum(balances.values()) == total, f"the balances are {balances}, but their sum must stay {total}"
+
+    # -------------------------------------------------------------- work for clerks
+
+    def transfer(self, random: _Random, clerk: TxnClerk) -> str:
+        """Tries one transfer, which may also depend on a third account."""
+        rest = list(self.accounts)
+        keys = [rest.pop(random.below(len(rest))) for _ in range(min(2 + random.below(2), len(rest)))]
+        return clerk.commit(*self.plan(clerk, keys))
+
+    def audit(self, random: _Random, clerk: TxnClerk) -> str:
+        """Reads all accounts in a transaction without writes."""
+        start = random.below(len(self.accounts))
+        return clerk.commit(self.read(clerk, self.accounts[start:] + self.accounts[:start])[0], {})
+
+    def rewrite(self, random: _Random, clerk: TxnClerk) -> str:
+        """Gets an account, and puts the same balance."""
+        key = self.accounts[random.below(len(self.accounts))]
+        versions, balances = self.read(clerk, [key])
+        return clerk.put(key, self.value(balances[key]), versions[key])
+
+    @contextlib.contextmanager
+    def busy(self, transfers: int, *, audits: int = 1, puts: int = 0, pause: float = 0.1) -> Iterator[None]:
+        """While the block runs, so many clerks do each kind of work, with pauses up to `pause`. Then all is checked."""
+        cluster, goes_on = self.cluster, True
+        jobs = [self.transfer] * transfers + [self.audit] * audits + [self.rewrite] * puts
+
+        def work(place: int, clerk: TxnClerk) -> None:
+            while goes_on:
+                jobs[place](cluster.random, clerk)
+                cluster.sleep(cluster.random.between(0, pause))
+
+        tasks = [cluster.spawn(work, place, cluster.clerk()) for place in range(len(jobs))]
+        yield
+        goes_on = False
+        for task in tasks:
+            task.join()
+        self.check()
+
+    def goes_on(self, kind: str) -> None:
+        """Has `clerk` do a "get", a "put" or a "commit" on a drawn account, while another clerk is away.
+
+        Raises:
+            AssertionError: that does not succeed in time.
+        """
+        cluster, clerk = self.cluster, self.clerk
+        deadline = cluster.now + GOES_ON_WITHIN
+        job = {"get": lambda random, _: clerk.get(self.accounts[random.below(len(self.accounts))])[2],
+               "put": self.rewrite, "commit": self.transfer}[kind]  # fmt: skip
+        while (ending := job(cluster.random, clerk)) not in ("OK", "MAYBE", "COMMITTED") and cluster.now < deadline:
+            cluster.sleep(0.2)
+        if cluster.now >= deadline:
+            cluster.assert_linearizable()
+            waited = cluster.now - deadline + GOES_ON_WITHIN
+            raise COMMITS_IN_TIME.failed(
+                f"{host_title(clerk.name)} tried a {kind} for {waited:.1f} s, the last time with {ending}; a clerk "
+                f"that is away may hold up others for {GOES_ON_WITHIN:g} s",
+                clerk.name,
+            )
+
+    def cut_off_commits(self, only: str = "") -> Iterator[CutOffCommit]:
+        """A commit that is cut off at its first request, then one at its second, and so on until one gets through.
+
+        Each reads all accounts first, which shows what the one before has left. The history is checked as it grows.
+        """
+        clerk = self.cluster.clerk()
+        for step in range(1, _MOST_STEPS):
+            clerk = clerk if self.cluster.coordinator.is_up(clerk.name) else self.cluster.clerk()
+            commit = CutOffCommit(self, clerk, step, only)
+            yield commit
+            if not commit.steps.has_reached_step:
+                break
+        self.check()
+
+
+class CutOffCommit:
+    """A commit that reads all accounts, whose clerk is cut off when it sends its `step`-th request.
+
+    It is a transfer, or it rewrites the account `only`.
+    """
+
+    def __init__(self, bank: Bank, clerk: TxnClerk, step: int, only: str = "") -> None:
+        self._cluster = cluster = bank.cluster
+        self._clerk = clerk
+        self.expected, balances = bank.read(clerk, cluster.random.sample(bank.accounts, len(bank.accounts)))
+        cluster.assert_linearizable()
+        self.writes = {only: bank.value(balances[only])} if only else bank.transferred(balances)
+        self.rewritten = {key: bank.value(balance) for key, balance in balances.items()}
+        """An account -> a new value with the balance that it had before."""
+        self.steps = Steps(cluster, clerk.name)
+        self.steps.cut_off_at(step)
+        self._task = cluster.spawn(self._commit)
+        cluster.wait_until(lambda: self._task.done or self.steps.is_cut_off, within=PATIENCE, every=0.005)
+        del cluster.steps[clerk.name]
+
+    def _commit(self) -> None:
+        with contextlib.suppress(ClerkDied):
+            self._clerk.commit(self.expected, self.writes)
+
+    def dies(self) -> None:
+        """Crashes its clerk. A shrunk run may leave that out; then the clerk returns."""
+        self._cluster.crash(self._clerk.name)
+        self.returns()
+
+    def returns(self) -> None:
+        """Connects its clerk again, and waits for the end of the commit."""
+        if self._cluster.coordinator.is_up(self._clerk.name):
+            self._cluster.network.connect(self._clerk.name)
+        self._task.join()

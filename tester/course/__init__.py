@@ -1,0 +1,1 @@
+"""What students and instructors both need in a course: grading, and updating a lab."""

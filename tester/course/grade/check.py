@@ -1,0 +1,135 @@
+"""`tester check`: students grade their own work as the instructor will, but under public seeds."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from tester.base.shell_words import quoted
+from tester.clusters.run import reference_root
+from tester.course.grade import commands, grading_options
+from tester.course.grade.artefacts import replay_command
+from tester.course.grade.check_command import CheckRequest
+from tester.course.grade.commands import say, warn
+from tester.course.grade.course_rules import FILE, Course, load_course
+from tester.course.grade.current_score import score
+from tester.course.grade.github_report import GitHubReport
+from tester.course.grade.grades_database import Store
+from tester.course.grade.job_plan import check_runs, jobs_of
+from tester.course.grade.jobs_and_outcomes import Outcome, Refusal
+from tester.course.grade.progress import announce, do_with_progress
+from tester.course.grade.read_submissions import take_folder
+from tester.course.grade.scores import SubmissionScore, TestScore, shown
+from tester.course.grade.seeds import PublicSeeds, read_seeds
+from tester.course.grade.worker_pool import Limits, LocalPool
+from tester.engine.interrupts import STOPPED, stops_on_sigterm
+from tester.engine.waiting.run_times import RUN_TIMES, RunTimes
+from tester.engine.worker_count import worker_count
+from tester.parts import PARTS
+
+__all__ = ["check"]
+
+_RUNS = 20
+
+
+def check(out: Console, err: Console, request: CheckRequest) -> int:
+    """Grades a folder, part by part; returns the exit code: 0 if no points are lost, else 1.
+
+    Raises:
+        UsageError: there is nothing to grade, or an argument is invalid.
+    """
+    folder, course_file, runs = request.folder, request.course, request.runs
+    report = GitHubReport() if request.github else None
+    if not folder.is_dir():
+        raise UsageError(f"there is no folder {folder}")
+    if course_file is None and (reference_root() / FILE).exists():
+        course_file = reference_root() / FILE
+    known = None if request.seeds is None else read_seeds(request.seeds)
+    if runs is None and course_file is None:
+        runs = _RUNS if known is None else known.most
+    course = load_course(course_file, parts=commands.names(request.parts), runs=runs)
+    course = course.with_all_runs() if request.all_runs else course
+    submission = take_folder(folder, parts=course.parts)
+    if isinstance(submission, Refusal):
+        raise UsageError(f"{folder} would be refused: {submission.reason}")
+    source = known or PublicSeeds(range(1, max(rule.runs for rule in course.tests) + 1))
+    check_runs(course, source)
+    workers = request.workers or worker_count()
+    why_not = grading_options.why_not_sandboxed()
+    if why_not:
+        warn(err, f"your code runs without the sandbox that the grading uses: {why_not}")
+    warn(err, *(f"note: {note}" for note in submission.notes))
+    with TemporaryDirectory(prefix="raftlab-check-") as temporary, Store(Path(temporary)) as store, stops_on_sigterm():
+        suite = grading_options.suite_digest()
+        plan = jobs_of(course, [submission], source)
+        store.begin([submission], plan, parts=course.parts, suite=suite, seeds=source.fingerprint)
+        missing, names = store.missing(), {submission.digest: [submission.name]}
+        times = RunTimes(RUN_TIMES, "graded", workers, folder)
+        announce(err, missing, workers, times)
+        is_stopped = False
+        with LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit)) as pool:
+            for part in course.parts:
+                try:
+                    jobs = [job for job in missing if job.part == part]
+                    do_with_progress(err, store, pool, course, names, jobs, times)
+                    _show_part(out, score(submission, store, course), part, folder)
+                    _show_secret(out, course, part)
+                except KeyboardInterrupt:
+                    _show_part(out, score(submission, store, course), part, folder)
+                    err.print("stopped")
+                    is_stopped = True
+                    break
+        found = score(submission, store, course)
+    if report is not None:
+        report.write(found)
+    if is_stopped:
+        return STOPPED
+    return 0 if all(test.points == test.of for test in found.tests) else 1
+
+
+def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) -> None:
+    part = next(each for each in found.parts if each.part == name)
+    title = f"part {part.part}, {PARTS[part.part]}: {shown(part.points)} of {shown(part.of)} points"
+    say(out, title, "bold")
+    if all(test.absent for test in part.tests):
+        say(out, f"  {part.tests[0].sentence}", "red")
+        return
+    firsts = [_first(test) for test in part.tests if test.counted or not test.never_starts]
+    verdicts = {str(first.verdict) for first in firsts if first is not None}
+    if len(part.tests) > 1 and None not in firsts and len(verdicts) == 1:  # for instance, the part is not written yet
+        say(out, f"  every test fails in the same way: {verdicts.pop()}", "red")
+        return
+    for test in part.tests:
+        _show(out, test, folder)
+
+
+def _show_secret(out: Console, course: Course, part: str) -> None:
+    secret = [rule for rule in course.withheld if rule.part == part]
+    if secret:
+        tests = "1 secret test counts" if len(secret) == 1 else f"{len(secret)} secret tests count"
+        points = shown(sum((rule.worth for rule in secret), Decimal(0)))
+        say(out, f"  {tests} too, for {points} more points; only your instructor can run secret tests", "yellow")
+
+
+def _first(test: TestScore) -> Outcome | None:
+    """The first run that did not pass, if there is one."""
+    return next(iter((*test.failed, *test.broken)), None)
+
+
+def _show(out: Console, test: TestScore, folder: Path) -> None:
+    rule = test.rule
+    passed = test.sentence if test.lost or test.absent else f"{len(test.passed)} of {rule.runs} runs passed"
+    points = "" if test.points is None else f", {shown(test.points)} of {shown(test.of)} points"
+    style = "green" if test.passed and not (test.failed or test.unresolved) else "red"
+    say(out, f"  {rule.test}: {passed}{points}", style)
+    first = _first(test)
+    if first is not None:
+        say(out, f"      {first.verdict}")
+        command = replay_command(rule.test, first.job.seed)
+        if folder.resolve() != reference_root().resolve():
+            command += f" --solution {quoted(folder)}"
+        say(out, f"      {command}", "bold")

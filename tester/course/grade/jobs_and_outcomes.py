@@ -1,0 +1,92 @@
+"""The data types of a grading: submissions, jobs and their outcomes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+
+from tester.engine.result import Result
+
+__all__ = ["Job", "Outcome", "Refusal", "Status", "Submission"]
+
+
+@dataclass(frozen=True)
+class Submission:
+    """One student's work: the files that are graded.
+
+    Attributes:
+        name: the name of its folder, archive or repository; unique in a grading, and a valid folder name.
+        digest: SHA-256 of `files` in hex; identical submissions have the same digest.
+        files: relative path with / (`raft/raft.py`) -> content, for the files that students write.
+        left_out: paths in the submission that are not graded.
+        notes: remarks for the student (`hand-in.zip is an archive and was not opened`).
+        days_late: 0 if it was handed in on time.
+        original: the student's name, or that under which it was handed in; "" if that is `name`.
+        parts: the parts that it is graded for; set once it is in a grading.
+        handed_in: the file or folder in the download of a course system; "" if it was in none.
+    """
+
+    name: str
+    digest: str
+    files: Mapping[str, bytes]
+    left_out: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+    days_late: float = 0.0
+    original: str = ""
+    parts: tuple[str, ...] = ()
+    handed_in: str = ""
+
+
+@dataclass(frozen=True)
+class Refusal:
+    """A submission that cannot be graded, and the reason.
+
+    Attributes:
+        name, original, parts, handed_in: as in `Submission`.
+    """
+
+    name: str
+    reason: str
+    original: str = ""
+    parts: tuple[str, ...] = ()
+    handed_in: str = ""
+
+
+@dataclass(frozen=True, order=True)
+class Job:
+    """One run to make: a graded test on a submission, under a seed.
+
+    Attributes:
+        digest: identifies the submission.
+        part, test: for example `2A`, `test_re_election`.
+        run: the run's number among those of its test, from 0.
+    """
+
+    digest: str
+    part: str
+    test: str
+    run: int
+    seed: int
+
+
+class Status(StrEnum):
+    """How a job ended."""
+
+    PASSED = "passed"
+    FAILED = "failed"
+    """The submission is at fault; the verdict says why."""
+    HARNESS = "harness"
+    """The harness failed, twice. The run does not count until it has been repeated."""
+
+
+class Outcome(Result, frozen=True):
+    """The result of a job as it counts. Unless it has passed, its verdict says why.
+
+    Attributes:
+        attempts: 2 if the first attempt failed for a reason outside the run.
+    """
+
+    job: Job
+    status: Status
+    attempts: int = 1

@@ -1,0 +1,122 @@
+"""Runs a function in a child process with limits on time and memory, to read untrusted files.
+
+Archive libraries have bugs: a crafted archive may cause an endless loop or use up all memory. With limits, that costs
+only this archive.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import signal
+import sys
+import time
+import traceback
+import warnings
+from collections.abc import Callable
+from typing import Any
+
+import msgspec
+
+from labrpc.base.systems import CAN_FORK
+from labrpc.errors import HarnessError, UsageError
+from tester.course.grade.folders_and_archives import Refused
+from tester.course.grade.graded_files import one_line
+
+if sys.platform != "win32":
+    import resource
+
+__all__ = ["Overrun", "apart"]
+
+_MOST_RESULT = 1 << 30
+
+
+class Overrun(Refused):
+    """The function did not finish: it took too much time or memory."""
+
+
+def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60, memory: int = 2 << 30) -> Any:
+    """Calls `function` in a fork of this process; returns its result, which must be plain data.
+
+    Args:
+        memory: the most address space, in bytes.
+
+    Raises:
+        Overrun: the function exceeded a limit, or was killed.
+        Refused, UsageError: the function raised that.
+        HarnessError: the function raised another exception, whose traceback is in the text.
+    """
+    if not CAN_FORK:  # there, one reads only one's own files: `tester grade` does not run
+        return function()
+    reader, writer = os.pipe()
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DeprecationWarning)  # about other threads: the child does not need them
+        pid = os.fork()
+    if pid == 0:
+        _do(function, reader, writer, cpu_s, memory)
+    os.close(writer)
+    try:
+        data = _all_of(reader, time.monotonic() + wall_s)
+    finally:
+        os.close(reader)
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+        os.waitpid(pid, 0)
+    if not data:
+        raise Overrun("reading it takes more time or memory than is allowed")
+    kind, result = msgspec.msgpack.decode(data)
+    if kind != "result":
+        raise {"refused": Refused, "usage": UsageError, "error": HarnessError}[kind](result)
+    return result
+
+
+def _do(function: Callable[[], Any], reader: int, writer: int, cpu_s: int, memory: int) -> None:
+    """Runs in the child process; never returns."""
+    try:
+        os.close(reader)
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        _limit(resource.RLIMIT_CPU, cpu_s)
+        _limit(resource.RLIMIT_AS, memory)
+        _limit(resource.RLIMIT_FSIZE, _MOST_RESULT)
+        _limit(resource.RLIMIT_CORE, 0)
+        try:
+            said = ("result", function())
+        except MemoryError:
+            os._exit(1)
+        except Refused as error:
+            said = ("refused", one_line(str(error)))
+        except UsageError as error:
+            said = ("usage", str(error))
+        except Exception:
+            said = ("error", f"a submission could not be read:\n{traceback.format_exc()}")
+        data = msgspec.msgpack.encode(said)
+        with open(writer, "wb") as file:
+            file.write(data)
+    finally:
+        os._exit(0)
+
+
+def _limit(which: int, value: int) -> None:
+    hard = resource.getrlimit(which)[1]
+    if hard != resource.RLIM_INFINITY:
+        value = min(value, hard)
+    with contextlib.suppress(OSError, ValueError):
+        resource.setrlimit(which, (value, value))
+
+
+def _all_of(reader: int, deadline: float) -> bytes:
+    """All data up to the end of the pipe; empty if the end does not come before `deadline`."""
+    parts: list[bytes] = []
+    size = 0
+    while True:
+        ready, _, _ = select.select([reader], [], [], max(0.0, deadline - time.monotonic()))
+        if not ready:
+            return b""
+        part = os.read(reader, 1 << 20)
+        if not part:
+            return b"".join(parts)
+        parts.append(part)
+        size += len(part)
+        if size > _MOST_RESULT:
+            return b""

@@ -1,0 +1,103 @@
+"""Writes an update into a tree. If it is interrupted at any instant, the same update can be run again.
+
+1. write the release's files to .raftlab/update     a full disk does no harm
+2. copy what the student edited to kept-edits/
+3. remove, and move the files into their places
+4. write release.json                               until then the tree counts as not updated
+"""
+
+from __future__ import annotations
+
+import contextlib
+import shutil
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.course.update.changes import BESIDE, Changes, Release
+from tester.course.update.marker import MARKER, Marker, marker_of
+from tester.course.update.student_tree import StudentTree
+
+__all__ = ["KEPT", "apply", "kept_folder", "new_marker", "remove"]
+
+KEPT = "kept-edits"
+"""The folder in a tree for files that a student edited and an update replaced."""
+
+_STAGE = Path(".raftlab", "update")
+
+
+def kept_folder(release: Release) -> str:
+    """Where an update to `release` keeps what students edited. Each release has a folder of its own."""
+    return f"{KEPT}/{marker_of(release.student, release.files).digest[:8]}"
+
+
+def apply(tree: StudentTree, release: Release, changes: Changes) -> None:
+    """Makes the changes.
+
+    Raises:
+        UsageError: the tree cannot be written.
+    """
+    stage = tree.folder / _STAGE
+    written = changes.written | {f"{file}{BESIDE}": content for file, content in changes.beside.items()}
+    _check_links(tree.folder, [*written, *changes.removed])
+    try:
+        shutil.rmtree(stage, ignore_errors=True)  # of an update that was killed
+        for file, content in {**written, MARKER: new_marker(tree, release, changes).text()}.items():
+            _write(stage / file, content)
+        for file in changes.kept_aside:
+            _keep(tree.folder / kept_folder(release) / file, tree.files[file])
+        for file in changes.removed:
+            remove(tree.folder, file)
+        for file in sorted(written, key=lambda file: file.startswith("tester/")):  # they say which parts are new
+            (tree.folder / file).parent.mkdir(parents=True, exist_ok=True)
+            shutil.move(stage / file, tree.folder / file)
+        shutil.move(stage / MARKER, tree.folder / MARKER)
+    except OSError as error:
+        raise UsageError(
+            f"{tree.folder} cannot be updated: {error}; nothing of yours is lost, and the update can be run again"
+        ) from None
+    finally:
+        shutil.rmtree(stage, ignore_errors=True)
+        with contextlib.suppress(OSError):  # it has kept runs, or is not there
+            stage.parent.rmdir()
+
+
+def _check_links(folder: Path, files: list[str]) -> None:
+    """
+    Raises:
+        UsageError: a folder of the lab is a link to another place, which must not be changed.
+    """
+    root = folder.resolve()
+    for parent in sorted({(folder / file).parent for file in files}):
+        if not parent.resolve().is_relative_to(root):
+            raise UsageError(f"{parent} leads out of the tree, to {parent.resolve()}; replace the link by a copy")
+
+
+def new_marker(tree: StudentTree, release: Release, changes: Changes) -> Marker:
+    """The tree's marker after the update: each file as the lab last put it there."""
+    files = dict(marker_of(release.student, release.files).files)
+    for file, digest in tree.base.items():
+        is_skeleton = file.partition("/")[0] in release.student
+        is_left = file in tree.files and file not in changes.written and file not in changes.removed
+        if is_left and (file not in files or (is_skeleton and tree.files[file] != release.files[file])):
+            files[file] = digest
+    return Marker(release.student, files)
+
+
+def _keep(place: Path, content: bytes) -> None:
+    while place.exists() and place.read_bytes() != content:
+        place = place.with_name(f"{place.name}~")
+    _write(place, content)
+
+
+def _write(path: Path, content: bytes) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content)
+
+
+def remove(folder: Path, file: str) -> None:
+    """Removes a file, and the folders above it that have nothing else in them but compiled Python."""
+    (folder / file).unlink(missing_ok=True)
+    for parent in (folder / file).parents:
+        if parent == folder or not parent.is_dir() or any(path.name != "__pycache__" for path in parent.iterdir()):
+            return
+        shutil.rmtree(parent)

@@ -1,0 +1,136 @@
+"""Decides what an update does with each file of a tree.
+
+files of the lab      untouched since the last release      replaced, or removed if the release no longer has them
+                      edited, and the release changed them  replaced, and the student's version is kept aside
+                      edited, and the release did not       left as they are
+settings and README   edited, and the release changed them  left as they are, with the release's version beside them
+raft/, kvraft/        as they were handed out               replaced if their code changed, not for a docstring alone
+                      with something written in them        left as they are, the whole folder
+anything else         the student's own                     left as it is
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+
+from tester.base.course_parts import FILE as COURSE
+from tester.course.update.marker import MARKER, digest_of, marker_of
+from tester.course.update.same_code import same_code
+from tester.parts import part_of
+
+__all__ = ["BESIDE", "Changes", "Release", "decide"]
+
+BESIDE = ".new"
+"""Ends the name of the release's version of a settings file, beside the student's."""
+
+_PARTS = "tester/parts.py"
+
+
+@dataclass(frozen=True)
+class Release:
+    """What students are given.
+
+    Attributes:
+        student: the folders in which students write.
+        files: path -> content, without release.json.
+        absent: files that belong to the release, but are missing where it comes from.
+        is_courses_own: whether it is what a course hands out. Otherwise it has all parts, and a course may do without
+            some of them.
+    """
+
+    student: tuple[str, ...]
+    files: Mapping[str, bytes]
+    absent: Collection[str] = ()
+    is_courses_own: bool = False
+
+    def with_marker(self) -> dict[str, bytes]:
+        """Its files, and the release.json that lists them."""
+        return {**self.files, MARKER: marker_of(self.student, self.files).text()}
+
+
+@dataclass
+class Changes:
+    """What an update does. Paths are relative to the tree.
+
+    Attributes:
+        written: the files to write, with their content.
+        added: those of them that the tree does not have yet.
+        removed: the files to remove.
+        kept_aside: files that the student edited, and that are replaced or removed.
+        still_edited: files that the student edited, and that the release leaves as they were.
+        beside: settings that the student changed and the release too: the release's version is written beside them.
+        left_out: files of the release that the tree does without: its course left them out, or somebody deleted them.
+        begun: the students' folders in which something is written.
+    """
+
+    written: dict[str, bytes] = field(default_factory=dict)
+    added: set[str] = field(default_factory=set)
+    removed: list[str] = field(default_factory=list)
+    kept_aside: list[str] = field(default_factory=list)
+    still_edited: list[str] = field(default_factory=list)
+    beside: dict[str, bytes] = field(default_factory=dict)
+    left_out: list[str] = field(default_factory=list)
+    begun: list[str] = field(default_factory=list)
+
+
+def decide(release: Release, base: Mapping[str, str], tree: Mapping[str, bytes], *, restore: bool = False) -> Changes:
+    """What brings `tree` up to `release`.
+
+    Args:
+        base: path -> hash of each file as the lab last put it into the tree; "" if that is not known.
+        tree: path -> content, at least of all files in `base` and in `release`, and in the students' folders.
+        restore: whether to add also what the tree does without.
+    """
+    changes = Changes()
+    changes.begun = [folder for folder in release.student if _is_begun(folder, release, base, tree)]
+    for path in sorted({*base, *release.files}):
+        if path.partition("/")[0] in changes.begun:
+            continue
+        new, mine, before = release.files.get(path), tree.get(path), base.get(path)
+        is_edited = mine is not None and digest_of(mine) != before
+        if new is None:
+            if mine is None or path == COURSE or path in release.absent:
+                continue
+            changes.removed.append(path)
+        elif mine is None:
+            if not (restore or release.is_courses_own) and _does_without(path, release, base, tree):
+                changes.left_out.append(path)
+                continue
+            changes.written[path] = new
+            changes.added.add(path)
+        elif mine == new or (path.partition("/")[0] in release.student and same_code(mine, new)):
+            continue
+        elif digest_of(new) == before:
+            changes.still_edited.append(path)
+            continue
+        elif is_edited and _is_setting(path):
+            changes.beside[path] = new
+            continue
+        else:
+            changes.written[path] = new
+        if is_edited:
+            changes.kept_aside.append(path)
+    return changes
+
+
+def _is_begun(folder: str, release: Release, base: Mapping[str, str], tree: Mapping[str, bytes]) -> bool:
+    """Whether a student's folder has anything that the lab did not put there."""
+    own = {path: content for path, content in tree.items() if path.startswith(f"{folder}/")}
+    return any(
+        content != release.files.get(path) and digest_of(content) != base.get(path) for path, content in own.items()
+    )
+
+
+def _is_setting(path: str) -> bool:
+    """Whether people adapt this file to their needs: README.md, Makefile, pyproject.toml, course.toml, …"""
+    return "/" not in path and not path.endswith(".py")
+
+
+def _does_without(path: str, release: Release, base: Mapping[str, str], tree: Mapping[str, bytes]) -> bool:
+    """Whether the tree lacks a file on purpose. The lab's own code is never left out."""
+    part = part_of(path)
+    is_known = bool(part) and f'"{part}"'.encode() in tree.get(_PARTS, b"")  # else the part is new
+    if is_known and not any(file.startswith("tests/") and part_of(file) == part for file in tree):
+        return True
+    return path in base and path.partition("/")[0] in ("docs", "tests", *release.student)

@@ -1,0 +1,60 @@
+"""Finds what students are given by the lab that runs this: the release that a tree can be brought up to."""
+
+from __future__ import annotations
+
+import importlib
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.base.material import place_of
+from tester.course.update.changes import Release
+from tester.course.update.marker import MARKER, marker_in
+from tester.course.update.small_lab import small_lab
+from tester.parts import PACKAGES
+
+__all__ = ["LAB", "current_release", "has_solutions", "tree_to_start_from"]
+
+LAB = Path(__file__).resolve().parents[3]
+"""The folder that holds this lab."""
+
+_RELEASES = "tester.instructor.release.write_release"
+"""The module that makes releases. Students do not have it."""
+
+
+def current_release(course: Path | None = None) -> Release:
+    """The release of this lab: a student's tree or package is one, and a checkout of the project makes one.
+
+    Args:
+        course: the file of a course, whose rules and own parts are to be in it.
+
+    Raises:
+        UsageError: this lab has none, or cannot make one for a course.
+    """
+    marker = marker_in(place_of(LAB, MARKER).parent)
+    if marker is not None:
+        if course is not None:
+            raise UsageError(f"--course needs the instructor's lab; the one in {LAB} is a release, so leave it out")
+        files = {file: place.read_bytes() for file in marker.files if (place := place_of(LAB, file)).is_file()}
+        return Release(marker.student, files, absent=marker.files.keys() - files, is_courses_own=True)
+    if not has_solutions():
+        raise UsageError(f"the lab in {LAB} has no {MARKER}, so nobody knows what belongs to it; take another copy")
+    return _release_of(importlib.import_module(_RELEASES).checked_tree(LAB, course))
+
+
+def has_solutions() -> bool:
+    """Whether this is the full package or a checkout, not what students are given."""
+    return (LAB / "tester" / "instructor").is_dir()
+
+
+def tree_to_start_from(folder: Path) -> dict[str, bytes]:
+    """The files of a new small lab in `folder`, with the marker.
+
+    Raises:
+        UsageError: this harness cannot make a lab, or not in that folder.
+    """
+    release = _release_of(importlib.import_module(_RELEASES).tree_for(folder)) if has_solutions() else current_release()
+    return small_lab(release).with_marker()
+
+
+def _release_of(tree: dict[str, bytes]) -> Release:
+    return Release(tuple(PACKAGES), {file: content for file, content in tree.items() if file != MARKER})

@@ -1,0 +1,82 @@
+"""Tells a student what an update changes, file by file, and what is left to them."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping
+
+from raftlab.labs import HARNESS, INSTALL
+from tester.base.harness_version import project_in
+from tester.course.update.apply import kept_folder, new_marker
+from tester.course.update.changed_tests import changed_tests
+from tester.course.update.changes import BESIDE, Changes, Release
+from tester.course.update.marker import MARKER
+from tester.course.update.missing_methods import missing_methods
+from tester.course.update.student_tree import StudentTree
+from tester.parts import part_of
+
+__all__ = ["report"]
+
+_MOST = 5
+"""Files of a folder with the lab's code that are listed one by one."""
+
+
+def report(tree: StudentTree, release: Release, changes: Changes) -> Iterator[str]:
+    """The lines to print. They are right before the update and after it."""
+    yield from _listed("new", changes.added)
+    yield from _listed("changed", changes.written.keys() - changes.added, _tests(tree, changes))
+    yield from _listed("removed", changes.removed)
+    yield from _kept(tree, release, changes)
+    settings = [f"{file}, to compare with {file}{BESIDE}" for file in changes.beside]
+    yield from _paragraph("settings that you changed stay as they are, and the release has others:", settings)
+    yield from _paragraph("still as you edited them, as the release does not change them:", changes.still_edited)
+    parts = {part_of(file) for file in changes.left_out if file.startswith("tests/")}
+    lacking = dict.fromkeys(f"part {part_of(file)}" if part_of(file) in parts else file for file in changes.left_out)
+    yield from _paragraph("not in this tree, and not added (--restore adds them):", lacking)
+    for folder in changes.begun:
+        missing = missing_methods(_below(folder, release.files), _below(folder, tree.files))
+        lines = [f"{name}  {todo}".rstrip() for name, todo in missing.items()]
+        yield from _paragraph(f"tests may need what the release's skeletons have and your {folder}/ does not:", lines)
+    if {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}:
+        yield f"the lab needs more packages now: {INSTALL}"
+
+
+def _kept(tree: StudentTree, release: Release, changes: Changes) -> Iterator[str]:
+    """What is said of the files that are kept aside, also by an update that was interrupted."""
+    place = kept_folder(release)
+    if not tree.has_marker:
+        count = len(changes.kept_aside)
+        yield f"the tree has no {MARKER}, so nobody knows what you edited: {count} replaced files are kept in {place}/"
+    elif tree.base != new_marker(tree, release, changes).files:  # else this update was finished before
+        before = (path for path in (tree.folder / place).rglob("*") if path.is_file())
+        kept = {*changes.kept_aside, *(path.relative_to(tree.folder / place).as_posix() for path in before)}
+        yield from _paragraph(f"edited by you and replaced; your versions are kept in {place}/:", sorted(kept))
+
+
+def _paragraph(title: str, lines: Collection[str]) -> Iterator[str]:
+    if lines:
+        yield title
+        yield from (f"  {line}" for line in lines)
+
+
+def _listed(what: str, files: Iterable[str], remarks: Mapping[str, str] | None = None) -> Iterator[str]:
+    """A line for each file; one for all files of a folder with much of the lab's code."""
+    files = sorted(files)
+    of_code = Counter(folder for file in files if (folder := file.partition("/")[0]) in HARNESS)
+    for file in files:
+        if of_code[file.partition("/")[0]] <= _MOST:
+            yield f"{what:8} {file}{(remarks or {}).get(file, '')}"
+    for folder, count in of_code.items():
+        if count > _MOST:
+            yield f"{what:8} {count} files in {folder}/"
+
+
+def _tests(tree: StudentTree, changes: Changes) -> dict[str, str]:
+    """What becomes of the graded tests in each file that changes."""
+    changed = {file: tree.files[file] for file in changes.written if file.startswith("tests/") and file in tree.files}
+    said = {file: changed_tests(before, changes.written[file]) for file, before in changed.items()}
+    return {file: f": {text}" for file, text in said.items() if text}
+
+
+def _below(folder: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
+    return {file: content for file, content in files.items() if file.startswith(f"{folder}/")}

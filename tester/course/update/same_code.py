@@ -1,0 +1,17 @@
+"""Compares Python code without its docstrings and comments: rewording them changes nothing for a student."""
+
+from __future__ import annotations
+
+import ast
+
+from tester.engine.canonical_code import canonical
+
+__all__ = ["same_code"]
+
+
+def same_code(one: bytes, other: bytes) -> bool:
+    """Whether two modules do the same, text for text. False if one of them cannot be parsed."""
+    try:
+        return canonical(ast.parse(one)) == canonical(ast.parse(other))
+    except (SyntaxError, ValueError, RecursionError):
+        return False

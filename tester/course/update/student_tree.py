@@ -1,0 +1,100 @@
+"""The tree that is updated: what is in it, and what the lab once put there."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from raftlab.labs import HARNESS, WHEELS
+from tester.course.update.marker import MARKER, Marker, marker_in, read_marker
+
+__all__ = ["StudentTree", "is_small", "read_tree"]
+
+
+@dataclass(frozen=True)
+class StudentTree:
+    """A tree that somebody works in.
+
+    Attributes:
+        base: path -> hash of each file as the lab last put it there; "" if that is not known.
+        files: path -> content, of the lab's files, the graded tests and the students' folders.
+        student: the folders in which students write, by the tree's marker.
+        has_marker: whether it is known what the lab put there.
+    """
+
+    folder: Path
+    base: Mapping[str, str]
+    files: Mapping[str, bytes]
+    has_marker: bool
+    student: tuple[str, ...] = ()
+
+
+def read_tree(folder: Path, *, released: Iterable[str], student: Collection[str]) -> StudentTree:
+    """Reads the tree in `folder`.
+
+    Args:
+        released: the files of the release that the tree is compared with.
+        student: the folders in which students write.
+
+    Raises:
+        UsageError: this is no student's tree, or a file of it cannot be read.
+    """
+    if not folder.is_dir():
+        raise UsageError(f"there is no folder {folder}")
+    if any((folder / "tester" / instructors).is_dir() for instructors in ("instructor", "release")):
+        raise UsageError(f"{folder} is a checkout of the project, not a student's tree; update it with git")
+    marker = marker_in(folder) or _marker_in_git(folder)
+    if marker is None and not (is_small(folder) or all((folder / each).is_dir() for each in ("labrpc", "tester"))):
+        raise UsageError(
+            f"{folder} is no student's tree, since it has neither {MARKER} nor labrpc/ and tester/; name the folder "
+            "with your raft/ and the lab"
+        )
+    of_lab = [file for place in HARNESS for file in _files_below(folder, place, "*")]
+    of_lab += _files_below(folder, WHEELS, "*.whl")
+    own = [file for place in ("tests/labs", *student) for file in _files_below(folder, place, "*.py")]
+    base = dict.fromkeys(of_lab, "") if marker is None else marker.files
+    found = {file: _content(folder, file) for file in sorted({*of_lab, *own, *base, *released})}
+    files = {file: content for file, content in found.items() if content is not None}
+    return StudentTree(folder, base, files, marker is not None, marker.student if marker else ())
+
+
+def is_small(folder: Path) -> bool:
+    """Whether `folder` was made as a small lab. A whole tree stays one, even if its harness was deleted."""
+    marker = marker_in(folder)
+    return any(file.startswith(f"{WHEELS}/") for file in marker.files) if marker else (folder / WHEELS).is_dir()
+
+
+def _marker_in_git(folder: Path) -> Marker | None:
+    """The marker that was last committed: somebody may have deleted it since."""
+    try:
+        last = _git(folder, "log", "-1", "--diff-filter=AM", "--format=%H", "--", MARKER).decode().strip()
+        return read_marker(_git(folder, "show", f"{last}:./{MARKER}")) if last else None
+    except (OSError, subprocess.CalledProcessError):  # there is no git, or no repository
+        return None
+
+
+def _git(folder: Path, *arguments: str) -> bytes:
+    return subprocess.run(["git", *arguments], cwd=folder, capture_output=True, check=True).stdout
+
+
+def _files_below(folder: Path, place: str, pattern: str) -> Iterator[str]:
+    for path in (folder / place).rglob(pattern):
+        file = path.relative_to(folder)
+        if path.is_file() and "__pycache__" not in file.parts and not path.name.startswith("."):
+            yield file.as_posix()
+
+
+def _content(folder: Path, file: str) -> bytes | None:
+    try:
+        return (folder / file).read_bytes()
+    except FileNotFoundError:
+        return None
+    except (IsADirectoryError, NotADirectoryError):
+        raise UsageError(
+            f"the lab has a file {file}, but in {folder} something else is in its place; move that"
+        ) from None
+    except OSError as error:
+        raise UsageError(f"{folder / file} cannot be read: {error.strerror}") from None

@@ -1,0 +1,90 @@
+"""`tester update`: brings a student's tree up to this lab."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from pathlib import Path
+
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from tester.base.course_parts import FILE as COURSE
+from tester.base.harness_version import version_in
+from tester.course.grade.commands import say
+from tester.course.grade.course_rules import load_course
+from tester.course.update.apply import apply
+from tester.course.update.changes import Changes, Release, decide
+from tester.course.update.current_release import LAB, current_release
+from tester.course.update.report import report
+from tester.course.update.small_lab import small_lab, whole_tree
+from tester.course.update.student_tree import StudentTree, is_small, read_tree
+from tester.parts import part_of
+
+__all__ = ["update_tree"]
+
+
+def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool, course: Path | None = None) -> None:
+    """Updates the tree in `folder`, and says what changes.
+
+    Args:
+        dry_run: whether only to say what would change.
+        restore: whether to add also files that the tree does without.
+        course: the file of a course, whose rules and own parts are renewed too.
+
+    Raises:
+        UsageError: the tree cannot be updated.
+    """
+    folder = folder.resolve()
+    if folder == LAB:
+        raise UsageError(
+            f"the lab in {LAB} cannot update itself: install a newer package, or go to the folder of a newer lab and "
+            f"run: python -m tester update {LAB}"
+        )
+    release = current_release(course)
+    if is_small(folder):
+        release = small_lab(release)
+    tree = read_tree(folder, released=release.files, student=release.student)
+    release = _with_own_parts(release, tree)
+    _check_version(folder, tree.files, release.files)
+    changes = decide(release, tree.base, {**whole_tree(tree.files), **tree.files}, restore=restore)
+    lines = [*report(tree, release, changes), *_course(folder, changes)]
+    if not dry_run:
+        apply(tree, release, changes)
+    for line in lines:
+        say(console, line)
+    is_new = changes.written or changes.removed or changes.beside
+    if not is_new:
+        say(console, f"{folder} has everything of the lab in {LAB}")
+    elif dry_run:
+        console.print("nothing was written (--dry-run)")
+
+
+def _with_own_parts(release: Release, tree: StudentTree) -> Release:
+    """A release without a course knows nothing of the parts that the tree's course has added: they stay as they are."""
+    if COURSE in release.files or COURSE not in tree.base:
+        return release
+    packages = [each for each in tree.student if each not in release.student]
+    parts = {"", *map(part_of, release.files)}
+    own = [file for file in tree.base if file.partition("/")[0] in packages or part_of(file) not in parts]
+    listing = {"Makefile", "README.md"} if own else set()  # they list the parts and packages
+    files = {file: content for file, content in release.files.items() if file not in listing}
+    absent = {*release.absent, *own, *listing}
+    return replace(release, student=(*release.student, *packages), files=files, absent=absent)
+
+
+def _check_version(folder: Path, present: Mapping[str, bytes], released: Mapping[str, bytes]) -> None:
+    has, gets = version_in(present), version_in(released)
+    if has > gets:
+        raise UsageError(
+            f"{folder} has version {has} of the lab, and the one in {LAB} is {gets}: install a newer package first"
+        )
+
+
+def _course(folder: Path, changes: Changes) -> Iterator[str]:
+    """What is wrong with the course's rules now: they may name a test that has another name."""
+    if (folder / COURSE).is_file() and COURSE not in changes.written:
+        try:
+            load_course(folder / COURSE)
+        except UsageError as error:
+            yield f"your course's rules do not fit this lab, so tell your instructor: {error}"

@@ -1,0 +1,123 @@
+"""Hashes of the code that decides runs. A stored run is reused for as long as they stay the same.
+
+with_tests(ENTRY, …)      the code that these modules decide runs with (`deciding_code.py`), and the graded tests
+without_tests(ENTRY, …)   the same without the graded tests
+file_of_tests(FILE)       the graded tests in one file
+solution(RAFT, KVRAFT)    the code under test: of kvraft/ the lab's modules, without the service that stands on them
+
+Each is the same on every version of Python, and ignores the words of docstrings. In the simulator and the tester,
+comments and layout are ignored too. In the tests, the solution and the programs on its hosts, they count: verdicts name
+lines there.
+"""
+
+from __future__ import annotations
+
+import ast
+import functools
+import hashlib
+from collections.abc import Iterable, Iterator
+from itertools import accumulate
+from pathlib import Path
+
+from labrpc.hosts.code.disk_cache import cached
+from tester.base.course_parts import course_files
+from tester.base.material import LABS, material_root
+from tester.engine.deciding_code import deciding_code, modules_named, own_sources, parse
+
+__all__ = ["file_of_tests", "solution", "with_tests", "without_tests"]
+
+_PROGRAMS = "tester.programs."
+"""Hosts load these modules together with the code under test; nothing imports them."""
+
+
+@functools.cache
+def with_tests(*entries: str) -> str:
+    """The hash of the graded tests, and of all code that decides their runs.
+
+    Args:
+        entries: the names of the modules that make the runs, as "tester.course.grade.worker".
+    """
+    return _digest(((path.name, path) for path in _files_in_labs() if path.match("test_*.py")), without_tests(*entries))
+
+
+def file_of_tests(file: Path) -> str:
+    """The hash of one file of graded tests. Such files do not import each other."""
+    return _digest([(file.name, file)])
+
+
+@functools.cache
+def without_tests(*entries: str) -> str:
+    """As `with_tests`, without the graded tests. What they import counts, and so do other modules in their folder."""
+    sources = own_sources()  # this file is among them, so a change of the method renews the cache
+    labs = _files_in_labs()
+    tests = [path.read_bytes() for path in labs]
+
+    def hashed() -> bytes:
+        programs = [name for name in sources if name.startswith(_PROGRAMS)]
+        imported = [name for code in tests for name in _imported_by_test(code)]
+        hashes = deciding_code(sources, [*entries, *programs, *imported])
+        hashes |= {name: hashlib.sha256(_without_words(sources[name].code)).hexdigest() for name in programs}
+        return hashlib.sha256(repr(sorted(hashes.items())).encode()).hexdigest().encode()
+
+    names = sorted(sources)
+    text = cached(hashed, repr((entries, names)).encode(), *(sources[name].code for name in names), *tests).decode()
+    return _digest(((path.name, path) for path in labs if not path.match("test_*.py")), text)
+
+
+def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
+    """The hash of the packages in these folders, and of a change that is made to them."""
+    files = (
+        *sorted(raft.rglob("*.py")),
+        *sorted(kvraft.glob("*.py")),
+        *sorted(path for each in more for path in each.rglob("*.py")),
+    )
+    return _digest(((f"{path.parent.name}/{path.name}", path) for path in files), change)
+
+
+def _files_in_labs() -> list[Path]:
+    """The Python files in the lab's tests/labs, and the tests of the course's own parts."""
+    root = material_root()
+    files = {path.relative_to(root).as_posix(): path for path in (root / LABS).rglob("*.py")} | course_files(LABS)
+    return [files[name] for name in sorted(files)]
+
+
+def _imported_by_test(code: bytes) -> Iterable[str]:
+    try:
+        return modules_named(parse(code))
+    except (SyntaxError, ValueError):  # importing the file reports it
+        return ()
+
+
+def _digest(files: Iterable[tuple[str, Path]], text: str = "") -> str:
+    digest = hashlib.sha256(text.encode())
+    for name, path in files:
+        digest.update(f"\0{name}\0".encode())
+        digest.update(_without_words(path.read_bytes()))
+    return digest.hexdigest()[:32]
+
+
+@functools.cache
+def _without_words(source: bytes) -> bytes:
+    """Python code with its docstrings emptied, each followed by as many lines as it had; other text as it is."""
+    try:
+        tree = parse(source)
+    except (SyntaxError, ValueError):
+        return source
+    starts = [0, *accumulate(map(len, source.splitlines(keepends=True)))]
+    kept: list[bytes] = []
+    end = 0
+    for text in _docstrings(tree.body):
+        assert text.end_lineno is not None
+        assert text.end_col_offset is not None
+        kept += source[end : starts[text.lineno - 1] + text.col_offset], b'""', b"\n" * (text.end_lineno - text.lineno)
+        end = starts[text.end_lineno - 1] + text.end_col_offset
+    return b"".join((*kept, source[end:]))
+
+
+def _docstrings(body: Iterable[ast.stmt]) -> Iterator[ast.Constant]:
+    for statement in body:
+        match statement:
+            case ast.Expr(value=ast.Constant(value=str()) as text):
+                yield text
+            case ast.ClassDef() | ast.FunctionDef() | ast.AsyncFunctionDef():
+                yield from _docstrings(statement.body)

@@ -1,0 +1,106 @@
+"""pdb in the code under test, in a run of pytest: at `breakpoint()` the simulator stops and the prompt opens.
+
+    breakpoint() --DebuggedRun--> labrpc.virtual.debugger --q--> LeftDebugger in the test --> the session ends
+
+A run is repeated to find later symptoms, and to shrink it. It never stops then.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from labrpc.base.decision_ledger import Ledger
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.virtual.debugger import Break, DebuggedMachines, Terminal, check_line
+from labrpc.virtual.step_machine import StepMachines
+from tester.clusters.run import Options, Plan, Run
+from tester.parts import PACKAGES
+
+__all__ = ["DebuggedRun", "LeftDebugger", "calls_breakpoint", "check_lines"]
+
+_CALL = re.compile(r"^[^#\n]*\b(breakpoint|set_trace)\(", re.MULTILINE)
+
+
+class LeftDebugger(BaseException):
+    """The user has quit pdb, which ends the run. It is no Exception, because tests may catch those."""
+
+
+def calls_breakpoint(code: CodeBundle | Path) -> bool:
+    """Whether the code under test calls `breakpoint()`. A path is the folder of a solution."""
+    if isinstance(code, Path):
+        files = (file for package in PACKAGES for file in (code / package).rglob("*.py"))
+        texts = [file.read_text(encoding="utf-8", errors="replace") for file in files]
+    else:
+        texts = list(code.sources.values())
+    return any(_CALL.search(text) for text in texts if "breakpoint(" in text or "set_trace(" in text)
+
+
+def check_lines(code: CodeBundle, breaks: Sequence[Break]) -> None:
+    """Checks the breakpoints that name a line.
+
+    Raises:
+        UsageError: the code under test has no such line.
+    """
+    for each in breaks:
+        if each.line:
+            check_line(code, each.file, each.line)
+
+
+class DebuggedRun(Run):
+    """A run whose servers stop in pdb, at `breaks` and where their code says so.
+
+    Args:
+        breaks: where to stop, beside the calls of `breakpoint()`.
+        stops: whether it stops at all.
+        terminal: see `labrpc.virtual.debugger.Terminal`.
+    """
+
+    def __init__(
+        self,
+        seed: int,
+        options: Options | None = None,
+        *,
+        plan: Plan | None = None,
+        breaks: Sequence[Break] = (),
+        stops: bool = True,
+        terminal: Terminal = contextlib.nullcontext,
+    ) -> None:
+        super().__init__(seed, options, plan=plan)
+        self.debugged: DebuggedMachines | None = None
+        """The machines of the last cluster, if they can stop."""
+        self._breaks = breaks
+        self._stops = stops
+        self._terminal = terminal
+        self.is_repeated = False
+
+    def machines(self, ledger: Ledger | None = None) -> StepMachines:
+        in_children = self.options.servers == "processes" and not self.options.is_real
+        if self.is_repeated or in_children or not self._stops:
+            return super().machines(ledger)
+        check_lines(self.options.bundle(), self._breaks)
+        everywhere = calls_breakpoint(self.options.bundle())
+        if not (self._breaks or everywhere):
+            return super().machines(ledger)
+        self.debugged = DebuggedMachines(
+            self.options.bundle(), self._breaks, self._leave, ledger, everywhere=everywhere, terminal=self._terminal
+        )
+        return self.debugged
+
+    def restart(self, plan: Plan, options: Options | None = None) -> None:
+        self.is_repeated = True
+        super().restart(plan, options)
+
+    @contextlib.contextmanager
+    def aside(self, plan: Plan) -> Iterator[None]:
+        before, self.is_repeated = self.is_repeated, True
+        try:
+            with super().aside(plan):
+                yield
+        finally:
+            self.is_repeated = before
+
+    def _leave(self) -> None:
+        self.clusters[-1].coordinator.interrupt(LeftDebugger())

@@ -1,0 +1,164 @@
+"""Finds the code that can decide a run: all that a worker imports, directly or not, except what `LEFT_OUT` names.
+
+    entry modules --imports, and strings that name a module--> more modules --without LEFT_OUT--> a hash each
+
+New code counts as soon as code that counts imports it. So an outdated `LEFT_OUT` includes too much, unless runs begin
+to call something that it names. A test traces graded runs to rule that out.
+"""
+
+from __future__ import annotations
+
+import ast
+import functools
+import hashlib
+import importlib.util
+import re
+import threading
+from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+from labrpc.hosts.code.disk_cache import cached
+from tester.engine import canonical_code
+from tester.engine.canonical_code import canonical, is_docstring
+
+__all__ = ["LEFT_OUT", "Source", "deciding_code", "is_left_out", "modules_named", "own_sources", "parse"]
+
+_PACKAGES = ("labrpc", "raftlab", "tester")
+
+LEFT_OUT = frozenset(
+    {
+        # Gradings, mutants and correct designs run on the virtual clock only.
+        "labrpc.real",
+        # It only names modules by their earlier paths.
+        "tester.base.old_paths",
+        # They choose which runs to make, store them, or look them up.
+        "tester.engine.code_fingerprint",
+        "tester.course.grade.course_rules",
+        "tester.course.grade.grades_database",
+        "tester.course.grade.needed_runs",
+        # They make the report and the page of a run, after its verdict is known.
+        "labrpc.analysis.recording",
+        "tester.report.clues.code_behind",
+        "tester.report.clues.find_clues",
+        "tester.report.clues.leading_events",
+        "tester.report.clues.sharding",
+        "tester.report.clues.shared_files",
+        "tester.report.failures.code_section",
+        "tester.report.failures.report",
+        "tester.report.failures.second_run",
+        "tester.judge.histories.history_file",
+        "tester.base.pages",
+        "tester.porcupine.visualize",
+        "tester.base.terminal_excerpt",
+        "tester.report.timeline.decisions_in_words",
+        "tester.report.timeline.html_page",
+        "tester.report.timeline.terminal",
+        "tester.report.timeline.terminal_logs",
+        *(f"tester.report.failures.evidence.Evidence.{name}" for name in ("clues", "facts", "history", "keep")),
+        *(f"tester.report.failures.evidence.Evidence.{name}" for name in ("deeds", "page", "report", "seconds")),
+        "tester.report.failures.evidence._keep_files",
+        *(f"tester.course.grade.artefacts.{name}" for name in ("artefacts_of", "_page", "_place", "_report")),
+    }
+)
+"""The packages, modules and functions that a worker imports, but that cannot decide a run."""
+
+_MODULE_NAME = re.compile(rf"(?:{'|'.join(_PACKAGES)})(?:\.\w+)+")
+
+_parsing = threading.Lock()
+"""Up to Python 3.11.4, two threads that make syntax trees at once can fail with a SystemError."""
+
+
+class Source(NamedTuple):
+    """The file of a module."""
+
+    code: bytes
+    is_package: bool = False
+
+
+def parse(code: bytes) -> ast.Module:
+    """As `ast.parse`; any thread may call it."""
+    with _parsing:
+        return ast.parse(code)
+
+
+def own_sources() -> dict[str, Source]:
+    """Module name -> its file as it is now, for the simulator and the tester. Imports none of them."""
+    sources = {}
+    for package in _PACKAGES:
+        spec = importlib.util.find_spec(package)
+        if spec is None or spec.origin is None:
+            continue
+        folder = Path(spec.origin).parent
+        for path in folder.rglob("*.py"):
+            name = ".".join((package, *path.parts[len(folder.parts) :])).removesuffix(".py")
+            if all(map(str.isidentifier, name.split("."))):  # not an editor's lock file
+                sources[name.removesuffix(".__init__")] = Source(path.read_bytes(), path.stem == "__init__")
+    return sources
+
+
+def deciding_code(sources: Mapping[str, Source], entries: Iterable[str]) -> dict[str, str]:
+    """Module name -> a hash of its code without what is left out, for `entries` and all that they lead to.
+
+    An entry counts even if `LEFT_OUT` names it. Names that are not in `sources` are ignored.
+    """
+    method = [Path(file).read_bytes() for file in (__file__, canonical_code.__file__)]
+    hashes: dict[str, str] = {}
+    waiting = list(entries)
+    while waiting:
+        name = waiting.pop()
+        if name in sources and name not in hashes:
+            source = sources[name]
+            inputs = *method, f"{name} {source.is_package}".encode(), source.code
+            hashes[name], *named = cached(functools.partial(_summary, name, source), *inputs).decode().split()
+            waiting += named
+    return hashes
+
+
+def is_left_out(name: str) -> bool:
+    """Whether `LEFT_OUT` has this dotted name, or the package, module or function that contains it."""
+    return name in LEFT_OUT or ("." in name and is_left_out(name.rpartition(".")[0]))
+
+
+def modules_named(node: ast.AST, package: str = "") -> Iterator[str]:
+    """The names of all modules that this code may import, also inside functions or by a string; and some other names.
+
+    Args:
+        package: where relative imports start.
+    """
+    match node:
+        case ast.Import():
+            yield from (alias.name for alias in node.names)
+        case ast.ImportFrom():
+            base = package.rsplit(".", node.level - 1)[0] if node.level else ""
+            module = ".".join(filter(None, (base, node.module)))
+            yield module
+            yield from (f"{module}.{alias.name}" for alias in node.names)
+        case ast.Constant(value=str(text)):
+            yield from _MODULE_NAME.findall(text) if _MODULE_NAME.match(text) else ()
+        case _ if not is_docstring(node):
+            for child in ast.iter_child_nodes(node):
+                yield from modules_named(child, package)
+
+
+def _summary(name: str, source: Source) -> bytes:
+    """The module's hash, then the modules that it leads to, separated by spaces."""
+    tree, parent = parse(source.code), name.rpartition(".")[0]
+    _prune(tree, name)
+    named = {each for each in modules_named(tree, name if source.is_package else parent) if not is_left_out(each)}
+    return " ".join([hashlib.sha256(canonical(tree).encode()).hexdigest(), parent, *sorted(named)]).encode()
+
+
+def _prune(scope: ast.Module | ast.ClassDef, name: str) -> None:
+    """Removes the functions that are left out, and the imports from modules that are."""
+    kept = []
+    for statement in scope.body:
+        match statement:
+            case ast.FunctionDef() if f"{name}.{statement.name}" in LEFT_OUT:
+                continue
+            case ast.ImportFrom(module=str(module), level=0) if is_left_out(module):
+                continue
+            case ast.ClassDef():
+                _prune(statement, f"{name}.{statement.name}")
+        kept.append(statement)
+    scope.body = kept

@@ -1,0 +1,222 @@
+"""Ctrl-C and wall-clock alarms while the code under test runs.
+
+A signal handler that raised would raise inside a server, whose bare `except` could swallow it. So while a cluster is
+alive the handlers set a flag that preemption points and the event loop poll, and the exception comes up in the test.
+"""
+
+from __future__ import annotations
+
+import _thread
+import contextlib
+import signal
+import sys
+import threading
+import time
+import traceback
+from collections.abc import Callable, Iterator
+from types import FrameType
+
+from labrpc.base import context
+from labrpc.base.verdict import Rule
+from tester.clusters.run import Run
+
+__all__ = [
+    "STOPPED",
+    "TIME_LIMIT",
+    "TookTooLong",
+    "deferred",
+    "ended_after",
+    "interrupt",
+    "lift_wall_limit",
+    "limit_wall_time",
+    "limits",
+    "stops_on_sigterm",
+]
+
+STOPPED = 130
+"""The exit code of our commands after Ctrl-C, as shells have it."""
+
+TIME_LIMIT = Rule("time-limit", "A test ends within its limits of wall time and CPU time.")
+"""Facts: `resource`, "wall time" or "CPU time"."""
+
+
+class TookTooLong(AssertionError):
+    """The test took more time than it may."""
+
+
+_active: list[Run] = []
+_cancel: dict[str, Callable[[], object]] = {}
+"""Kind of limit -> what cancels its latest timer."""
+
+
+@contextlib.contextmanager
+def deferred(run: Run) -> Iterator[None]:
+    """While `run` is on, Ctrl-C is raised in the test, not in the code under test; a second one is raised at once."""
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    pressed: KeyboardInterrupt | None = None
+
+    def on_interrupt(number: int, frame: FrameType | None) -> None:
+        nonlocal pressed
+        error = KeyboardInterrupt()
+        is_in_server = context.here() is not None  # also while the run is closed, which ends its threads
+        if pressed is not None or not (interrupt(error) or is_in_server) or _is_checking(frame):
+            raise error
+        pressed = error
+
+    before = signal.signal(signal.SIGINT, on_interrupt)
+    _active.append(run)
+    try:
+        yield
+    finally:
+        _active.pop()
+        signal.signal(signal.SIGINT, before)
+    if pressed is not None and all(cluster.coordinator.failure is not pressed for cluster in run.clusters):
+        raise pressed  # the test ended without waiting again
+
+
+@contextlib.contextmanager
+def stops_on_sigterm() -> Iterator[None]:
+    """Within this block SIGTERM, which batch systems send, acts as Ctrl-C."""
+
+    def stop(number: int, frame: FrameType | None) -> None:
+        raise KeyboardInterrupt
+
+    before = signal.signal(signal.SIGTERM, stop)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, before)
+
+
+def limit_wall_time(seconds: float) -> Callable[[], None]:
+    """After `seconds` of wall time the test fails; the returned function lifts the limit."""
+    return _limit(seconds, "wall time")
+
+
+def lift_wall_limit() -> None:
+    """Lifts the limit of `limit_wall_time` on the run that is on: somebody is looking into it."""
+    if _active and "wall time" in _cancel:
+        _cancel["wall time"]()
+
+
+@contextlib.contextmanager
+def limits(*, wall_s: float | None = None, cpu_s: float | None = None) -> Iterator[None]:
+    """Within this block the test fails with `TookTooLong` after `wall_s` of wall time, or `cpu_s` of CPU time.
+
+    CPU time is this process's own: what a busy machine takes from a test does not count against it.
+    """
+    with contextlib.ExitStack() as lifted:
+        if wall_s is not None:
+            lifted.callback(limit_wall_time(wall_s))
+        if cpu_s is not None:
+            lifted.callback(_limit(cpu_s, "CPU time"))
+        yield
+
+
+def _limit(seconds: float, kind: str) -> Callable[[], None]:
+    def on_alarm(number: int, frame: FrameType | None) -> None:
+        site = _site(frame)
+        where = f"; a server was at {site}" if site else ""
+        error = TIME_LIMIT.broken(f"the test took more than {seconds:g} s of {kind}{where}", resource=kind).error(
+            TookTooLong
+        )
+        if any(run.options.is_real for run in _active):
+            _print_threads()
+        if not interrupt(error) or _is_checking(frame):
+            raise error
+
+    alarm = _ALARMS[kind]
+    before = signal.signal(alarm, on_alarm)
+    _cancel[kind] = cancel = _start_timer(seconds, kind)
+
+    def lift() -> None:
+        cancel()
+        signal.signal(alarm, before)
+
+    return lift
+
+
+if sys.platform == "win32":
+    _ALARMS = {"wall time": signal.SIGBREAK, "CPU time": signal.SIGTERM}
+
+    def _start_timer(seconds: float, kind: str) -> Callable[[], object]:
+        """Windows has no timers that send signals, so a thread does. Returns what cancels it."""
+        clock, is_over = time.monotonic if kind == "wall time" else time.process_time, threading.Event()
+        deadline = clock() + seconds
+
+        def watch() -> None:
+            while not is_over.wait(max(0.01, deadline - clock())):
+                if clock() >= deadline:
+                    _thread.interrupt_main(_ALARMS[kind])
+                    return
+
+        threading.Thread(target=watch, name="time limit", daemon=True).start()
+        return is_over.set
+
+else:
+    _ALARMS = {"wall time": signal.SIGALRM, "CPU time": signal.SIGPROF}
+
+    def _start_timer(seconds: float, kind: str) -> Callable[[], object]:
+        timer = signal.ITIMER_REAL if kind == "wall time" else signal.ITIMER_PROF
+        signal.setitimer(timer, seconds)
+        return lambda: signal.setitimer(timer, 0)
+
+
+def _is_checking(frame: FrameType | None) -> bool:
+    """Whether this thread is in the linearizability checker, which polls no flag and may search for hours."""
+    callers = traceback.walk_stack(frame) if frame else ()
+    return any(each.f_globals.get("__name__", "").startswith("tester.porcupine.") for each, _ in callers)
+
+
+def _site(frame: FrameType | None) -> str:
+    """The line of the code under test that this thread was at, "" if it was elsewhere."""
+    files = {
+        path: name for run in _active if not run.options.is_real for path, name in run.options.bundle().files.items()
+    }
+    while frame is not None:
+        if frame.f_code.co_filename in files:
+            return f"{files[frame.f_code.co_filename]}:{frame.f_lineno}"
+        frame = frame.f_back
+    return ""
+
+
+def _print_threads() -> None:
+    """Every thread of this process and where it is: the servers' are among them."""
+    stacks = sys._current_frames()
+    for thread in threading.enumerate():
+        stack = traceback.format_stack(stacks.get(thread.ident or 0))
+        print(f"{thread.name}:\n{''.join(stack)}", file=sys.stderr)
+
+
+@contextlib.contextmanager
+def ended_after(
+    run: Run, seconds: float, error: Exception, *, clock: Callable[[], float] = time.monotonic
+) -> Iterator[None]:
+    """Ends what goes on in `run` with `error` once `clock` has gone on by `seconds`. It must not outrun wall time."""
+    is_over = threading.Event()
+    lock = threading.Lock()
+    deadline = clock() + seconds
+
+    def watch() -> None:
+        while not is_over.wait(max(0.01, deadline - clock())):
+            if clock() >= deadline:
+                with lock:  # never the run after this one
+                    for cluster in () if is_over.is_set() else run.clusters:
+                        cluster.coordinator.interrupt(error)
+                return
+
+    threading.Thread(target=watch, name="time limit", daemon=True).start()
+    try:
+        yield
+    finally:
+        with lock:
+            is_over.set()
+
+
+def interrupt(error: BaseException) -> bool:
+    """Ends all runs that are on with `error`, as soon as the code under test can be left; False if there is none."""
+    clusters = [cluster for run in _active for cluster in run.clusters]
+    reached = [cluster.coordinator.interrupt(error) for cluster in clusters]  # all: any of them may be running
+    return any(reached)

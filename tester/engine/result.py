@@ -1,0 +1,98 @@
+"""The result of one run, as a value that can be sent to another process and stored.
+
+Attempt --Result.of--> Result --with its job and status--> Outcome, of a grading
+                              --with its test and seed---> Trial, of the kill matrix
+"""
+
+from __future__ import annotations
+
+import traceback
+from typing import Any
+
+from msgspec import Struct
+
+from labrpc.base.verdict import Verdict
+from labrpc.errors import CodeFault
+from tester.base.text import short_repr, shortened
+from tester.engine.attempt import Attempt
+from tester.engine.interrupts import TookTooLong
+
+__all__ = ["Result", "storable"]
+
+_LONGEST_FACT = 1_000
+
+
+class Result(Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """How a run ended.
+
+    Attributes:
+        verdict: why the test failed; None if it did not.
+        fault: the traceback of an error of the test or the harness; then there is no verdict.
+        skipped: whether the test does not apply to this kind of run; never true for submissions.
+        depends: whether the machine may have influenced the verdict: a process was killed, or took too long.
+        is_over: whether the run exceeded a limit of real time.
+        busy: if it did, the share of that time for which its servers used the CPU; None if unknown.
+        journal_hash: a hash of the run's journal, the same on every machine; "" if there is no journal.
+        virtual_s: the run's length in virtual time, in seconds.
+        cpu_s, wall_s: CPU time and real time in seconds. They differ between machines, so grades do not show them.
+        artefacts: file name -> content, for a failing run of a grading: `report.txt`, `timeline.html`.
+    """
+
+    verdict: Verdict | None = None
+    fault: str = ""
+    skipped: bool = False
+    depends: bool = False
+    is_over: bool = False
+    busy: float | None = None
+    journal_hash: str = ""
+    virtual_s: float = 0.0
+    cpu_s: float = 0.0
+    wall_s: float = 0.0
+    artefacts: dict[str, bytes] = {}
+
+    @staticmethod
+    def of(made: Attempt) -> Result:
+        """The result of an attempt whose run is still open. Only an `AssertionError` is a verdict."""
+        run, error = made.run, made.error
+        is_verdict, is_over = isinstance(error, AssertionError), isinstance(error, TookTooLong)
+        return Result(
+            verdict=storable(Verdict.of(error)) if error is not None and is_verdict else None,
+            fault="" if error is None or is_verdict else "".join(traceback.format_exception(error)),
+            skipped=made.skipped,
+            depends=is_over or (isinstance(error, CodeFault) and error.is_of_the_machine),
+            is_over=is_over,
+            journal_hash=run.journal_hash,
+            virtual_s=round(sum((cluster.now for cluster in run.clusters), 0.0), 6),
+            cpu_s=round(made.cpu_s, 3),
+        )
+
+
+def storable(verdict: Verdict, *, text: str | None = None, unnamed: str = "") -> Verdict:
+    """`verdict` with values that JSON and MessagePack can hold: the code under test may have chosen any of them.
+
+    Args:
+        text: replaces its text.
+        unnamed: a path that it must leave out.
+    """
+
+    def encodable(said: str) -> str:
+        return said.replace(unnamed, "").encode("utf-8", "backslashreplace").decode()
+
+    def is_number(value: object) -> bool:
+        return type(value) is int and abs(value) < 1 << 63
+
+    def fact(value: object) -> Any:
+        if value is None or type(value) in (bool, float) or is_number(value):
+            return value
+        return shortened(encodable(value if type(value) is str else short_repr(value)), _LONGEST_FACT)
+
+    return Verdict(
+        verdict.rule,
+        encodable(verdict.text if text is None else text),
+        tuple(map(fact, verdict.hosts)),
+        verdict.term if is_number(verdict.term) else None,
+        verdict.index if is_number(verdict.index) else None,
+        verdict.events,
+        fact(verdict.place),
+        {name: fact(value) for name, value in verdict.facts.items()},
+    )

@@ -1,0 +1,70 @@
+"""Whose fault a failure on the real clock is: never that of the code under test if the machine had no time for it.
+
+Only verdicts that are a matter of time are taken back. A broken rule of the paper, a thread that died, a history that
+is not linearizable: those stay what they are, however slow the machine was.
+"""
+
+from __future__ import annotations
+
+from labrpc.errors import CodeFault, HarnessStalled, InvariantViolation
+from tester.clusters.clerks import NotLinearizable
+from tester.clusters.run import Run
+from tester.engine.attempt import Attempt
+
+__all__ = ["fair_verdict", "judge_fairly"]
+
+MOST_STALL_NS = 250_000_000
+"""How late the harness itself may be: less than a clerk waits for an answer before it asks again."""
+
+MOST_LOST_NS = 50_000_000
+"""What the machine may take from a server in a quarter of a second. A heartbeat that is so much later than it should be
+starts no election."""
+
+MOST_TRIES = 4
+
+
+def judge_fairly(attempt: Attempt) -> str:
+    """Takes back a verdict on the real clock that may be the machine's fault, and runs the test again.
+
+    If the machine is too busy each time, the attempt ends with `HarnessStalled`, which is no verdict. Returns what to
+    warn of; "" if the first verdict stands.
+    """
+    run = attempt.run
+    if attempt.error is None or not run.options.is_real:
+        return ""
+    attempt.error = first = fair_verdict(run, attempt.error)
+    tries = 1
+    while isinstance(attempt.error, HarnessStalled) and tries < MOST_TRIES:
+        tries += 1
+        run.restart(run.plan)
+        error = attempt.again()
+        run.close()
+        attempt.error = None if error is None else fair_verdict(run, error)
+    more = "once more" if tries == 2 else f"{tries - 1} times more"
+    return "" if tries == 1 else f"{first}; so the test was run {more}"
+
+
+def fair_verdict(run: Run, error: Exception) -> Exception:
+    """`error`, with which `run` has failed, or the machine's fault if it was too busy for such a verdict."""
+    if not _is_matter_of_time(error):
+        return error
+    clocks = [cluster.coordinator.clock for cluster in run.clusters]
+    stall = max((clock.stall for clock in clocks), key=lambda each: each.length_ns)
+    lost = max((clock.lost for clock in clocks), key=lambda each: each.length_ns)
+    if stall.length_ns > MOST_STALL_NS:
+        fault = f"the harness itself stood still for {stall.length_ns / 1e9:.1f} s at {stall.at_ns / 1e9:.1f} s"
+    elif lost.length_ns > MOST_LOST_NS:
+        fault = f"processes had to wait {lost.length_ns / 1e6:.0f} ms for a processor at {lost.at_ns / 1e9:.1f} s"
+    else:
+        return error
+    text = str(error).strip().partition("\n")[0]
+    return HarnessStalled(
+        f"{fault}: the machine has too much to do, or this process was stopped; run it again with less beside it "
+        f"(the test's own verdict was: {text})"
+    )
+
+
+def _is_matter_of_time(error: Exception) -> bool:
+    if isinstance(error, CodeFault):
+        return error.is_overdue
+    return isinstance(error, AssertionError) and not isinstance(error, InvariantViolation | NotLinearizable)

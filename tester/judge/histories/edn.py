@@ -1,0 +1,263 @@
+"""Parses EDN, Clojure's data notation, line by line, and what Clojure prints beyond it, such as regular expressions.
+
+    {:process 0, :type :ok, :f :cas, :value [0 4]}  ->  {Keyword("process"): 0, ..., Keyword("value"): (0, 4)}
+
+The library edn_format reads a whole text at once, takes many times as long, and knows only EDN. This parser holds only
+the form that it is reading. Every form is hashable: vectors and lists become tuples, sets frozensets. `true` and
+`false` are symbols, since Python takes True for 1. The tag of a map, as in `#jepsen.history.Op{...}`, is dropped.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from decimal import Decimal
+from fractions import Fraction
+from typing import Any, ClassVar, Final, Self
+from weakref import WeakValueDictionary
+
+from labrpc.errors import UsageError
+from tester.base.text import shortened
+
+__all__ = ["MOST_DIGITS", "EdnError", "Keyword", "Map", "Symbol", "Tagged", "integer", "read_forms", "text_of"]
+
+MOST_DIGITS: Final = 4300
+"""Of an integer. Python converts no longer ones."""
+
+_DEEPEST: Final = 100
+_MOST_ATOMS: Final = 10_000
+
+
+class EdnError(UsageError):
+    """A text is not EDN. The message begins with the line."""
+
+
+class Symbol:
+    """A word without a colon, or a character with its backslash. Equal ones are one object, so they compare fast."""
+
+    _known: ClassVar[WeakValueDictionary[tuple[type, str], Any]] = WeakValueDictionary()
+    name: str
+
+    def __new__(cls, name: str) -> Self:
+        made: Self = cls._known.setdefault((cls, name), super().__new__(cls))
+        made.name = name
+        return made
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.name,)
+
+    def __repr__(self) -> str:
+        return self.name
+
+
+class Keyword(Symbol):
+    """`:name`."""
+
+    def __repr__(self) -> str:
+        return f":{self.name}"
+
+
+class Map(dict[Any, Any]):
+    """A map, which must not be changed."""
+
+    __slots__ = ()
+
+    def __hash__(self) -> int:  # type: ignore[override]
+        return hash(frozenset(self.items()))
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class Tagged:
+    """`#inst "2020-01-01"`, and any other tag before a form that is no map."""
+
+    tag: str
+    value: Any
+
+    def __repr__(self) -> str:
+        return f"{self.tag} {text_of(self.value)}"
+
+
+_WORD: Final = r"""[^\s,;"()\[\]{}\\]"""
+_IN_STRING: Final = r"""(?:[^"\\]++|\\.)*+"""
+_TOKEN: Final = re.compile(
+    rf"""[\s,]*+ ( [^\s,;"()\[\]{{}}\\\#] {_WORD}*+ | [()\[\]{{}}] | \#?"{_IN_STRING}"? | \#[{{_] | \#<[^>]*>+
+    | \#{_WORD}*+ | \\.\w*+ | ;.* | . | $ )""",
+    re.VERBOSE | re.DOTALL,
+)
+_STRING_END: Final = re.compile(f'{_IN_STRING}"', re.DOTALL)
+_CLOSES: Final = {"[": "]", "(": ")", "{": "}", "#{": "}"}
+_ESCAPES: Final = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "f": "\f", '"': '"', "\\": "\\", "/": "/"}
+_ESCAPE: Final = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(.))", re.DOTALL)
+_CHARACTERS: Final = {"\n": "newline", " ": "space", "\t": "tab", "\r": "return"}
+_INTEGER: Final = re.compile(r"([+-]?[0-9]+)N?")
+_RATIO: Final = re.compile(r"([+-]?[0-9]+)/([1-9][0-9]*)")
+_NUMBER: Final = re.compile(r"([+-]?[0-9]+(?:\.[0-9]*)?(?:[eE][+-]?[0-9]{1,9})?)(M?)")
+_NOTHING: Final = object()
+
+
+def read_forms(lines: Iterable[str], *, first_line: int = 1, unwrap: bool = True) -> Iterator[tuple[int, Any]]:
+    """Yields (number of the line on which the form ends, form).
+
+    Args:
+        unwrap: whether to yield the items of an outermost vector or list, in its place.
+
+    Raises:
+        EdnError: the text is not EDN. If something is never closed, the message names the line where it opens.
+    """
+    atoms: dict[str, Any] = {}
+    outer: list[tuple[str, int, list[Any] | None]] = []
+    """For each bracket that is open, and each tag that waits for its form: its text, its line, and `items` before."""
+    items: list[Any] | None = None
+    """Of the innermost collection; None outside of all, and after a tag."""
+    for number, tokens in _tokens(lines, first_line):
+        for token in tokens:
+            value = atoms.get(token, _NOTHING)
+            if value is _NOTHING:
+                if token in _CLOSES or (token[:1] == "#" and token[1:2] not in "#\"'<"):
+                    if len(outer) > _DEEPEST:
+                        raise EdnError(f"line {number}: nested more than {_DEEPEST} deep")
+                    outer.append((token, number, items))
+                    items = None if token not in _CLOSES or (unwrap and len(outer) == 1 and token in "[(") else []
+                    continue
+                if not token or token[0] == ";":
+                    continue
+                if token in "])}":
+                    value, items = _closed(outer, items, token, number)
+                    if value is _NOTHING:
+                        continue
+                else:
+                    if len(atoms) > _MOST_ATOMS:
+                        atoms.clear()
+                    value = atoms[token] = _atom(token, number)
+            while items is None:
+                if not outer or outer[-1][0] in _CLOSES:
+                    yield number, value
+                    break
+                tag, _, items = outer.pop()
+                if tag == "#_":
+                    break
+                value = _tagged(tag, value)
+            else:
+                items.append(value)
+    if outer:
+        token, number, _ = outer[-1]
+        raise EdnError(f"line {number}: the {token} that opens here is never closed; is the file cut off?")
+
+
+def _tokens(lines: Iterable[str], first_line: int) -> Iterator[tuple[int, list[str]]]:
+    """The tokens of each line; some are empty. A string over several lines belongs to the last of them."""
+    numbered = enumerate(lines, first_line)
+    for number, line in numbered:
+        if not ('"' in line or "#" in line or ";" in line or "\\" in line or "(" in line or ")" in line):
+            spaced = line.replace("{", " { ").replace("}", " } ").replace("[", " [ ").replace("]", " ] ")
+            yield number, spaced.replace(",", " ").split()  # in a third of the time of the regular expression
+            continue
+        tokens = _TOKEN.findall(line)
+        while '"' in line and _is_open_string(tokens[-2]):
+            yield number, tokens[:-2]
+            number, line = _rest_of_string(tokens[-2], number, numbered)
+            tokens = _TOKEN.findall(line)
+        yield number, tokens
+
+
+def _is_open_string(token: str) -> bool:
+    return token.startswith(('"', '#"')) and not _STRING_END.match(token, token.index('"') + 1)
+
+
+def _rest_of_string(beginning: str, first: int, numbered: Iterator[tuple[int, str]]) -> tuple[int, str]:
+    pieces = [beginning]
+    for number, line in numbered:
+        pieces.append(line)
+        if _STRING_END.match(line):
+            return number, "".join(pieces)
+    raise EdnError(f"line {first}: the string that opens here is never closed; is the file cut off?")
+
+
+def _closed(outer: list[Any], items: list[Any] | None, bracket: str, line: int) -> tuple[Any, list[Any] | None]:
+    """(the collection that `bracket` closes, the items of the one around it)."""
+    if not outer:
+        raise EdnError(f"line {line}: a {bracket} closes what nothing opened")
+    opened, first, around = outer.pop()
+    if _CLOSES.get(opened) != bracket:
+        raise EdnError(f"line {line}: a {bracket} closes the {opened} of line {first}")
+    if items is None:
+        return _NOTHING, around
+    if opened != "{":
+        return frozenset(items) if opened == "#{" else tuple(items), around
+    if len(items) % 2:
+        raise EdnError(f"line {line}: a map with a key and no value: {text_of(items[-1])}")
+    made = Map(zip(items[::2], items[1::2]))  # noqa: B905  # `strict` takes a tenth of a line's time
+    if 2 * len(made) < len(items) and all(type(key) is Keyword for key in made):
+        raise EdnError(f"line {line}: a map has a key twice")
+    return made, around
+
+
+def _tagged(tag: str, value: Any) -> Any:
+    if type(value) is not Map:
+        return Tagged(tag, value)
+    return Map({_within(tag[2:], key): each for key, each in value.items()}) if tag[1] == ":" else value
+
+
+def _within(namespace: str, key: Any) -> Any:
+    if not isinstance(key, Symbol):
+        return key
+    return type(key)(key.name.removeprefix("_/") if "/" in key.name else f"{namespace}/{key.name}")
+
+
+def integer(text: str) -> int:
+    """The integer with these digits.
+
+    Raises:
+        ValueError: they are more than `MOST_DIGITS`.
+    """
+    if len(text) > MOST_DIGITS and (digits := len(text.lstrip("+-"))) > MOST_DIGITS:
+        raise ValueError(f"an integer of {digits} digits; at most {MOST_DIGITS} are read")
+    return int(text)
+
+
+def _atom(text: str, line: int) -> Any:
+    try:
+        if text.isdecimal():
+            return integer(text)
+        if text[0] == '"':
+            return _string(text[1:-1])
+        if match := _INTEGER.fullmatch(text):
+            return integer(match[1])
+        if match := _RATIO.fullmatch(text):
+            return Fraction(integer(match[1]), integer(match[2]))
+    except ValueError as error:
+        raise EdnError(f"line {line}: {error}") from None
+    if text[0] == ":":
+        return Keyword(text[1:])
+    if match := _NUMBER.fullmatch(text):
+        return Decimal(match[1]) if match[2] else float(match[1])
+    if (escape := _ESCAPE.fullmatch(text)) and escape[1]:
+        return Symbol("\\" + _CHARACTERS.get(_unescaped(escape), _unescaped(escape)))
+    return None if text == "nil" else Symbol(text)
+
+
+def _string(text: str) -> str:
+    if "\\" not in text:
+        return text
+    units = _ESCAPE.sub(_unescaped, text).encode("utf-16", "surrogatepass")  # two escapes may be one character
+    return units.decode("utf-16", "surrogatepass")
+
+
+def _unescaped(escape: re.Match[str]) -> str:
+    if escape[1]:
+        return chr(int(escape[1], 16))
+    if escape[2] not in _ESCAPES:
+        raise ValueError(f"\\{escape[2]} is no escape of a string")
+    return _ESCAPES[escape[2]]
+
+
+def text_of(form: Any) -> str:
+    """A form written as EDN, for messages. A long one is cut."""
+    if isinstance(form, tuple):
+        text = f"[{' '.join(map(text_of, form[:30]))}]"
+    elif isinstance(form, dict):
+        text = f"{{{', '.join(f'{text_of(key)} {text_of(value)}' for key, value in form.items())}}}"
+    else:
+        text = "nil" if form is None else f'"{repr(form)[1:-1]}"' if isinstance(form, str) else str(form)
+    return shortened(text, 60)

@@ -1,0 +1,96 @@
+"""A run as the clerks see it: what each asked, what it was told, and which operation it was busy with."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import chain
+
+from labrpc.wire.codec import Record
+from tester.judge.trace.payload_decoding import err_of
+from tester.judge.trace.run_elements import Call, Message, Reading
+
+__all__ = ["ClerkRun", "Exchange"]
+
+
+@dataclass(frozen=True, slots=True)
+class Exchange:
+    """A clerk's request, and its answer if one arrived.
+
+    Attributes:
+        value, version: of a put, what it asks for; of a get, the answer.
+        error: the answer's; "": there was none.
+    """
+
+    request: Message
+    reply: Message | None
+    """The first answer that arrived."""
+    key: str
+    value: str
+    version: int
+    error: str
+
+    @property
+    def told(self) -> int:
+        """When the answer arrived, as the number of that event; 0: it did not."""
+        return self.reply.arrival_orders[0] if self.reply is not None else 0
+
+    @property
+    def is_put(self) -> bool:
+        return self.request.method == "KV.put"
+
+    @property
+    def asked(self) -> str:
+        """The request as verdicts write it."""
+        name = self.request.method.removeprefix("KV.")
+        return f"put({self.key!r}, {self.value!r}, version {self.version})" if self.is_put else f"{name}({self.key!r})"
+
+
+class ClerkRun:
+    """The exchanges and operations of all clerks, each in order."""
+
+    def __init__(self, reading: Reading) -> None:
+        self.reading = reading
+        self.exchanges: dict[str, list[Exchange]] = defaultdict(list)
+        replies = defaultdict(list)
+        for message in reading.messages.values():
+            if message.reply_to:
+                replies[message.reply_to].append(message)
+        for message in reading.messages.values():
+            if message.method in ("KV.get", "KV.put") and not message.reply_to and isinstance(message.body, Record):
+                self.exchanges[message.source].append(_exchange(message, replies[message.number]))
+        self.calls: dict[str, list[Call]] = defaultdict(list)
+        for call in reading.calls:
+            self.calls[call.host].append(call)
+
+    def all(self) -> Iterator[Exchange]:
+        """The exchanges of one clerk after the other."""
+        return chain.from_iterable(self.exchanges.values())
+
+    def during(self, call: Call) -> Iterator[Exchange]:
+        """What the clerk asked during one operation. Clerks do one operation at a time."""
+        exchanges = self.exchanges[call.host]
+        start = bisect_right(exchanges, call.order, key=lambda each: each.request.order)
+        for exchange in exchanges[start:]:
+            if call.end is not None and exchange.request.order > call.end_order:
+                return
+            yield exchange
+
+
+def _exchange(request: Message, replies: list[Message]) -> Exchange:
+    fields = request.body.fields
+    arrived = [reply for reply in replies if reply.arrival_orders]
+    reply = min(arrived, key=lambda each: each.arrival_orders[0], default=None)
+    answer = reply.body.fields if reply is not None and isinstance(reply.body, Record) else {}
+    source = fields if request.method == "KV.put" else answer
+    version = source.get("version")
+    return Exchange(
+        request,
+        reply,
+        str(fields.get("key")),
+        str(source.get("value", "")),
+        version if type(version) is int else 0,
+        "" if reply is None else err_of(reply.body),
+    )

@@ -1,0 +1,286 @@
+"""Reads a journal: turns its events into the messages, roles, faults and calls that timelines and pages show.
+
+    journal events --read--> Reading --> terminal timeline, HTML page, Perfetto trace, reports
+
+What belongs to a protocol of the lab is added by `raft_roles` and `shard_holdings`, if the run has its messages.
+"""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Any
+
+from labrpc.base.host_names import host_order, is_clerk
+from labrpc.virtual.untrusted_child import harmless
+from labrpc.wire.journal import (
+    Annotated,
+    AnnotationEnded,
+    Applied,
+    Booted,
+    Controlled,
+    Delivered,
+    Dropped,
+    Faulted,
+    Printed,
+    Reported,
+    Returned,
+    Saved,
+    Saving,
+    Sent,
+    Stopped,
+)
+from tester.judge.trace.annotations import End, OpenAnnotations
+from tester.judge.trace.faults import NOT_DRAWN, Fault, fault_of
+from tester.judge.trace.message_text import words
+from tester.judge.trace.payload_decoding import apply_msg, message_body, value_of
+from tester.judge.trace.raft_roles import RaftRoles
+from tester.judge.trace.run_elements import (
+    LEFT_OUT,
+    RAFT,
+    STORE,
+    Band,
+    Call,
+    Interval,
+    Message,
+    Note,
+    Reading,
+)
+from tester.judge.trace.shard_holdings import ShardHoldings
+
+__all__ = ["Reader", "read"]
+
+
+def read(events: Iterable[Any], *, last: int | None = None, end: int = 0) -> Reading:
+    """Reads a journal's events, which are given in order.
+
+    Args:
+        last: of a long run, keep at least this many events at the end, and at most twice as many; None: keep all.
+        end: when the run ended, in ns, if that was after its last event.
+    """
+    reader = Reader()
+    for event in events:
+        if last is not None and reader.unpruned >= 2 * last:
+            reader.prune(last, event.at)
+        reader.take(event)
+    return reader.finish(end)
+
+
+_LONGEST_TEXT = 10_000
+
+
+class Reader:
+    """Reads events one by one."""
+
+    def __init__(self) -> None:
+        self._reading = Reading()
+        self._roles = RaftRoles(self._reading)
+        self._holdings = ShardHoldings(self._reading)
+        self._open_bands: dict[tuple[Fault, tuple[str, ...]], Band] = {}
+        """(fault, its hosts) -> the band that has not ended."""
+        self._open_calls: dict[int, Call] = {}
+        self._annotations: OpenAnnotations[Note] = OpenAnnotations()
+        self._lasted: set[int] = set()
+        """The `order` of annotations that lasted, and so are intervals and not notes."""
+        self._take: dict[type, Any] = {
+            Booted: self._booted,
+            Stopped: self._stopped,
+            Sent: self._sent,
+            Delivered: self._delivered,
+            Dropped: self._dropped,
+            Saving: self._saving,
+            Saved: self._saved,
+            Applied: self._applied,
+            Controlled: self._controlled,
+            Returned: self._returned,
+            Faulted: self._faulted,
+            Printed: lambda e: self._note(e.at, e.host, "print", e.text, e.thread),
+            Annotated: self._annotated,
+            AnnotationEnded: lambda e: self._end_intervals(self._annotations.take(e)),
+            Reported: self._reported,
+        }
+
+    def take(self, event: Any) -> None:
+        self._reading.events += 1
+        self._reading.end = max(self._reading.end, event.at)
+        self._take[type(event)](event)
+
+    @property
+    def unpruned(self) -> int:
+        """How many of the events read so far are still kept."""
+        return self._reading.events - self._reading.left_out
+
+    def prune(self, last: int, now: int) -> None:
+        """Drops everything that ended before the latest `last` events."""
+        reading = self._reading
+        reading.left_out = first = reading.events - last
+        reading.messages = {each.number: each for each in reading.messages.values() if each.order > first}
+        reading.notes = [note for note in reading.notes if note.order > first]
+        reading.intervals = [interval for interval in reading.intervals if interval.end_order > first]
+        reading.begin = min((each.at for each in reading.notes), default=now)
+        reading.begin = min([reading.begin, *(each.sent for each in reading.messages.values())])
+        reading.calls = [call for call in reading.calls if call.end is None or call.end_order > first]
+        reading.bands = [band for band in reading.bands if band.end_order is None or band.end_order > first]
+        reading.roles = [span for span in reading.roles if span.end >= reading.begin]
+        before = {each.lane: each for each in reading.progress if each.order <= first}
+        reading.progress = [*before.values(), *(each for each in reading.progress if each.order > first)]
+
+    def so_far(self, end: int) -> Reading:
+        """As `finish`, but more events may follow. The reading is good until they do."""
+        reading = self._reading
+        own = replace(reading, roles=[*map(replace, reading.roles)], holdings=[*map(replace, reading.holdings)])
+        own.intervals = [*reading.intervals]
+        shared = self._take, self._open_bands, self._open_calls, self._roles.logs
+        return copy.deepcopy(self, {id(reading): own, **{id(each): each for each in shared}}).finish(end)
+
+    def finish(self, end: int = 0) -> Reading:
+        """The reading of a run that ends with its last event, or at `end` ns if that is later."""
+        reading = self._reading
+        reading.end = max(reading.end, end)
+        reading.servers = sorted(self._roles.finish(), key=host_order)
+        self._holdings.finish()
+        for band in self._open_bands.values():
+            band.end = reading.end
+        self._end_intervals(self._annotations.finish(reading.end))
+        reading.intervals.sort(key=lambda interval: interval.order)
+        reading.notes = [note for note in reading.notes if note.order not in self._lasted]
+        reading.roles.sort(key=lambda span: (span.start, span.end))
+        reading.clerks.sort(key=host_order)
+        return reading
+
+    def _annotated(self, event: Annotated) -> None:
+        self._note(event.at, event.host, "annotate", event.text, event.tag)
+        self._annotations.take(event, self._reading.notes[-1])
+
+    def _end_intervals(self, ends: list[End[Note]]) -> None:
+        for note, end, by in ends:
+            self._lasted.add(note.order)
+            self._reading.intervals.append(
+                Interval(note.host, note.topic, note.text, note.at, end, by, note.order, self._reading.events)
+            )
+
+    def _note(self, at: int, host: str, kind: str, text: str, topic: str = "", value: Any = None) -> Note:
+        note = Note(at, host, kind, text, topic, value, self._reading.events)
+        self._reading.notes.append(note)
+        return note
+
+    def _reported(self, event: Reported) -> None:
+        if event.kind == LEFT_OUT and not event.host:  # no host may say so
+            order = self._reading.events
+            self._reading.gap = Band("", event.text, int(event.detail), event.at, (), order, order)
+        else:
+            text = f"{event.text} at {event.site}" if event.site else event.text
+            self._note(event.at, event.host, "report", text, event.kind)
+
+    # -------------------------------------------------------------- lives
+
+    def _booted(self, event: Booted) -> None:
+        self._annotations.take(event)
+        if is_clerk(event.host):
+            if event.host not in self._reading.clerks:
+                self._reading.clerks.append(event.host)
+            return
+        self._roles.booted(event)
+        text = "starts" if event.incarnation == 1 else f"restarts (incarnation {event.incarnation})"
+        note = self._note(event.at, event.host, "boot", text, value=event.incarnation)
+        note.state_size, note.snapshot_size = event.raft_state_size, event.snapshot_size
+
+    def _stopped(self, event: Stopped) -> None:
+        self._end_intervals(self._annotations.take(event))
+        kind, text = ("crash", "crashes") if event.how == "crash" else ("shutdown", "is shut down")
+        self._note(event.at, event.host, kind, text, value=event.incarnation)
+        if not is_clerk(event.host):
+            self._roles.stopped(event)
+
+    # -------------------------------------------------------------- messages
+
+    def _sent(self, event: Sent) -> None:
+        body = message_body(event.payload)
+        message = Message(
+            event.message, event.reply_to, event.source, event.target, event.method, event.at, len(event.payload), body
+        )
+        message.order = self._reading.events
+        self._reading.messages[event.message] = message
+        self._reading.services.add(message.service)
+        if message.service == RAFT:
+            self._roles.sent(event, body)
+        elif message.service == STORE:
+            self._holdings.sent(message)
+        elif body is None:
+            message.body = value_of(event.payload)
+
+    def _delivered(self, event: Delivered) -> None:
+        message = self._reading.messages.get(event.message)
+        if message is not None:
+            if message.service == RAFT:
+                self._roles.delivered(event.at, message)
+            message.arrivals.append(event.at)
+            message.arrival_orders.append(self._reading.events)
+
+    def _dropped(self, event: Dropped) -> None:
+        message = self._reading.messages.get(event.message)
+        if message is not None:
+            message.dropped, message.reason, message.drop_order = event.at, event.reason, self._reading.events
+
+    # -------------------------------------------------------------- disk, service, test
+
+    def _saving(self, event: Saving) -> None:
+        snapshot = f" and a snapshot of {event.snapshot_size}" if event.snapshot_size >= 0 else ""
+        text = f"saves {event.raft_state_size} bytes{snapshot}"
+        note = self._note(event.at, event.host, "save", text, value=event.number)
+        note.state_size, note.snapshot_size = event.raft_state_size, event.snapshot_size
+        self._roles.saving(event)
+
+    def _saved(self, event: Saved) -> None:
+        self._note(event.at, event.host, "saved", f"save {event.number} is durable", value=event.number)
+
+    def _applied(self, event: Applied) -> None:
+        applied = apply_msg(event.payload)
+        index = applied.index
+        if applied.is_snapshot:
+            kind, text = "snapshot", f"takes the snapshot of index {index}"
+        else:
+            kind, text = "apply", f"applies {index}: {_shown(applied.content)}"
+        self._note(event.at, event.host, kind, text, value=index)
+        self._roles.applied(event, index)
+
+    def _controlled(self, event: Controlled) -> None:
+        args = value_of(event.payload)
+        call = Call(
+            event.host, event.control, event.name, tuple(args) if isinstance(args, tuple | list) else (), event.at
+        )
+        call.order = self._reading.events
+        self._reading.calls.append(call)
+        self._open_calls[event.control] = call
+
+    def _returned(self, event: Returned) -> None:
+        call = self._open_calls.pop(event.control, None)
+        if call is not None:
+            call.end, call.result, call.end_order = event.at, value_of(event.payload), self._reading.events
+            match call.name, call.result:
+                case "start", (int(index), int(term), True):
+                    self._roles.logs.started(event.at, call.host, index, term)
+
+    # -------------------------------------------------------------- faults
+
+    def _faulted(self, event: Faulted) -> None:
+        kind, detail, order = event.kind, event.detail, self._reading.events
+        for (fault, hosts), band in list(self._open_bands.items()):
+            is_ended = kind in fault.ended_by or (kind == fault.kind and detail != band.detail)
+            if is_ended and fault.split(detail)[0] in (hosts, ()):
+                band.end, band.end_order = event.at, order
+                del self._open_bands[fault, hosts]
+        fault = fault_of(kind)
+        hosts, _ = fault.split(detail)
+        if kind in NOT_DRAWN or detail == fault.off or (fault, hosts) in self._open_bands:
+            return
+        band = Band(fault.name, detail, event.at, event.at, hosts, order, None if fault.lasts else order)
+        self._reading.bands.append(band)
+        if fault.lasts:
+            self._open_bands[fault, hosts] = band
+
+
+def _shown(value: Any) -> str:
+    """`value` as text that is safe to print in a terminal. It comes from the code under test, so it may be anything."""
+    return harmless(value if isinstance(value, str) else words(value), _LONGEST_TEXT)

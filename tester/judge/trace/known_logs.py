@@ -1,0 +1,280 @@
+"""What Raft's messages show of the servers' logs.
+
+    appends --> the entries in each leader's log
+    replies --> up to which index a majority has them, and each server at least
+
+An acknowledgement counts from the moment it is sent, so the trace never knows less than the leader. Students may add
+fields of their own, and acknowledge entries by them. The trace does not guess what those mean.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import takewhile
+from operator import is_
+from typing import Any, NamedTuple, Protocol
+
+from labrpc.wire.codec import Record
+from tester.judge.trace.raft_exchanges import Append
+
+__all__ = ["Entry", "KnownLogs", "Leadership", "LogEnd"]
+
+
+class Entry(NamedTuple):
+    """An entry as `sender` sent it, behind one of `previous_term`."""
+
+    at: int
+    term: int
+    command: Any
+    previous_term: int
+    sender: str
+
+
+class LogEnd(NamedTuple):
+    """The last entry that an incarnation is known to have, from the leader of `leaders_term`. All 0: none is known."""
+
+    incarnation: int = 0
+    leaders_term: int = 0
+    last_term: int = 0
+    last_index: int = 0
+
+
+class Leadership:
+    """One term: the entries that its leader has sent, and up to which index each server has acknowledged them."""
+
+    def __init__(self, leader: str) -> None:
+        self.leader = leader
+        self.first_own_index: float = math.inf
+        """The lowest index at which the leader has sent an entry of its own term. All later entries have that term."""
+        self.match_index: dict[str, int] = {}
+        """server -> the highest index that it has acknowledged in this term."""
+        self._sent: list[Record] = []
+        """The leader's entries from index `_sent_from` on, as it last sent them."""
+        self._sent_from = 0
+        self.received: dict[str, int] = {}
+        """server -> the highest index that it may have taken from this leader. A refused append counts only if it
+        arrived twice: the server may have taken the second copy."""
+        self.last_sent = 0
+        """The highest index at which the leader has sent an entry. Later it may have sent older ones to others."""
+
+    def unchanged(self, first: int, entries: Sequence[Any]) -> int:
+        """How many of `entries` at the start are the same that the leader last sent from index `first` on.
+
+        These need no second look, and they are most of what a leader sends. Equal entries are the same object (see
+        `decode_shared_record`), so it is enough, and fast, to compare identities.
+        """
+        position = first - self._sent_from
+        if not 0 <= position <= len(self._sent):
+            return 0
+        return sum(takewhile(bool, map(is_, entries, self._sent[position : position + len(entries)])))
+
+    def term_at(self, index: int) -> int:
+        """The term of the entry that the leader last sent at `index`; 0 if that is not known."""
+        position = index - self._sent_from
+        return self._sent[position].term if 0 <= position < len(self._sent) else 0
+
+    def reaches(self, server: str, index: int) -> None:
+        """Records that `server` may have taken the leader's log up to `index`."""
+        self.received[server] = max(index, self.received.get(server, 0))
+
+    def sends(self, first: int, entries: Sequence[Record]) -> None:
+        """Records that the leader has sent `entries` from index `first` on."""
+        position = first - self._sent_from
+        if not 0 <= position <= len(self._sent):
+            self._sent, self._sent_from, position = [], first, 0
+        self._sent[position:] = entries
+        self.last_sent = max(self.last_sent, first + len(entries) - 1)
+
+
+@dataclass(slots=True)
+class _Follower:
+    answered_term: int = 0
+    """The highest term in its answers to leaders."""
+    acknowledged: tuple[int, int] = (0, 0)
+    """(the last term in which it acknowledged entries, the highest index that it acknowledged then)."""
+
+
+class _Server(Protocol):
+    incarnation: int
+    leaders_term: int
+
+
+class KnownLogs:
+    """The logs of `size` servers. `RaftTrace` keeps it up to date, and `servers` too."""
+
+    def __init__(self, size: int, servers: Mapping[str, _Server]) -> None:
+        self._size, self._servers = size, servers
+        self._followers: dict[str, _Follower] = defaultdict(_Follower)
+        self.terms: dict[int, Leadership] = {}
+        self.entries: dict[tuple[int, int], Entry] = {}
+        """(index, term) -> the entry as it was first sent."""
+        self.news: list[Entry] = []
+        """The entries of the latest append that its leader had not sent like this before."""
+        self.latest: Append | None = None
+        """The latest append that is not a snapshot."""
+        self.ends: dict[str, LogEnd] = defaultdict(LogEnd)
+        """server -> the last entry that it has sent or acknowledged."""
+        self.compacted: dict[str, int] = defaultdict(int)
+        """server -> the index up to which it may have discarded its log: it has applied it, or was sent a snapshot."""
+        self.told_committed: dict[str, int] = defaultdict(int)
+        """server -> the highest index that an append which has reached it may have made its commit index."""
+        self.unanswered: dict[int, Append] = {}
+        """Message number -> an append that has arrived, and has no reply yet."""
+        self.promised: dict[int, int] = {}
+        """Message number of an append -> up to which index its target had acknowledged that log when it arrived."""
+        self.outdated: set[int] = set()
+        """Message numbers of the unanswered appends that arrived after their target had answered in a newer term."""
+        self.committed = 0
+        """The highest index that any server can know to be committed."""
+        self.on_majority = 0
+        """The highest index that a majority has acknowledged, whatever the entry's term."""
+        self.has_own_fields = False
+        """Whether replies say more than the paper's, so that acknowledgements may have been missed."""
+
+    # -------------------------------------------------------------- questions
+
+    def term_at(self, leaders_term: int, index: int) -> int:
+        """The term of the entry at `index` in the log of the leader of `leaders_term`; 0 if that is not known."""
+        return self.terms[leaders_term].term_at(index) if leaders_term in self.terms else 0
+
+    def unanswered_by(self, server: str) -> Iterator[Append]:
+        """The appends that have reached `server`, and that it has not answered."""
+        return (each for each in self.unanswered.values() if each.message.target == server)
+
+    def may_be_cut(self, server: str, until: float = math.inf) -> bool:
+        """Whether `server` has yet to answer a leader later than that of its known log, and of a term below `until`."""
+        return any(self.ends[server].leaders_term < each.term < until for each in self.unanswered_by(server))
+
+    def contradicts(self, server: str, index: int, term: int, append: Append) -> bool:
+        """Whether `server` has another entry at `index` than one of `term`, which the sender of `append` has."""
+        end = self.ends[server]
+        if not self.compacted[server] < index <= end.last_index or end.leaders_term >= append.term:
+            return False
+        if self.term_at(end.leaders_term, index) in (0, term) or self.may_be_cut(server, append.term):
+            return False
+        # It may have taken an earlier message of the same leader, with this entry, and answer that one later.
+        others = (each for each in self.unanswered_by(server) if each.message.body is not append.message.body)
+        return not any(each.term == append.term and each.last >= index for each in others)
+
+    def best_log(self, servers: Sequence[int]) -> int | None:
+        """The one of `servers` whose log is known to be more up to date than all others'; None if there is none."""
+        ends = {server: self.ends[str(server)][2:] for server in servers}
+        best = max(ends.values(), default=None)
+        having = [server for server, end in ends.items() if end == best]
+        return having[0] if len(having) == 1 else None
+
+    # -------------------------------------------------------------- events
+
+    def sent(self, append: Append) -> bool:
+        """Takes note of a leader's message. Returns False if its fields are not the paper's."""
+        self.news = []
+        if not append.is_whole:
+            return False
+        leader, entries = append.message.source, append.entries
+        leadership = self.terms.get(append.term)
+        if leadership is None:
+            leadership = self.terms[append.term] = Leadership(leader)
+        if append.is_snapshot:
+            self.may_compact(append.message.target, append.last)
+            return True
+        self.latest = append
+        if not entries:
+            return True
+        unchanged = leadership.unchanged(append.first, entries)
+        # Of the unchanged entries, only the first may follow a different entry this time.
+        for n in (*range(min(unchanged, 1)), *range(unchanged, len(entries))):
+            fields = entries[n].fields if type(entries[n]) is Record else {}
+            if type(fields.get("term")) is not int:
+                return False
+            before = entries[n - 1].fields["term"] if n else append.previous_term
+            entry = Entry(append.first + n, fields["term"], fields.get("command"), before, leader)
+            self.entries.setdefault(entry[:2], entry)
+            self.news.append(entry)
+        self._has_log(leader, append)
+        if unchanged < len(entries):
+            leadership.sends(append.first, entries)
+        if leadership.first_own_index > append.first and append.last_term == append.term:
+            leadership.first_own_index = min(leadership.first_own_index, append.own_from)
+        return True
+
+    def arrived(self, append: Append) -> None:
+        """Takes note of a copy of `append` that has reached its target."""
+        message = append.message
+        if len(message.arrivals) > 1:
+            if append.entries:
+                self.terms[append.term].reaches(message.target, append.last)
+            return
+        follower, told = self._followers[message.target], self.told_committed
+        told[message.target] = max(told[message.target], min(append.commit, append.last))
+        self.unanswered[message.number] = append
+        if follower.answered_term > append.term:
+            self.outdated.add(message.number)
+        if follower.acknowledged[0] == append.term:
+            self.promised[message.number] = follower.acknowledged[1]
+
+    def answered(self, append: Append, server: str) -> None:
+        """Takes note of the reply that `server` has sent."""
+        follower = self._followers[server]
+        follower.answered_term = max(append.reply_term, follower.answered_term)
+        self.outdated.discard(append.message.number)
+        if append.accepted and append.reply_term == append.term:
+            self.terms[append.term].reaches(server, append.last)
+            said = append.said_besides()
+            if not said:
+                follower.acknowledged = max(follower.acknowledged, (append.term, append.last))
+                if not append.is_snapshot:
+                    self._has_log(server, append)
+            if not said or any(self._names_an_entry(value, append.last) for value in said):
+                self._acknowledges(server, append)
+            else:
+                self.has_own_fields = True
+                self.ends.pop(server, None)  # it may have taken less than it was sent
+        self._may_have_cut(server, append)
+
+    def may_compact(self, server: str, index: int) -> None:
+        """Takes note that `server` may discard its log up to `index`."""
+        self.compacted[server] = max(index, self.compacted[server])
+
+    def _names_an_entry(self, value: Any, index: int) -> bool:
+        """Whether `value` is the (term, index) of an entry at `index` or later."""
+        if not isinstance(value, tuple | list) or [type(each) for each in value] != [int, int]:
+            return False
+        return (value[1], value[0]) in self.entries and value[1] >= index
+
+    def _acknowledges(self, server: str, append: Append) -> None:
+        leadership = self.terms[append.term]
+        match = leadership.match_index
+        if append.last <= match.get(server, -1):
+            return
+        match[server] = append.last
+        needed = self._size // 2  # besides the leader, which has all entries that it sends
+        if len(match) < needed:
+            return
+        on_majority = sorted(match.values(), reverse=True)[needed - 1]
+        self.on_majority = max(self.on_majority, on_majority)
+        if on_majority >= leadership.first_own_index:
+            self.committed = max(self.committed, on_majority)
+
+    def _has_log(self, name: str, append: Append) -> None:
+        """Records that a server has the leader's log up to the end of `append`.
+
+        If a newer leader's message has reached it since, it may have cut that log before it sent its own message.
+        """
+        server = self._servers[name]
+        if server.leaders_term <= append.term:
+            end = server.incarnation, append.term, append.last_term, append.last
+            if end > self.ends[name]:
+                self.ends[name] = LogEnd(*end)
+
+    def _may_have_cut(self, server: str, append: Append) -> None:
+        """Forgets the entries that `server` may have cut off for `append`, if a newer leader than theirs sent it.
+
+        Even a refused append may cut the log where it begins, if the entry there conflicts. A snapshot may replace all.
+        """
+        end = self.ends[server]
+        if append.term > end.leaders_term and end.last_index >= append.previous:
+            kept = self.term_at(end.leaders_term, append.previous - 1)
+            self.ends[server] = end._replace(last_term=kept, last_index=append.previous - 1) if kept else LogEnd()

@@ -1,0 +1,254 @@
+"""Messages and values as short text, for timelines, pages and traces.
+
+    AppendEntriesArgs(term=3, prev_log_index=4, entries=[...], ...)  -->  "append 5-7, term 3", kind append, fields
+    Op(id=3976200514398127533, req=PutArgs(key='k', ...))            -->  "Op(id=3976…, req=PutArgs('k', '7', 3))"
+
+The HTML page colours and filters messages by their kind. A reply has the kind of its request. Where a text is too long,
+long strings and numbers are shortened before anything is cut off.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from labrpc.base.host_names import is_clerk
+from labrpc.wire.codec import Record
+from tester.base.text import shortened
+from tester.judge.trace.packet_text import packet_of, packet_text
+from tester.judge.trace.payload_decoding import member_name
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
+from tester.judge.trace.run_elements import Message
+
+__all__ = ["KINDS", "call_text", "fields_of", "kind_of", "label_of", "request_text", "result_text", "words"]
+
+KINDS = ("vote", "append", "heartbeat", "snapshot", "client", "other")
+
+_MOST_CHARACTERS = 160
+"""Longer texts of a value are shortened."""
+
+_MOST_OF_A_CALL = 100
+"""Longer texts of a call, with its arguments, are shortened."""
+
+_MOST_OF_A_LABEL = 48
+
+_LONG_NUMBER = 10**12
+"""Of a number within a value that is as high as this, such as a random id, only the first four digits are shown."""
+
+_LONG_ID = re.compile(r"(?=.*\d)[\da-fA-F-]{13,}")
+"""Of such a string within a value only both ends are shown."""
+
+_CONFIGURATION = re.compile(r"\[(\d+),\[((?:\d+,){11}\d+)\],\{[^{}]*\}\]")
+"""The text of a `labrpc.Configuration`. Only its number and the group of each shard are shown."""
+
+_STORED = ("key", "value", "version")
+"""What requests to the store and its answers are about. Records of only these fields, and of `err`, need no names."""
+
+_MOST_ITEMS = 6
+"""Of a longer list, tuple or dict, and of more log entries in a message, only the first ones are shown."""
+
+_RAFT_KINDS = {VOTE: "vote", APPEND: "append", INSTALL: "snapshot"}
+
+
+def kind_of(message: Message, request: Message | None) -> str:
+    """One of `KINDS`.
+
+    Args:
+        request: what `message` replies to, if it is a reply.
+    """
+    asked = request or message
+    if asked.method in _RAFT_KINDS:
+        entries = asked.body.fields.get("entries") if isinstance(asked.body, Record) else None
+        return "heartbeat" if asked.method == APPEND and entries == [] else _RAFT_KINDS[asked.method]
+    return "client" if is_clerk(asked.source) or is_clerk(asked.target) else "other"
+
+
+def label_of(message: Message, kind: str) -> str:
+    """A label for `message`, which is of `kind`: short enough to stand on its arrow."""
+    if not message.is_of_the_lab:
+        return words(message.body, _MOST_OF_A_LABEL) if message.reply_to else _plain(message, _MOST_OF_A_LABEL)
+    fields = message.body.fields if isinstance(message.body, Record) else {}
+    name = message.method.rpartition(".")[2]
+    said = _replied(fields, name, kind) if message.reply_to else _asked(fields, name, kind)
+    return shortened(said, _MOST_OF_A_LABEL)
+
+
+def _asked(fields: dict[str, Any], name: str, kind: str) -> str:
+    term = f", term {fields['term']}" if "term" in fields else ""
+    if kind == "vote":
+        return f"vote?{term}"
+    if kind == "append":
+        first = fields.get("prev_log_index")
+        entries = fields.get("entries")
+        if type(first) is int and isinstance(entries, list):
+            last = first + len(entries)
+            return f"append {first + 1}{f'-{last}' if len(entries) > 1 else ''}{term}"
+    elif kind == "snapshot":
+        return f"snapshot up to {fields.get('last_included_index', '?')}{term}"
+    elif kind != "heartbeat":
+        return _request(name, fields, _MOST_OF_A_LABEL)
+    return f"{kind}{term}"
+
+
+def _replied(fields: dict[str, Any], name: str, kind: str) -> str:
+    for field, yes, no in (("vote_granted", "vote yes", "vote no"), ("success", "ok", "refused")):
+        if type(fields.get(field)) is bool:
+            return f"{yes if fields[field] else no}, term {fields.get('term', '?')}"
+    if "err" in fields:
+        return result_text(fields, _MOST_OF_A_LABEL)
+    if kind == "snapshot":
+        return f"snapshot received, term {fields.get('term', '?')}"
+    return f"{name}: {words(next(iter(fields.values())))}" if fields else f"reply to {name}"
+
+
+def call_text(name: str, args: Sequence[Any], most: int = _MOST_OF_A_CALL) -> str:
+    """A call as Python would write it, such as `put('k', '7', 3)`."""
+    return _fitted(lambda longest: f"{name}({', '.join(_outer(each, longest) for each in args)})", most)
+
+
+def request_text(message: Message) -> str:
+    """What a request asks for: its method and its essential arguments, such as `put('k', '7', 3)`."""
+    if not message.is_of_the_lab:
+        return _plain(message, _MOST_OF_A_CALL)
+    fields = message.body.fields if isinstance(message.body, Record) else {}
+    return _request(message.method.rpartition(".")[2], fields, _MOST_OF_A_CALL)
+
+
+def _plain(request: Message, most: int) -> str:
+    """A request of which nothing is known, as a call."""
+    body = request.body
+    if packet := packet_of(request.method, body):
+        return packet_text(packet[0], *packet[2:], most)
+    args = body if isinstance(body, tuple) else [body]
+    return call_text(request.method.rpartition(".")[2], [] if body is None else args, most)
+
+
+def _request(name: str, fields: dict[str, Any], most: int) -> str:
+    if fields.keys() >= {"shard", "number"} and "key" not in fields:
+        return shortened(f"{name}(shard {words(fields['shard'])}, number {words(fields['number'])})", most)
+    stored = [fields[field] for field in _STORED if field in fields]
+    return call_text(name, stored or list(fields.values())[:1], most) if fields else name
+
+
+def result_text(fields: dict[str, Any], most: int = _MOST_OF_A_CALL) -> str:
+    """What a reply with these fields says: its error, or what was asked for, such as `'7', version 4`."""
+    if "err" in fields:
+        text = member_name(fields["err"])
+        if text != "OK" or "value" not in fields:
+            return text
+        version = f", version {words(fields['version'])}" if "version" in fields else ""
+        return _fitted(lambda longest: _outer(fields["value"], longest) + version, most)
+    return words(next(iter(fields.values()), None), most)
+
+
+def fields_of(message: Message) -> tuple[str, tuple[str, ...], tuple[int | str, ...]]:
+    """(the message's type, the names of its fields, their values as int or text); empty if it was not decoded."""
+    body = message.body
+    if body is None:
+        return "", (), ()
+    if packet := packet_of(message.method, body):
+        kind, number, port, data = packet
+        shown: dict[str, int | str] = {
+            "connection": number,
+            "port": port,
+            "data": packet_text(kind, port, data, 1000) if data else "",
+        }
+        given = {name: value for name, value in shown.items() if value}
+        return kind, tuple(given), tuple(given.values())
+    if not isinstance(body, Record):
+        return type(body).__name__, ("value",), (words(body),)
+    first = body.fields.get("prev_log_index")
+    values = tuple(
+        value
+        if type(value) is int and abs(value) < 2**53  # what a JavaScript number holds exactly
+        else _entries(value, first)
+        if name == "entries" and isinstance(value, list) and type(first) is int
+        else words(value)
+        for name, value in body.fields.items()
+    )
+    return body.type_name, tuple(body.fields), values
+
+
+def _entries(entries: list[Any], previous: int) -> str:
+    """One line for each log entry, with its index."""
+    if not entries:
+        return "none"
+    lines = []
+    for index, entry in enumerate(entries[:_MOST_ITEMS], previous + 1):
+        if isinstance(entry, Record) and set(entry.fields) == {"term", "command"}:
+            lines.append(f"{index}: term {entry.fields['term']}, {words(entry.fields['command'])}")
+        else:
+            lines.append(f"{index}: {words(entry)}")
+    if len(entries) > _MOST_ITEMS:
+        lines.append(f"… {len(entries) - _MOST_ITEMS} more, up to {previous + len(entries)}")
+    return "\n".join(lines)
+
+
+def words(value: Any, most: int = _MOST_CHARACTERS) -> str:
+    """`value` as Python would write it, in at most `most` characters. Long strings are shortened in the middle."""
+    if isinstance(value, str):
+        return _fitted(lambda longest: _quoted(value, longest), most)
+    return _fitted(lambda longest: _outer(value, longest), most)
+
+
+def _fitted(write: Callable[[int], str], most: int) -> str:
+    """What `write` makes of the longest strings with which it fits into `most` characters; cut off if none fit."""
+    text = ""
+    for longest in (most, most * 3 // 4, most // 2, most // 4, 16, 8):
+        text = write(longest)
+        if len(text) <= most:
+            break
+    return shortened(text, most)
+
+
+def _outer(value: Any, longest: int) -> str:
+    """`value`, which is not a part of another. A number is shown in full."""
+    try:
+        return repr(value) if type(value) is int else _words(value, longest)
+    except RecursionError:  # a server's process may send a value nested more deeply than `encode` allows
+        return f"a {type(value).__name__} of many levels"
+
+
+def _words(value: Any, longest: int) -> str:
+    """`value` with its strings in at most about `longest` characters each."""
+    if isinstance(value, bytes):
+        return repr(value) if len(value) <= 24 else f"{len(value)} bytes: {value[:16]!r}…"
+    if isinstance(value, str):
+        return _quoted(value, 9 if _LONG_ID.fullmatch(value) else longest)
+    if type(value) is int:
+        return repr(value) if abs(value) < _LONG_NUMBER else f"{str(value)[: 4 + (value < 0)]}…"
+
+    def inner(each: Any) -> str:
+        return _words(each, longest)
+
+    if isinstance(value, Record):
+        fields = value.fields.items()
+        named = not value.fields.keys() <= {*_STORED, "err"}
+        return (
+            f"{value.type_name}({_joined(f'{name}={inner(each)}' if named else inner(each) for name, each in fields)})"
+        )
+    if isinstance(value, dict):
+        items = (f"{inner(key)}: {inner(each)}" for key, each in _few(value.items()))
+        return f"{{{_joined(items, len(value))}}}"
+    if isinstance(value, list):
+        return f"[{_joined(map(inner, value[:_MOST_ITEMS]), len(value))}]"
+    if isinstance(value, tuple):
+        return f"({_joined(map(inner, value[:_MOST_ITEMS]), len(value))}{',' if len(value) == 1 else ''})"
+    return repr(value)
+
+
+def _quoted(text: str, longest: int) -> str:
+    if found := _CONFIGURATION.fullmatch(text):
+        return f"<configuration {found[1]}: {found[2].replace(',', ' ')}>"
+    half = longest // 2
+    return repr(text if len(text) <= longest else f"{text[:half]}…{text[half + 1 - longest :]}")
+
+
+def _few(items: Any) -> list[Any]:
+    return list(items)[:_MOST_ITEMS]
+
+
+def _joined(texts: Any, count: int = 0) -> str:
+    more = f", … {count - _MOST_ITEMS} more" if count > _MOST_ITEMS else ""
+    return ", ".join(texts) + more

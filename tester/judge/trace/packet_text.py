@@ -1,0 +1,65 @@
+"""What sockets have sent, as text for timelines and pages: as text where it is text.
+
+In a journal such a message has the method `Socket.KIND`, and the payload (the connection's number, port, data).
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from tester.base.text import shortened
+
+__all__ = ["SOCKET", "packet_of", "packet_sentence", "packet_text"]
+
+SOCKET = "Socket"
+
+_MOST_READ = 4096
+_WORD = re.compile(rb"[ -~]{4,}")
+
+_SENTENCES = {
+    "connect": "connects to port {port} of {targets} (connection {number})",
+    "accept": "accepts connection {number} of {targets}",
+    "data": "sends {targets} on connection {number}: {data}",
+    "window": "has read {port} bytes from {targets} on connection {number}",
+    "close": "closes connection {number} to {targets}",
+    "reset": "resets connection {number} to {targets}",
+    "datagram": "sends port {port} of {targets} a datagram: {data}",
+}
+
+
+def packet_of(method: str, body: Any) -> tuple[str, int, int, bytes] | None:
+    """(kind, connection, port, data) of a message; None if no socket has sent it."""
+    service, _, kind = method.partition(".")
+    match body:
+        case (int(number), int(port), bytes(data)) if service == SOCKET and kind in _SENTENCES:
+            return kind, number, port, data
+    return None
+
+
+def packet_text(kind: str, port: int, data: bytes, most: int = 100) -> str:
+    """A short name for a packet, such as `connect to port 80` or `'GET / HTTP/1.1'`."""
+    if kind in ("data", "datagram"):
+        return _shown(data, most)
+    return (
+        f"{kind} to port {port}"
+        if kind == "connect"
+        else f"{kind} on port {port}"
+        if kind in ("listen", "bind")
+        else kind
+    )
+
+
+def packet_sentence(kind: str, number: int, port: int, data: bytes) -> str:
+    """What its sender does, with `{targets}` for its target."""
+    return _SENTENCES[kind].format(targets="{targets}", number=number, port=port, data=_shown(data, 100))
+
+
+def _shown(data: bytes, most: int) -> str:
+    """Text in quotes. Of other data the size, and the text in it, such as what follows a length."""
+    head = data[:_MOST_READ]
+    text = head.decode("utf-8", "replace")[: -1 if len(head) < len(data) else None]
+    if "\ufffd" not in text and all(each.isprintable() or each in "\t\r\n" for each in text):
+        return shortened(repr(text), most)
+    readable = b" ".join(_WORD.findall(head)).decode()
+    return shortened(f"{len(data)} bytes{f' with {readable!r}' if 2 * len(readable) > len(head) else ''}", most)

@@ -1,0 +1,167 @@
+"""Raft's requests with their replies, as typed values. No other module reads the fields of these messages.
+
+    Message --exchange_of--> Vote, Append or Snapshot --answered_by(reply)--> granted, accepted
+
+The names are those of the paper's Figures 2 and 13. Students may design their own messages. So a field of another type
+counts as 0, and `is_whole` says whether the request is as in the paper.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from labrpc.wire.codec import Record
+from tester.judge.trace.run_elements import Message
+
+__all__ = ["APPEND", "INSTALL", "METHODS", "VOTE", "Append", "Exchange", "Snapshot", "Vote", "exchange_of", "term_of"]
+
+VOTE, APPEND, INSTALL = METHODS = "Raft.request_vote", "Raft.append_entries", "Raft.install_snapshot"
+
+_VOTE_FIELDS = frozenset({"term", "candidate_id", "last_log_index", "last_log_term"})
+
+
+class Exchange:
+    """A request of `term`, and its reply if there is one. If the network duplicates a request, there may be two."""
+
+    is_whole: bool
+    reply: Message | None = None
+    reply_term = 0
+
+    def __init__(self, message: Message, term: int) -> None:
+        self.message = message
+        self.term = term
+
+    def answered_by(self, reply: Message) -> None:
+        """Makes `reply` its reply."""
+        self.reply, self.reply_term = reply, max(term_of(reply), 0)
+        self._read_reply(reply.body.fields if isinstance(reply.body, Record) else {})
+
+    def _read_reply(self, fields: dict[str, Any]) -> None:
+        raise NotImplementedError
+
+
+class Vote(Exchange):
+    """RequestVote. The candidate offers a log that ends with an entry of `last_term` at `last_index`."""
+
+    granted = False
+    has_whole_reply = False
+
+    def __init__(self, message: Message, term: int, fields: dict[str, Any]) -> None:
+        super().__init__(message, term)
+        candidate, index, last_term = map(fields.get, ("candidate_id", "last_log_index", "last_log_term"))
+        self.is_whole = fields.keys() >= _VOTE_FIELDS and type(candidate) is int
+        self.candidate, self.last_index, self.last_term = _int(candidate), _int(index), _int(last_term)
+        self.offers_log = type(index) is int and type(last_term) is int
+        self.knows_pre_votes = "pre_vote" in fields
+        self.is_pre_vote = bool(fields.get("pre_vote"))
+        self.says_more = any(fields[name] for name in fields.keys() - _VOTE_FIELDS)
+        """Whether a field of the student's own has a value."""
+
+    def _read_reply(self, fields: dict[str, Any]) -> None:
+        self.granted, self.has_whole_reply = fields.get("vote_granted") is True, "vote_granted" in fields
+
+
+class Append(Exchange):
+    """AppendEntries with the entries from index `first` to `last`. Without entries, `last` is `first - 1`."""
+
+    is_snapshot = False
+    accepted = False
+    size = -1
+    """The bytes of its snapshot; -1: it has none."""
+
+    def __init__(self, message: Message, term: int, fields: dict[str, Any]) -> None:
+        super().__init__(message, term)
+        previous, previous_term = fields.get("prev_log_index"), fields.get("prev_log_term")
+        entries = fields.get("entries")
+        self.entries: Sequence[Any] = entries if isinstance(entries, (list, tuple)) else ()
+        self.is_whole = type(previous) is int and type(previous_term) is int and self.entries is entries
+        self.previous, self.previous_term = _int(previous), _int(previous_term)
+        self.first = self.previous + 1
+        self.last = self.previous + len(self.entries)
+        self.commit = _int(fields.get("leader_commit"))
+
+    @property
+    def last_term(self) -> int:
+        """The term of the entry at `last`."""
+        return _entry_term(self.entries[-1]) if self.entries else self.previous_term
+
+    @property
+    def terms(self) -> Iterator[tuple[int, int]]:
+        """(index, term) of each entry that the message names."""
+        yield self.last - len(self.entries), self.previous_term
+        yield from enumerate(map(_entry_term, self.entries), self.first)
+
+    @property
+    def commands(self) -> Iterator[tuple[int, Any]]:
+        """(index, command) of each entry."""
+        entries = enumerate(self.entries, self.first)
+        return ((index, entry.fields.get("command")) for index, entry in entries if isinstance(entry, Record))
+
+    @property
+    def own_from(self) -> int:
+        """The first index whose entry is of the leader's own term; 0: there is none."""
+        own = (index for index, entry in enumerate(self.entries, self.first) if _entry_term(entry) == self.term)
+        return next(own, 0)
+
+    @property
+    def span(self) -> str:
+        """The indices of its entries, in words."""
+        return f"index {self.first}" if self.first == self.last else f"index {self.first} to {self.last}"
+
+    def said_besides(self) -> list[Any]:
+        """What the reply says in fields of the student's own.
+
+        0, -1 and what is empty say nothing: they stand in fields that are for refusals. Neither does `last`.
+        """
+        fields = self.reply.body.fields if self.reply is not None else {}
+        return [
+            value
+            for name, value in fields.items()
+            if value and name not in ("term", "success") and not (type(value) is int and value in (-1, self.last))
+        ]
+
+    def _read_reply(self, fields: dict[str, Any]) -> None:
+        self.accepted = fields.get("success", self.reply_term == self.term) is True
+
+
+class Snapshot(Append):
+    """InstallSnapshot, as an append without entries. `last` is the snapshot's index; `previous` and `first` are 0."""
+
+    is_snapshot = True
+
+    def __init__(self, message: Message, term: int, fields: dict[str, Any]) -> None:
+        super().__init__(message, term, {})
+        index = fields.get("last_included_index")
+        self.is_whole = type(index) is int
+        self.first = 0
+        self.last = self.commit = _int(index)
+        self.previous_term = _int(fields.get("last_included_term"))
+        self.size = max((len(value) for value in fields.values() if isinstance(value, bytes)), default=-1)
+
+
+_KINDS: dict[str, type[Vote | Append]] = {VOTE: Vote, APPEND: Append, INSTALL: Snapshot}
+
+
+def exchange_of(request: Message | None, reply: Message | None = None) -> Vote | Append | None:
+    """The exchange that `request` begins; None if it is not one of the paper's requests, or has no term."""
+    if request is None or request.reply_to or request.method not in _KINDS or (term := term_of(request)) < 0:
+        return None
+    exchange = _KINDS[request.method](request, term, request.body.fields)
+    if reply is not None:
+        exchange.answered_by(reply)
+    return exchange
+
+
+def term_of(message: Message) -> int:
+    """The term in a message; -1 if it has none."""
+    term = message.body.fields.get("term") if isinstance(message.body, Record) else None
+    return term if type(term) is int else -1
+
+
+def _entry_term(entry: Any) -> int:
+    return _int(entry.fields.get("term")) if isinstance(entry, Record) else 0
+
+
+def _int(value: Any) -> int:
+    return value if type(value) is int else 0

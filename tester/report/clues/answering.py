@@ -1,0 +1,128 @@
+"""Clues about answers to clients that no command of the log stands behind, or that contradict an earlier attempt."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from itertools import pairwise
+
+from labrpc.base.code_rules import CALLS_RETURN
+from tester.base.text import seconds
+from tester.judge.control_results import RESULT_TYPES
+from tester.judge.trace.clerk_run import Exchange
+from tester.judge.trace.payload_decoding import member_name
+from tester.report.clues.clue import Clue, FailedRun
+
+__all__ = [
+    "answered_from_own_state",
+    "asked_all_at_once",
+    "done_at_the_same_time",
+    "refusal_forgotten",
+    "refused_what_it_did",
+]
+
+_AT_ONCE_NS = 1_000_000
+
+
+def answered_from_own_state(run: FailedRun) -> Iterator[Clue]:
+    """A server that answered the blamed operation though it had done no command since the request came."""
+    if not run.applied:
+        return
+    kind = None if run.verdict.breaks(CALLS_RETURN, RESULT_TYPES) else run.facts.get("call")
+    called, returned = float(run.facts.get("called_ns") or 0), float(run.facts.get("returned_ns") or math.inf)
+    for exchange in reversed(list(run.clerks.all())):
+        request, reply = exchange.request, exchange.reply
+        if reply is None or exchange.error not in ("OK", "NO_KEY", "VERSION"):
+            continue
+        if kind in ("get", "put") and (request.source, request.method) != (run.host, f"KV.{kind}"):
+            continue
+        if not called <= request.sent <= returned:
+            continue
+        done = [
+            note for note in run.applied.get(reply.source, []) if request.arrival_orders[0] < note.order < reply.order
+        ]
+        if not done:
+            yield Clue(
+                f"server {reply.source} answered {request.source}'s {exchange.asked} with {exchange.error} at "
+                f"{seconds(reply.sent)}, though it had done no command since the request came: an answer needs the "
+                "agreement of a majority",
+                (request.arrival_orders[0], reply.order),
+            )
+
+
+def refusal_forgotten(run: FailedRun) -> Iterator[Clue]:
+    """A put that returned VERSION, though an earlier attempt may have taken effect."""
+    if not run.facts.get("is_refused"):  # a store may remember its clients' requests, and know better
+        return
+    for call in run.reading.calls:
+        if call.name != "put" or member_name(call.result) != "VERSION" or call.host not in run.clerks.exchanges:
+            continue
+        attempts = list(run.clerks.during(call))
+        earlier = [each for each in attempts[:-1] if each.error in ("", "WRONG_LEADER")]
+        if earlier and call.end is not None:
+            how = "answered WRONG_LEADER" if earlier[0].error else "not answered"
+            yield Clue(
+                f"clerk {call.host[1:]}'s {attempts[0].asked} returned VERSION at {seconds(call.end)}, though its "
+                f"attempt at server {earlier[0].request.target} was {how} and may have taken effect "
+                "(the result must be MAYBE)",
+                (earlier[0].request.order, call.end_order),
+            )
+
+
+def refused_what_it_did(run: FailedRun) -> Iterator[Clue]:
+    """A server that answered WRONG_LEADER though it led all the time, and did a command meanwhile."""
+    if run.facts.get("sent_again_after") != "WRONG_LEADER":
+        return
+    for exchange in run.clerks.all():
+        reply = exchange.reply
+        if reply is None or exchange.error != "WRONG_LEADER":
+            continue
+        server, came = reply.source, exchange.request.arrival_orders[0]
+        done = [note for note in run.applied.get(server, []) if came < note.order < reply.order]
+        for (leader, term), reign in run.reigns.items():
+            if leader == server and done and reign[0].message.order < came and reign[-1].message.order > reply.order:
+                yield Clue(
+                    f"server {server} answered {exchange.asked} with WRONG_LEADER at {seconds(reply.sent)}, though it "
+                    f"led term {term} all the time and had just done index {done[-1].value}: is the result there "
+                    "before the submit is woken?",
+                    (done[-1].order, reply.order),
+                )
+
+
+def asked_all_at_once(run: FailedRun) -> Iterator[Clue]:
+    """A clerk that sends the same put to several servers at the same time."""
+    for exchanges in run.clerks.exchanges.values():
+        for one, other in pairwise(exchanges):
+            same = one.is_put and one.asked == other.asked and one.request.target != other.request.target
+            if same and other.request.sent - one.request.sent < _AT_ONCE_NS and one.told > other.request.order:
+                yield Clue(
+                    f"clerk {one.request.source[1:]} sent {one.asked} to servers {one.request.target} and "
+                    f"{other.request.target} at the same time, at {seconds(one.request.sent)}: each copy is an "
+                    "attempt that may take effect",
+                    (one.request.order, other.request.order),
+                )
+
+
+def done_at_the_same_time(run: FailedRun) -> Iterator[Clue]:
+    """Two puts of one version that the same server accepted, both of which it had at the same time."""
+    if run.applied:  # there the log has an order
+        return
+    accepted: dict[tuple[str, str, int], Exchange] = {}
+    for exchange in sorted(run.clerks.all(), key=lambda each: each.told):
+        if not exchange.is_put or exchange.error != "OK":
+            continue
+        place = exchange.request.target, exchange.key, exchange.version
+        other = accepted.setdefault(place, exchange)
+        first, second = sorted((other, exchange), key=lambda each: each.reply.order if each.reply else 0)
+        is_both = first.reply is not None and second.request.arrival_orders[0] < first.reply.order
+        if is_both and other.request.source != exchange.request.source:
+            yield Clue(
+                f"server {place[0]} accepted {other.request.source}'s and {exchange.request.source}'s "
+                f"{_put(exchange)}, which it had at the same time: the look at the version and the change are one "
+                "step under a lock",
+                (other.told, exchange.told),
+            )
+
+
+def _put(exchange: Exchange) -> str:
+    return f"put({exchange.key!r}, …, version {exchange.version})"

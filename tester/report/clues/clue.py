@@ -1,0 +1,49 @@
+"""One clue, and what it is found in: a failed run with its verdict."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import cached_property, wraps
+
+from labrpc.base.verdict import Rule, Verdict
+from tester.judge.trace.clerk_run import ClerkRun
+from tester.judge.trace.raft_run import RaftRun
+from tester.judge.trace.run_elements import Reading
+
+__all__ = ["Clue", "FailedRun", "Finder", "about"]
+
+
+@dataclass(frozen=True)
+class Clue:
+    """A sentence about the run.
+
+    Attributes:
+        orders: the numbers of the events that show it, in the journal.
+    """
+
+    text: str
+    orders: tuple[int, ...] = ()
+
+
+class FailedRun(RaftRun):
+    """A run and its verdict. `host`, `term`, `index` and `facts` are the verdict's; "" or 0 if it has none."""
+
+    def __init__(self, reading: Reading, verdict: Verdict) -> None:
+        super().__init__(reading)
+        self.verdict, self.facts = verdict, verdict.facts
+        self.host, self.term, self.index = next(iter(verdict.hosts), ""), verdict.term or 0, verdict.index or 0
+
+    @cached_property
+    def clerks(self) -> ClerkRun:
+        """The run as its clerks see it."""
+        return ClerkRun(self.reading)
+
+
+Finder = Callable[[FailedRun], Iterator[Clue]]
+"""Only a finder's first clue is taken. So it yields its best one first, and need not stop after it."""
+
+
+def about(*rules: Rule) -> Callable[[Finder], Finder]:
+    """Restricts a finder to the runs that break one of `rules`."""
+    return lambda find: wraps(find)(lambda run: find(run) if run.verdict.breaks(*rules) else iter(()))

@@ -1,0 +1,158 @@
+"""Clues about what is committed: too early, too late, or known and not applied."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from tester.base.text import seconds
+from tester.judge.commitment import ON_A_MAJORITY
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = [
+    "committed_too_early",
+    "entries_nobody_started",
+    "knows_and_does_not_apply",
+    "majority_without_effect",
+    "never_sent",
+]
+
+_LATE_NS = 150_000_000
+_LONG_NS = 300_000_000
+_OFTEN = 5
+
+
+@about(ON_A_MAJORITY)
+def committed_too_early(run: FailedRun) -> Iterator[Clue]:
+    """On what a leader may have relied when it committed an entry that no majority has."""
+    if "acknowledged" not in run.facts:
+        return
+    server, index = run.host, run.index
+    term = max((term for name, term in run.reigns if name == server), default=0)
+    reign = run.reigns.get((server, term), [])
+    candidacies = [vote for vote in run.votes_asked_by(server) if vote.term > term]
+    if any(vote.granted for vote in candidacies):
+        yield Clue(
+            f"server {server} had just been elected for term {candidacies[-1].term}, in which nobody has acknowledged "
+            "an entry yet: votes are no copies",
+            (candidacies[-1].message.order,),
+        )
+        return
+    life = run.life_at(server, run.reading.events)
+    if not reign or life is None or reign[-1].message.order < life.order:
+        return
+    if run.reading.end - reign[-1].message.sent > _LATE_NS:
+        return
+    answered = [each for each in reign if each.accepted and each.reply is not None and each.reply.arrivals]
+    if not any(each.first <= index <= each.last for each in reign):
+        yield Clue(
+            f"server {server} had sent index {index} to nobody yet: an answer confirms what its own request held, and "
+            "no more",
+            (reign[-1].message.order,),
+        )
+    elif not answered:
+        yield Clue(
+            f"server {server} leads term {term} since {seconds(reign[0].message.sent)}, and nobody has acknowledged "
+            "anything to it in that term: votes are no copies",
+            (reign[0].message.order,),
+        )
+    else:
+        owners = sorted({each.message.target for each in answered if each.last >= index})
+        who = f"only server {owners[0]} has" if len(owners) == 1 else f"{len(owners) or 'no'} servers have"
+        yield Clue(
+            f"of the {len(run.servers) - 1} others, {who} acknowledged index {index} to server {server} in term "
+            f"{term}: each server counts once, and only for what it has acknowledged"
+        )
+
+
+def majority_without_effect(run: FailedRun) -> Iterator[Clue]:
+    """A leader that does not commit an entry of its term, though a majority has acknowledged it."""
+    for (leader, term), reign in run.reigns.items():
+        had: dict[str, int] = {}
+        since: tuple[int, int, int] | None = None
+        answers = sorted(
+            (each.reply.arrival_orders[0], each.reply.arrivals[0], each.reply.source, each.last)
+            for each in reign
+            if each.accepted and each.reply is not None and each.reply.arrivals and not each.is_snapshot
+        )
+        own = min((each.own_from for each in reign if each.own_from), default=0)
+        commits = [(each.message.order, each.commit) for each in reign]
+        for order, at, peer, index in answers:
+            had[peer] = max(had.get(peer, 0), index)
+            held = sorted(had.values(), reverse=True)[run.majority - 2] if len(had) >= run.majority - 1 else 0
+            if own and held >= own and (since is None or held > since[0]):
+                since = held, at, order
+                later = [(place, commit) for place, commit in commits if place > order]
+                applied = run.highest_applied(leader, run.reading.events + 1)
+                end = reign[-1].message.sent
+                if applied < held and end - at > 3 * _LATE_NS and all(commit < held for _, commit in later):
+                    owners = ", ".join(sorted(name for name, last in had.items() if last >= held))
+                    yield Clue(
+                        f"leader {leader} of term {term} has had the acknowledgement of index {held} by server "
+                        f"{owners} since {seconds(at)}, with its own copy {run.majority} of {len(run.servers)}, and "
+                        "does not commit it",
+                        (order,),
+                    )
+
+
+def never_sent(run: FailedRun) -> Iterator[Clue]:
+    """A leader that accepts a command and sends nobody its entry."""
+    for call, index, term in run.starts:
+        reign = run.reigns.get((call.host, term), [])
+        if any(each.first <= index <= each.last or (each.is_snapshot and index <= each.last) for each in reign):
+            continue
+        due = (each for each in reign if each.accepted and each.last >= index - 1)  # other followers are catching up
+        later = [each for each in due if each.message.sent > call.start + _LATE_NS]
+        if len({each.message.target for each in later}) >= len(run.servers) // 2 and len(later) >= _OFTEN:
+            yield Clue(
+                f"start returned index {index} on leader {call.host} at {seconds(call.start)}, and it has sent nobody "
+                f"that entry, though {len(later)} later messages were answered",
+                (call.order,),
+            )
+
+
+def entries_nobody_started(run: FailedRun) -> Iterator[Clue]:
+    """A leader that appends entries for which the test did not call `start`."""
+    if not run.reading.is_whole:
+        return
+    started = {(call.host, term, index) for call, index, term in run.starts}
+    waiting = {call.host for call in run.reading.calls if call.name == "start" and call.end is None}
+    if not started:
+        return
+    for (leader, term), reign in run.reigns.items():
+        for append in reign:
+            nobody = [each for each in range(append.own_from, append.last + 1) if (leader, term, each) not in started]
+            if append.own_from and nobody and leader not in waiting:
+                yield Clue(
+                    f"leader {leader} of term {term} sent a new entry at index {nobody[0]} at "
+                    f"{seconds(append.message.sent)}, for which no call of start had returned that index",
+                    (append.message.order,),
+                )
+
+
+def knows_and_does_not_apply(run: FailedRun) -> Iterator[Clue]:
+    """A server that has an entry, knows that it is committed, and does not apply it."""
+    known: dict[str, tuple[int, int, int, str]] = {}
+    for append in run.appends:
+        reply, leader = append.reply, append.message.source
+        if append.is_snapshot:
+            continue
+        if append.commit > known.get(leader, (0, 0, 0, ""))[0]:
+            at = append.message.sent
+            known[leader] = append.commit, at, append.message.order, f"told the others at {seconds(at)}"
+        index = min(append.commit, append.first - 1)  # it may have taken a part of the entries
+        if reply is not None and append.accepted and index > known.get(reply.source, (0, 0, 0, ""))[0]:
+            told = f"accepted a message of leader {leader} at {seconds(reply.sent)} that says"
+            known[reply.source] = index, reply.sent, reply.order, told
+    for server, (index, at, order, told) in known.items():
+        life = run.life_at(server, order)
+        if life is None or life.end < run.reading.end or run.reading.end - at < _LONG_NS:
+            continue
+        applied = [note for note in run.applied.get(server, []) if note.order >= life.order]
+        last = applied[-1].value if applied else 0
+        if last < index and (not applied or run.reading.end - applied[-1].at > _LONG_NS):
+            since = f"has applied index {last} last, at {seconds(applied[-1].at)}" if applied else "has applied nothing"
+            yield Clue(
+                f"server {server} {told} that index {index} is committed, and {since}: who wakes what applies, and "
+                "does that go on up to the commit index?",
+                (order,),
+            )

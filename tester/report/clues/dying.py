@@ -1,0 +1,80 @@
+"""Clues about a thread of the code under test that died: what the server had been through just before."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from labrpc.base.code_rules import THREADS_SURVIVE
+from tester.base.text import seconds
+from tester.judge.trace.raft_exchanges import INSTALL, term_of
+from tester.judge.trace.raft_run import RaftRun
+from tester.judge.trace.run_elements import RAFT
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = ["before_the_death"]
+
+_JUST_NS = 50_000_000
+_LATE_NS = 100_000_000
+
+
+@about(THREADS_SURVIVE)
+def before_the_death(run: FailedRun) -> Iterator[Clue]:
+    """What reached the server last, if that is unusual: a message of an older term, a late one, or its restart."""
+    server, thread = run.host, str(run.facts.get("thread"))
+    if server not in run.servers:
+        return
+    applied = run.applied.get(server, [])
+    if thread == "lab apply" and applied:
+        yield Clue(
+            f"the service calls snapshot as soon as it has taken a command out of apply_ch, here index "
+            f"{applied[-1].value} at {seconds(applied[-1].at)}: has last_applied moved by then?",
+            (applied[-1].order,),
+        )
+        return
+    yield from _unusual_message(run, server)
+    if run.verdict.place.startswith("raft/"):
+        yield from _snapshot(run, server, thread)
+    life = run.life_at(server, run.reading.events)
+    if life is not None and life.incarnation > 1 and run.reading.end - life.start < _JUST_NS:
+        yield Clue(
+            f"server {server} had restarted at {seconds(life.start)}: do all fields fit what it read back from its "
+            "disk?",
+            (life.order,),
+        )
+
+
+def _unusual_message(run: RaftRun, server: str) -> Iterator[Clue]:
+    arrived = [each for each in run.arrivals_at(server) if each.message.service == RAFT]
+    if not arrived:
+        return
+    order, at, last = arrived[-1]
+    if run.reading.end - at > _JUST_NS:
+        return
+    request = run.reading.messages.get(last.reply_to, last)
+    term, now, name = term_of(request), last.receiver_term, request.method.partition(".")[2]
+    what = f"the answer to its {name}" if last.reply_to else f"the {name} of server {last.source}"
+    if 0 < term < now:
+        yield Clue(
+            f"what reached server {server} last, at {seconds(at)}, is {what} of term {term}; it was in term {now} by "
+            "then",
+            (order,),
+        )
+    elif at - request.sent > _LATE_NS:
+        yield Clue(
+            f"what reached server {server} last, at {seconds(at)}, is {what}, sent at {seconds(request.sent)}", (order,)
+        )
+
+
+def _snapshot(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
+    if thread == INSTALL:
+        return
+    for append in reversed(run.appends_to(server)):
+        message = append.message
+        if append.is_snapshot and message.arrivals:
+            if run.reading.end - message.arrivals[0] < _JUST_NS:
+                yield Clue(
+                    f"a snapshot of index {append.last} had reached server {server} at "
+                    f"{seconds(message.arrivals[0])}: what the thread had read before that is old",
+                    (message.arrival_orders[0],),
+                )
+            return

@@ -1,0 +1,243 @@
+"""Clues about elections that nobody wins, or that should not take place."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from tester.base.text import listed, seconds
+from tester.judge.election_timers import TIMER_RESET
+from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
+from tester.judge.progress import APPLIED_IN_TIME
+from tester.judge.trace.raft_exchanges import Vote, term_of
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = [
+    "gave_up_leading",
+    "heard_only_snapshots",
+    "late_first_heartbeat",
+    "not_asked",
+    "pause_between_heartbeats",
+    "refused_without_reason",
+    "silent_after_a_restart",
+    "silent_candidates",
+    "stood_together",
+]
+
+_LATE_NS = 150_000_000
+_PATIENT_NS = 60_000_000
+"""For how long every candidate surely waits for an answer."""
+_TOGETHER_NS = 3_000_000
+_OFTEN = 4
+
+
+def late_first_heartbeat(run: FailedRun) -> Iterator[Clue]:
+    """A candidate with a majority of the votes that sends no heartbeat for a while."""
+    votes: dict[tuple[str, int], dict[str, tuple[int, int]]] = defaultdict(dict)
+    for vote in run.votes:
+        reply = vote.reply
+        if not vote.granted or reply is None or not reply.arrivals or reply.receiver_term != vote.term:
+            continue
+        if reply.arrivals[0] - vote.message.sent < _PATIENT_NS:
+            votes[reply.target, vote.term].setdefault(reply.source, (reply.arrivals[0], reply.arrival_orders[0]))
+    won, late = 0, []
+    for (server, term), came in votes.items():
+        if len(came) < run.majority - 1:
+            continue
+        at, order = sorted(came.values())[run.majority - 2]
+        life, reign = run.life_at(server, order), run.reigns.get((server, term))
+        end = min(reign[0].message.sent if reign else run.reading.end, life.end if life else run.reading.end)
+        won += 1
+        if min(end, run.time_in_term(server, term)) - at > _LATE_NS:
+            then = f"sent its first heartbeat only at {seconds(end)}" if reign else "sent no heartbeat"
+            late.append((server, term, at, then, order))
+    if late and 2 * len(late) >= won:
+        server, term, at, then, order = late[0]
+        yield Clue(
+            f"server {server} had the votes of a majority for term {term} at {seconds(at)}, and {then}: a new leader "
+            "sends one at once (Fig. 2, Leaders)",
+            (order,),
+        )
+
+
+def not_asked(run: FailedRun) -> Iterator[Clue]:
+    """A candidate that does not ask everybody for a vote."""
+    asked: dict[tuple[str, int], dict[str, Vote]] = defaultdict(dict)
+    for vote in run.votes:
+        asked[vote.message.source, vote.term].setdefault(vote.message.target, vote)
+    missing: dict[tuple[str, str], list[Vote]] = defaultdict(list)
+    for (server, term), votes in asked.items():
+        first = min(votes.values(), key=lambda vote: vote.message.order)
+        if run.time_in_term(server, term) - first.message.sent < _LATE_NS or (server, term) in run.reigns:
+            continue
+        for peer in run.servers:
+            if peer != server and peer not in votes:
+                missing[server, peer].append(first)
+    for (server, peer), votes_without in missing.items():
+        if len(votes_without) < 2:
+            continue
+        last = votes_without[-1]
+        few = [len(asked[server, vote.term]) for vote in votes_without]
+        told = f"server {server} started {len(votes_without)} elections without asking server {peer} for its vote"
+        why = f", at last in term {last.term} at {seconds(last.message.sent)}"
+        waiting = run.unanswered(server, peer, last.message.order)
+        if 2 * max(few) < len(run.servers):
+            others = f"{max(few)} of the {len(run.servers) - 1} others"
+            told = f"server {server} started {len(votes_without)} elections and asked only {others}"
+            why += ": is every sending thread woken?"
+        elif waiting is not None and last.message.sent - waiting > _LATE_NS:
+            why += (
+                f"; its request of {seconds(waiting)} to {peer} is still unanswered: does that hold up the next ones?"
+            )
+        yield Clue(told + why, (last.message.order,))
+
+
+def silent_candidates(run: FailedRun) -> Iterator[Clue]:
+    """Servers that save one new state after the other, and send nothing."""
+    for server in run.verdict.hosts if run.facts.get("overdue") else ():
+        sent = [each for each in run.sent_by(server) if not each.reply_to]
+        last = sent[-1] if sent else None
+        saves = [note for note in run.notes(server, "save") if last is None or note.order > last.order]
+        heard = any(last is None or each.order > last.order for each in run.arrivals_at(server))
+        if len(saves) >= _OFTEN and not heard:
+            since = f"since {seconds(last.sent)}" if last else "ever"
+            yield Clue(
+                f"server {server} has sent no request {since}, but saved {len(saves)} times: it does start "
+                "elections, but asks nobody: do calls without an answer hold up the next ones?",
+                (saves[0].order,),
+            )
+
+
+@about(TIMER_RESET)
+def heard_only_snapshots(run: FailedRun) -> Iterator[Clue]:
+    """Whether a server that started an election too soon had heard of its leader through snapshots alone."""
+    server, leader = run.host, run.facts.get("leader")
+    sent = {each.message.number: each for each in run.appends_to(server) if each.message.source == leader}
+    came = [each for each in run.arrivals_at(server) if each.message.number in sent]
+    recent = [each for each in came if run.reading.end - each.at < _LATE_NS]
+    if recent and all(sent[each.message.number].is_snapshot for each in recent):
+        yield Clue(
+            f"in the last {_LATE_NS // 1_000_000} ms server {server} had heard of leader {leader} through snapshots "
+            "alone: does InstallSnapshot reset the election timer, as AppendEntries does?",
+            (recent[-1].order,),
+        )
+
+
+def refused_without_reason(run: FailedRun) -> Iterator[Clue]:
+    """A server that refuses its vote, though it has given it to nobody and has no better log."""
+    if not run.reading.is_whole:
+        return
+    given = {(vote.message.source, vote.term) for vote in run.votes} | run.grants()
+    for vote in run.votes:
+        reply = vote.reply
+        if reply is None or vote.granted or vote.reply_term != vote.term or (reply.source, vote.term) in given:
+            continue
+        has_led = any(name == reply.source for name, _ in run.reigns)
+        if has_led and not run.tells_starts:  # it may have entries that it has sent to nobody
+            continue
+        offered = vote.last_term, vote.last_index
+        if (reply.source, vote.term) in run.reigns or offered < run.best_log(reply.source, reply.order):
+            continue
+        granted = [each for each in run.votes if each.granted and each.message.target == reply.source]
+        earlier = [each for each in granted if each.reply is not None and each.reply.order < reply.order]
+        last = f"; its latest vote was for {earlier[-1].message.source} in term {earlier[-1].term}" if earlier else ""
+        yield Clue(
+            f"server {reply.source} refused server {vote.message.source} its vote in term {vote.term} at "
+            f"{seconds(reply.sent)}, though it gave its vote to nobody in that term, and its log is no better than "
+            f"that of {vote.message.source}{last}",
+            (reply.order,),
+        )
+
+
+def stood_together(run: FailedRun) -> Iterator[Clue]:
+    """Servers that start an election at the same moment, term after term."""
+    began: dict[int, dict[str, Vote]] = defaultdict(dict)
+    for vote in run.votes:
+        began[vote.term].setdefault(vote.message.source, vote)
+    together: list[tuple[int, list[str], Vote]] = []
+    for term, votes in sorted(began.items()):
+        first = min(votes.values(), key=lambda vote: vote.message.order)
+        near = [name for name, vote in votes.items() if vote.message.sent - first.message.sent < _TOGETHER_NS]
+        if len(near) > 1:
+            together.append((term, sorted(near), first))
+    if len(together) >= _OFTEN and 2 * len(together) > len(began):
+        term, servers, first = together[-1]
+        yield Clue(
+            f"in {len(together)} of {len(began)} terms several servers started an election within "
+            f"{_TOGETHER_NS // 1_000_000} ms of each other, at last servers {listed(servers)} in term {term}: "
+            "does each draw a new random timeout? (§5.2)",
+            (first.message.order,),
+        )
+
+
+def gave_up_leading(run: FailedRun) -> Iterator[Clue]:
+    """A leader that stops leading, though a majority answers it and it has heard of no newer term."""
+    arrivals = {server: run.arrivals_at(server) for server in {server for server, _ in run.reigns}}
+    ended = []
+    for (server, term), reign in run.reigns.items():
+        last = reign[-1].message
+        life = run.life_at(server, last.order)
+        newer = (at for _, at, message in arrivals[server] if at > reign[0].message.sent and term_of(message) > term)
+        heard = min(newer, default=run.reading.end)
+        candidacies = [vote.message.sent for vote in run.votes_asked_by(server) if vote.term > term]
+        end = min([heard, life.end if life else last.sent, *(candidacies[:1])])
+        answers = {
+            each.message.target
+            for each in reign
+            if each.reply is not None and each.reply.arrivals and last.sent - each.reply.arrivals[0] < 2 * _LATE_NS
+        }
+        if len(answers) >= len(run.servers) // 2 and end - last.sent > 2 * _LATE_NS:
+            ended.append((server, term, reign[0].message, last))
+    if len(ended) > 1 or (ended and run.verdict.breaks(APPLIED_IN_TIME)):
+        server, term, first, last = ended[0]
+        times = f"{len(ended)} times a leader" if len(ended) > 1 else "a leader"
+        yield Clue(
+            f"{times} stopped sending, though a majority answered and it had heard of no newer term: server {server} "
+            f"led term {term} from {seconds(first.sent)} to {seconds(last.sent)}",
+            (last.order,),
+        )
+
+
+@about(QUIET_RESTART)
+def silent_after_a_restart(run: FailedRun) -> Iterator[Clue]:
+    """For how long a leader wrote nothing to a follower that had restarted."""
+    for life in run.lives:
+        if life.incarnation == 1:
+            continue
+        asked = [vote.message for vote in run.votes_asked_by(life.server)]
+        candidacy = next((each for each in asked if each.order > life.order), None)
+        wrote = [each.message for each in run.appends_to(life.server)]
+        before = [each for each in wrote if each.order < life.order]
+        first = next((each for each in wrote if each.order > life.order), None)
+        if candidacy is not None and before and (first is None or first.order > candidacy.order):
+            yield Clue(
+                f"server {life.server} restarted at {seconds(life.start)} and started an election at "
+                f"{seconds(candidacy.sent)}; leader {before[-1].source} had written to it last at "
+                f"{seconds(before[-1].sent)}: heartbeats go on at the same pace, whether they are answered or not",
+                (before[-1].order, candidacy.order),
+            )
+
+
+def pause_between_heartbeats(run: FailedRun) -> Iterator[Clue]:
+    """A follower that started an election because its leader was silent towards it, in a run without faults."""
+    if not run.verdict.breaks(STEADY_TERM) and not run.facts.get("nothing_failed"):
+        return
+    for vote in run.votes:
+        server, at = vote.message.source, vote.message.sent
+        terms = [term for _, term in run.reigns if term < vote.term]
+        leader = next((name for name, term in run.reigns if term == max(terms, default=0)), server)
+        if leader == server:
+            continue
+        reign = run.reigns[leader, max(terms)]
+        sent = [each.message.sent for each in reign if each.message.target == server and each.message.sent < at]
+        others = {each.message.target for each in reign if at - each.message.sent < _LATE_NS and each.message.sent < at}
+        if at - max(sent, default=reign[0].message.sent) < _LATE_NS:
+            continue
+        since = f"its last message to it was sent at {seconds(max(sent))}" if sent else "it had sent it nothing"
+        rest = (
+            f", but it wrote to server {min(others)}: has each follower a heartbeat timer of its own?" if others else ""
+        )
+        yield Clue(
+            f"server {server} started an election at {seconds(at)} because leader {leader} was silent: {since}{rest}",
+            (vote.message.order,),
+        )

@@ -1,0 +1,102 @@
+"""Finds the clues of a run that has failed."""
+
+from __future__ import annotations
+
+from itertools import islice
+
+from labrpc.base.verdict import Verdict
+from tester.judge.old_verdicts import read_old_verdict
+from tester.judge.trace.run_elements import Reading
+from tester.report.clues import (
+    answering,
+    committing,
+    disk,
+    dying,
+    electing,
+    following,
+    leading,
+    locking,
+    refusing,
+    restarting,
+    serving,
+    sharding,
+    shared_files,
+    voting,
+    waiting,
+)
+from tester.report.clues.clue import Clue, FailedRun, Finder
+
+__all__ = ["find_clues"]
+
+_MOST = 2
+
+_FINDERS: dict[str, tuple[Finder, ...]] = {
+    "mapreduce": (shared_files.misused_files,),
+    "shards": (sharding.what_it_keeps_asking,),
+    "raft": (
+        disk.saved_before_the_answer,
+        serving.time_of_a_put,
+        serving.mixed_get,
+        locking.mark_of_the_clerk,
+        waiting.start_that_waits,
+        electing.silent_after_a_restart,
+        answering.refused_what_it_did,
+        voting.between_two_votes,
+        voting.answers_to_the_candidate,
+        voting.stood_after_a_refusal,
+        voting.led_without_standing,
+        leading.own_log_overwritten,
+        leading.two_terms_for_an_index,
+        dying.before_the_death,
+        committing.committed_too_early,
+        refusing.conflict_kept,
+        refusing.lost_own_entries,
+        waiting.what_a_submit_waits_for,
+        waiting.what_a_clerk_hears,
+        waiting.equal_results,
+        waiting.whose_result,
+        locking.same_name_in_two_clerks,
+        locking.lock_taken_wrongly,
+        locking.freed_at_another_version,
+        restarting.first_command_after_restart,
+        restarting.save_before_the_crash,
+        following.snapshot_out_of_order,
+        following.command_moved,
+        leading.empty_snapshot,
+        leading.other_snapshot_than_saved,
+        restarting.forgot_what_it_had_applied,
+        restarting.applied_too_early,
+        leading.snapshot_not_sent_again,
+        leading.snapshot_sent_again,
+        refusing.refused_in_a_row,
+        leading.never_sent_to,
+        electing.heard_only_snapshots,
+        electing.silent_candidates,
+        electing.late_first_heartbeat,
+        electing.pause_between_heartbeats,
+        electing.not_asked,
+        electing.refused_without_reason,
+        electing.stood_together,
+        electing.gave_up_leading,
+        answering.asked_all_at_once,
+        answering.done_at_the_same_time,
+        answering.refusal_forgotten,
+        serving.version_went_back,
+        serving.same_command_twice,
+        answering.answered_from_own_state,
+        committing.entries_nobody_started,
+        refusing.skipped_entries,
+        committing.never_sent,
+        committing.majority_without_effect,
+        refusing.accepted_and_refused,
+        committing.knows_and_does_not_apply,
+        leading.acknowledged_sent_again,
+    ),
+}
+"""`Cluster.protocol` -> its finders, those that tell most first."""
+
+
+def find_clues(reading: Reading, verdict: Verdict | str, protocol: str) -> list[Clue]:
+    """The first clue of each finder, up to a few. Callers of `Cluster.clues` give the verdict's text."""
+    run = FailedRun(reading, read_old_verdict(verdict) if isinstance(verdict, str) else verdict)
+    return list(islice((clue for find in _FINDERS.get(protocol, ()) for clue in islice(find(run), 1)), _MOST))

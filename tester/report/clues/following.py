@@ -1,0 +1,59 @@
+"""Clues about followers: commands that come out of order or at another index."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from tester.base.text import seconds, short_repr
+from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
+from tester.judge.trace.run_elements import Message
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = ["command_moved", "snapshot_out_of_order"]
+
+
+@about(IN_ORDER)
+def snapshot_out_of_order(run: FailedRun) -> Iterator[Clue]:
+    """Whether a command came out of order because of a leader's snapshot."""
+    server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
+    notes = run.applied.get(server, [])
+    before = next((note for note in reversed(notes) if note.value != index), None)
+    if before is not None and before.kind == "snapshot" and before.value == expected - 1 and index < expected:
+        yield Clue(
+            f"server {server} handed the snapshot of index {before.value} to its service at {seconds(before.at)}, and "
+            f"then went on with index {index}, which the snapshot holds already",
+            (before.order,),
+        )
+        return
+    life = run.life_at(server, run.reading.events)
+    for append in reversed(run.appends_to(server)):
+        came = append.message.arrival_orders if append.is_snapshot else []
+        if life is not None and came and came[0] > life.order and expected <= append.last < index:
+            yield Clue(
+                f"the leader's snapshot of index {append.last} reached server {server} at "
+                f"{seconds(append.message.arrivals[0])}, and its service has not got it through apply_ch",
+                (append.message.arrival_orders[0],),
+            )
+    if index == expected + 1 or (before is not None and before.value == expected - 1):
+        yield Clue(
+            f"server {server} had the commands up to index {expected - 1} taken before: was index {expected} left out, "
+            "or do two threads put commands into apply_ch at the same time?"
+        )
+
+
+@about(SAME_COMMAND)
+def command_moved(run: FailedRun) -> Iterator[Clue]:
+    """Whether a server applied a command at another index than the one at which the leader had sent it."""
+    server, command, index = run.host, run.facts["command"], run.index
+    places: dict[int, Message] = {}
+    for append in run.appends_to(server):
+        if append.message.arrivals:
+            places |= {place: append.message for place, each in append.commands if short_repr(each) == command}
+    if places and index not in places:
+        place, message = next(iter(places.items()))
+        yield Clue(
+            f"server {server} applied {command} at index {index}, but server {message.source} had sent it that "
+            f"command as index {place}, at {seconds(message.sent)}: are the entries of a message put in their own "
+            "places?",
+            (message.order,),
+        )

@@ -1,0 +1,180 @@
+"""Clues about leaders: to whom they send, what they send again, and when they begin."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from tester.base.text import seconds
+from tester.judge.applied_commands import SNAPSHOT_STATE
+from tester.judge.graded_rules import FEW_RPCS
+from tester.judge.trace.raft_exchanges import METHODS, Append
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = [
+    "acknowledged_sent_again",
+    "empty_snapshot",
+    "never_sent_to",
+    "other_snapshot_than_saved",
+    "own_log_overwritten",
+    "snapshot_not_sent_again",
+    "snapshot_sent_again",
+    "two_terms_for_an_index",
+]
+
+_MOST_RESENT = 10
+_OFTEN = 5
+_LONG_NS = 1_000_000_000
+
+
+def never_sent_to(run: FailedRun) -> Iterator[Clue]:
+    """A server that sends to some peers, and to another one nothing."""
+    for life in run.lives:
+        if life.end - life.start < _LONG_NS:
+            continue
+        requests = [each for each in run.sent_by(life.server) if not each.reply_to and each.method in METHODS]
+        sent = Counter(each.target for each in requests if life.order <= each.order <= life.end_order)
+        most = max(sent.values(), default=0)
+        for peer in run.servers:
+            if peer != life.server and not sent[peer] and most >= 10:
+                others = ", ".join(f"{count} messages to server {name}" for name, count in sorted(sent.items()))
+                yield Clue(
+                    f"since its start at {seconds(life.start)} server {life.server} has sent nothing to server {peer}, "
+                    f"but {others}"
+                )
+
+
+@about(SNAPSHOT_STATE)
+def other_snapshot_than_saved(run: FailedRun) -> Iterator[Clue]:
+    """Whether a leader sent a snapshot of another size than the one that it had saved last."""
+    sent = [each for each in run.appends if each.is_snapshot and each.message.arrivals]
+    if not sent:
+        return
+    leader, order = sent[-1].message.source, sent[-1].message.order
+    saves = [note for note in run.notes(leader, "save") if note.snapshot_size >= 0 and note.order < order]
+    size = saves[-1].snapshot_size if saves else 0
+    if size != sent[-1].size:
+        yield Clue(
+            f"leader {leader} sent that snapshot, with {sent[-1].size} bytes, at {seconds(sent[-1].message.sent)}; "
+            f"the last one that it had saved has {size} bytes",
+            (order,),
+        )
+
+
+def snapshot_sent_again(run: FailedRun) -> Iterator[Clue]:
+    """A leader that sends a snapshot again and again, though the follower has taken it."""
+    for (leader, peer, term), appends in run.conversations.items():
+        again = 0
+        first: Append | None = None
+        for append in appends:
+            if append.is_snapshot and first is not None and append.last == first.last:
+                again += first.reply is not None and any(at < append.message.order for at in first.reply.arrival_orders)
+            elif append.is_snapshot and append.accepted:
+                again, first = 0, append
+            if first is not None and again >= _OFTEN:
+                yield Clue(
+                    f"leader {leader} of term {term} sent server {peer} the snapshot of index {first.last} again and "
+                    f"again, though {peer} had answered the first one by {seconds(append.message.sent)}",
+                    (append.message.order,),
+                )
+
+
+def two_terms_for_an_index(run: FailedRun) -> Iterator[Clue]:
+    """A leader whose messages give the same index two terms."""
+    for (leader, _), reign in run.reigns.items():
+        terms: dict[int, tuple[int, Append]] = {}
+        for append in reign:
+            for index, term in append.terms:
+                other, earlier = terms.setdefault(index, (term, append))
+                if other != term and index:
+                    yield Clue(
+                        f"leader {leader} says at {seconds(earlier.message.sent)} that index {index} is of term "
+                        f"{other}, and at {seconds(append.message.sent)} that it is of term {term}",
+                        (earlier.message.order, append.message.order),
+                    )
+
+
+def own_log_overwritten(run: FailedRun) -> Iterator[Clue]:
+    """A leader that puts new entries where its log had others when it was a candidate."""
+    last_indices = {(vote.message.source, vote.term): vote.last_index for vote in run.votes}
+    for (leader, term), reign in run.reigns.items():
+        own = [(each.own_from, each.message) for each in reign if each.own_from]
+        had = last_indices.get((leader, term), 0)
+        if own and min(index for index, _ in own) <= had:
+            index, message = min(own, key=lambda each: (each[0], each[1].order))
+            yield Clue(
+                f"server {leader} started the election for term {term} with a log up to index {had}, and then sent a "
+                f"new entry at index {index}: a leader never overwrites or deletes entries in its log (§5.3)",
+                (message.order,),
+            )
+
+
+@about(FEW_RPCS)
+def acknowledged_sent_again(run: FailedRun) -> Iterator[Clue]:
+    """A leader that sends entries to who has acknowledged them, time and again."""
+    for (leader, peer, term), appends in run.conversations.items():
+        acknowledged, again, with_entries, last = 0, 0, 0, None
+        replies = sorted(
+            (each.reply.arrival_orders[0], each.last)
+            for each in appends
+            if each.accepted and each.reply is not None and each.reply.arrival_orders
+        )
+        for append in appends:
+            while replies and replies[0][0] < append.message.order:
+                acknowledged = max(acknowledged, replies.pop(0)[1])
+            if append.is_snapshot or append.last < append.first:
+                continue
+            with_entries += 1
+            if append.first <= acknowledged:
+                again += 1
+                last = append, acknowledged
+        if last is not None and again >= _MOST_RESENT and 2 * again > with_entries:
+            append, had = last
+            yield Clue(
+                f"leader {leader} of term {term} sent again what server {peer} had acknowledged, {again} times: "
+                f"at {seconds(append.message.sent)} it sent index {append.first} to {append.last}, though {peer} had "
+                f"acknowledged index {had}",
+                (append.message.order,),
+            )
+
+
+def snapshot_not_sent_again(run: FailedRun) -> Iterator[Clue]:
+    """A leader whose snapshot was lost, and that goes on with the entries after it."""
+    for (leader, peer, term), appends in run.conversations.items():
+        for place, append in enumerate(appends):
+            if not append.is_snapshot or append.accepted:
+                continue
+            later = appends[place + 1 :]
+            if any(each.is_snapshot for each in later):
+                continue
+            refused = [
+                each
+                for each in later
+                if each.first > append.last and each.reply is not None and not each.accepted and each.reply_term == term
+            ]
+            if len(refused) >= 3:
+                yield Clue(
+                    f"leader {leader} of term {term} sent server {peer} its snapshot of index {append.last} once, at "
+                    f"{seconds(append.message.sent)}, and got no answer; since then it has sent only what follows, and "
+                    f"was refused {len(refused)} times: a lost snapshot must be sent again",
+                    (append.message.order,),
+                )
+
+
+def empty_snapshot(run: FailedRun) -> Iterator[Clue]:
+    """A leader that sends a snapshot without content."""
+    for append in run.appends:
+        leader = append.message.source
+        if append.size != 0:
+            continue
+        life = run.life_at(leader, append.message.order)
+        since = ""
+        if not run.has_snapshot(leader, append.message.order):
+            since = ": its service has never given it one, so what has it cut its log for?"
+        elif life is not None and life.incarnation > 1:
+            since = f"; it restarted at {seconds(life.start)}: what does it read back then?"
+        yield Clue(
+            f"leader {leader} sent server {append.message.target} the snapshot of index {append.last} with 0 bytes at "
+            f"{seconds(append.message.sent)}{since}",
+            (append.message.order,),
+        )

@@ -1,0 +1,143 @@
+"""Clues about followers that refuse entries again and again, and about what they have kept or lost."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from tester.base.text import seconds
+from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
+from tester.judge.progress import APPLIED_IN_TIME
+from tester.judge.trace.raft_exchanges import Append
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = ["accepted_and_refused", "conflict_kept", "lost_own_entries", "refused_in_a_row", "skipped_entries"]
+
+_OFTEN = 5
+
+
+def accepted_and_refused(run: FailedRun) -> Iterator[Clue]:
+    """A follower that says yes to a heartbeat, and no to entries that begin no later."""
+    accepted: dict[tuple[str, int], Append] = {}
+    for append in run.appends:
+        reply = append.reply
+        if reply is None or append.is_snapshot or append.reply_term != append.term:
+            continue
+        who = reply.source, append.term
+        before = accepted.get(who)
+        if append.accepted:
+            if append.last < append.first and (before is None or append.last > before.last):
+                accepted[who] = append
+        elif before is not None and before.reply is not None and append.first <= before.last + 1:
+            arrived = append.message.arrival_orders
+            if not arrived or arrived[0] < before.reply.order or run.has_snapshot(reply.source, reply.order):
+                continue
+            known = run.term_before(reply.source, reply.order)
+            if known is not None and known[0] > append.term:  # it had to refuse
+                continue
+            yield Clue(
+                f"server {reply.source} accepted what follows index {before.first - 1} at "
+                f"{seconds(before.reply.sent)}, and refused what follows index {append.first - 1} at "
+                f"{seconds(reply.sent)}, in the same term: a heartbeat needs the same check as entries do (Fig. 2, "
+                "AppendEntries receiver 2)",
+                (before.reply.order, reply.order),
+            )
+
+
+@about(APPLIED_IN_TIME)
+def refused_in_a_row(run: FailedRun) -> Iterator[Clue]:
+    """Why a leader may send the same again and again to a follower that refuses it."""
+    leader, follower, index = run.facts.get("leader"), run.facts.get("follower"), run.facts.get("refused_after")
+    if not isinstance(leader, str) or not isinstance(index, int):
+        return
+    term = max((term for name, term in run.reigns if name == leader), default=0)
+    reign = run.reigns.get((leader, term), [])
+    accepted = [each for each in run.appends_to(str(follower)) if each.message.source == leader and each.accepted]
+    earlier = [(each.term, each.last) for each in accepted if not each.is_snapshot]
+    snapshot = next((each for each in accepted if each.is_snapshot and (each.term, each.last) == (term, index)), None)
+    if snapshot is not None and snapshot.reply is not None:
+        yield Clue(
+            f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, and since "
+            f"then refuses what follows index {index}: does it keep the snapshot's term, and drop a log that has "
+            "another entry there?",
+            (snapshot.reply.order,),
+        )
+        return
+    in_this_term = [last for each, last in earlier if each == term]
+    before = [(each, last) for each, last in earlier if each < term and last >= index]
+    if before and not in_this_term:
+        yield Clue(
+            f"server {follower} had acknowledged index {before[-1][1]} to leader {leader} in term {before[-1][0]}, and "
+            f"nothing in term {term}: does a new leader begin with a match_index of 0?"
+        )
+    elif not in_this_term and reign and reign[0].commit == index < reign[0].first - 1:  # it did go back so far
+        yield Clue(
+            f"index {index} is the commit index with which server {leader} began to lead term {term}, and server "
+            f"{follower} has acknowledged nothing in that term: what is committed need not be on every server"
+        )
+
+
+def skipped_entries(run: FailedRun) -> Iterator[Clue]:
+    """A leader that goes on behind entries which it has never sent to that follower."""
+    for (leader, peer, term), appends in run.conversations.items():
+        sent, before, refused = -1, -1, 0
+        jump: Append | None = None
+        answered: Append | None = None
+        for append in appends:
+            if jump is not None and append.first == jump.first:
+                refused += append.reply is not None and not append.accepted and append.reply_term == term
+            elif sent >= 0 and append.first > sent + 1 and not append.is_snapshot:
+                jump, refused, before = append, 0, sent
+            if jump is None and append.accepted:
+                answered = append
+            sent = max(sent, append.last)
+            if jump is not None and refused >= _OFTEN:
+                last = ""
+                if answered is not None and answered.is_snapshot:
+                    last = f", and {peer} had answered the snapshot of index {answered.last} last"
+                yield Clue(
+                    f"leader {leader} of term {term} sent server {peer} what follows index {jump.first - 1} at "
+                    f"{seconds(jump.message.sent)}, though it had sent it nothing after index {before} in that "
+                    f"term{last}: an answer confirms what its own request held, and no more",
+                    (jump.message.order,),
+                )
+
+
+@about(KEEPS_ACKNOWLEDGED)
+def conflict_kept(run: FailedRun) -> Iterator[Clue]:
+    """Whether a follower that lacks what it has acknowledged had other entries in its place."""
+    server, term = run.host, run.term
+    for append in run.appends_to(server):
+        reply = append.reply
+        if reply is None or not append.accepted or not append.entries or append.term != term:
+            continue
+        if run.has_snapshot(server, reply.order) and append.first <= run.highest_applied(server, reply.order):
+            yield Clue(
+                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, of "
+                "which its snapshot may cover the first ones: does it take the entries after those?",
+                (reply.order,),
+            )
+        if run.replaced_by(append):
+            yield Clue(
+                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, where "
+                "it had an entry of another term: entries conflict if their terms differ, and then the old one is "
+                "deleted with all that follow",
+                (reply.order,),
+            )
+
+
+@about(KEEPS_ITS_LOG)
+def lost_own_entries(run: FailedRun) -> Iterator[Clue]:
+    """Whether a server lacks entries that it had as a leader, though nothing has replaced them since."""
+    server, index = run.host, run.index
+    led = [each for each in run.appends if each.message.source == server and each.last >= index]
+    if not led:
+        return
+    last = led[-1]
+    since = [each for each in run.appends_to(server) if each.accepted and each.message.order > last.message.order]
+    if not any(each.first <= index <= max(each.last, each.first) for each in since):
+        yield Clue(
+            f"server {server} had index {index} when it led term {last.term}, until {seconds(last.message.sent)}, and "
+            "no message has replaced it since: does a leader that steps down keep its log, and does a refused "
+            "message leave it as it is?",
+            (last.message.order,),
+        )

@@ -1,0 +1,188 @@
+"""Clues about restarted servers: what they have forgotten, and which save they had skipped or not waited for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from tester.base.text import seconds
+from tester.judge.applied_commands import IN_ORDER
+from tester.judge.saved_first import TERM_SAVED
+from tester.judge.trace.raft_run import Life, RaftRun
+from tester.judge.trace.run_elements import Note
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = ["applied_too_early", "first_command_after_restart", "forgot_what_it_had_applied", "save_before_the_crash"]
+
+_AT_ONCE_NS = 5_000_000
+
+
+def forgot_what_it_had_applied(run: FailedRun) -> Iterator[Clue]:
+    """A server that votes, asks for votes or refuses as if its log ended before what it has applied."""
+    for vote in run.votes:
+        server, order = vote.message.source, vote.message.order
+        had = run.highest_applied(server, order)
+        if vote.last_index < had:
+            yield Clue(
+                f"server {server} started an election at {seconds(vote.message.sent)} with a log that ends with "
+                f"index {vote.last_index}, though it had applied index "
+                f"{had}{_restart(run, server, order, vote.message.sent)}",
+                (order,),
+            )
+        if not vote.granted or vote.reply is None:
+            continue
+        voter, order = vote.reply.source, vote.reply.order
+        had = run.highest_applied(voter, order)
+        if vote.last_index < had:
+            yield Clue(
+                f"server {voter} voted at {seconds(vote.reply.sent)} for server {vote.message.source}, whose log ends "
+                f"with index {vote.last_index}, though it had applied index {had} itself"
+                f"{_restart(run, voter, order, vote.reply.sent)}",
+                (order,),
+            )
+    for append in run.appends:
+        reply = append.reply
+        if append.is_snapshot or reply is None or append.accepted or append.reply_term != append.term:
+            continue
+        had = run.highest_applied(reply.source, reply.order)
+        if 0 < append.first <= had:
+            why = _restart(run, reply.source, reply.order, reply.sent)
+            if run.has_snapshot(reply.source, reply.order):
+                why = ": does it refuse what begins in the part of the log that its snapshot has replaced?"
+            yield Clue(
+                f"server {reply.source} refused at {seconds(reply.sent)} what follows index {append.first - 1}, though "
+                f"it had applied index {had}{why}",
+                (reply.order,),
+            )
+
+
+def _restart(run: RaftRun, server: str, order: int, at: int) -> str:
+    """Why `server` may lack at event `order`, at `at` ns, what it had before; "" if it has never restarted."""
+    life = run.life_at(server, order)
+    if life is None or life.incarnation == 1:
+        return ""
+    told = f" before its restart at {seconds(life.start)}"
+    if at - life.start < _AT_ONCE_NS:
+        return f"{told}: had it read its saved state by then?"
+    return f"{told}: {_lost(run, server, life)}"
+
+
+def _lost(run: RaftRun, server: str, life: Life) -> str:
+    """Why the disk may not have held all that `server` had when `life` began."""
+    saves, ended = run.saves_before(life)
+    durable = [note for note in saves if note.value in ended]
+    short = _short_under_way(saves, ended)
+    if short:
+        return short
+    if saves and saves[-1].value not in ended:
+        return (
+            f"its save of {seconds(saves[-1].at)} was still under way when it crashed, so it had sent or counted what "
+            "was not durable yet"
+        )
+    sizes = [note.state_size for note in durable]
+    if sizes and 2 * sizes[-1] < max(sizes) and durable[-1].snapshot_size < 0:
+        return f"the last state that it had saved has {sizes[-1]} bytes, an earlier one {max(sizes)}"
+    starts = [(call, index) for call, index, _ in run.starts if call.host == server and call.order < life.order]
+    if starts:
+        call, index = starts[-1]
+        after = [note for note in saves if note.order > call.order]
+        before = [note for note in saves if note.order < call.order]
+        if not after:
+            return f"it saved nothing after start had returned index {index} at {seconds(call.start)}"
+        if before and after[-1].state_size <= before[-1].state_size:
+            return (
+                f"what it saved after start had returned index {index} at {seconds(call.start)} is no longer than "
+                "before: was the entry in the log by then?"
+            )
+    return "what does it save, and what does it read back?"
+
+
+def _short_under_way(saves: list[Note], ended: set[int]) -> str:
+    """Whether one of the saves that were under way at a crash holds far less than others."""
+    pending = [note.state_size for note in saves if note.value not in ended]
+    largest = max((note.state_size for note in saves), default=0)
+    if pending and 2 * min(pending) < largest:
+        return (
+            f"one of the saves that were under way when it crashed has {min(pending)} bytes of Raft state, others up "
+            f"to {largest}: each save replaces all of the state, and any of them may be the last that survives"
+        )
+    return ""
+
+
+@about(TERM_SAVED)
+def save_before_the_crash(run: FailedRun) -> Iterator[Clue]:
+    """The last durable save of a server that came back in an older term."""
+    server, life = run.host, run.life_at(run.host, run.reading.events)
+    if life is None:
+        return
+    begun, ended = run.saves_before(life)
+    saves = [note for note in begun if note.value in ended]
+    short = _short_under_way(begun, ended)
+    if short:
+        yield Clue(short, (begun[-1].order,))
+        return
+    if not saves:
+        return
+    last, largest = saves[-1], max(note.state_size for note in saves)
+    taken = [note for note in run.notes(server, "snapshot") if abs(note.at - last.at) < _AT_ONCE_NS]
+    told = f"its last durable save before the crash, at {seconds(last.at)}, has {last.state_size} bytes of Raft state"
+    if 2 * last.state_size < largest and last.snapshot_size < 0:
+        told += f", an earlier one {largest}"
+    if last.snapshot_size >= 0:
+        whose = "the leader's snapshot" if taken else "a snapshot"
+        told += f" and came with {whose}: does that state have term and vote, too?"
+    yield Clue(told, (last.order,))
+
+
+@about(IN_ORDER)
+def first_command_after_restart(run: FailedRun) -> Iterator[Clue]:
+    """Whether a command that came out of order is the first one since a restart."""
+    server, first, expected = run.host, run.index, int(run.facts["expected"] or 0)
+    life = run.life_at(server, run.reading.events)
+    if life is None or life.incarnation == 1:
+        return
+    if len([note for note in run.applied.get(server, []) if note.kind == "apply" and note.order > life.order]) > 1:
+        return
+    began = f"index {first} is the first that server {server} applied since its restart at {seconds(life.start)}; "
+    lost = [note for note in run.applied.get(server, []) if note.kind == "snapshot" and note.value == first - 1]
+    shrunk = run.shrunk_without_snapshot(server)
+    if lost and lost[0].order < life.order and expected < first:
+        began += (
+            f"the leader's snapshot of index {first - 1}, which it had taken at {seconds(lost[0].at)}, is not there "
+            "any more: is it saved?"
+        )
+    elif expected > 1:
+        began += (
+            f"the snapshot on its disk ends with index {expected - 1}, but the log beside it does not begin there: one "
+            "save must hold both the snapshot and the log that was cut for it"
+        )
+    elif shrunk is not None:
+        began += (
+            f"at {seconds(shrunk.at)} it saved a shorter log without a snapshot, so nothing holds what it had removed"
+        )
+    else:
+        began += "its disk has no snapshot, so the service needs all commands again, from index 1 on"
+    yield Clue(began, (life.order,))
+
+
+def applied_too_early(run: FailedRun) -> Iterator[Clue]:
+    """A restarted follower that applies what no leader has called committed yet."""
+    known: dict[str, int] = {}
+    events: list[tuple[int, str, int, int, bool]] = []
+    for append in run.appends:
+        events.append((append.message.order, append.message.source, append.commit, append.message.sent, False))
+        events += [(order, append.message.target, append.commit, 0, False) for order in append.message.arrival_orders]
+    for server, notes in run.applied.items():
+        events += [(note.order, server, note.value, note.at, True) for note in notes]
+    for order, server, index, at, is_applied in sorted(events):
+        life = run.life_at(server, order) if is_applied and index > known.get(server, 0) else None
+        has_led = life and any(
+            each.message.source == server and life.order < each.message.order < order for each in run.appends
+        )
+        if life is not None and life.incarnation > 1 and len(run.servers) > 1 and not has_led:
+            yield Clue(
+                f"server {server} applied index {index} at {seconds(at)}, after its restart at {seconds(life.start)} "
+                "and before any leader had told it that this index is committed: where does its commit index come "
+                "from?",
+                (life.order, order),
+            )
+        known[server] = max(known.get(server, 0), index)

@@ -1,0 +1,114 @@
+"""Clues about stores: versions that go back, requests that are done twice, and where the time of a put goes."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from statistics import median
+
+from labrpc.wire.codec import Record
+from tester.base.text import seconds
+from tester.judge.graded_rules import DISTINCT_RESULTS, FAST_PUTS, RIGHT_COUNT
+from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.trace.message_text import words
+from tester.judge.trace.payload_decoding import err_of
+from tester.judge.trace.run_elements import Message
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = ["mixed_get", "same_command_twice", "time_of_a_put", "version_went_back"]
+
+
+def _accepted(run: FailedRun, method: str) -> Iterator[tuple[Message, Message]]:
+    """(request, reply) of each call of `method` that was answered with OK, also if the answer was lost."""
+    for request, reply in run.answers:
+        if request.method == method and isinstance(request.body, Record) and err_of(reply.body) == "OK":
+            yield request, reply
+
+
+def version_went_back(run: FailedRun) -> Iterator[Clue]:
+    """A put that succeeds on a version which the key had left behind."""
+    latest: dict[str, tuple[int, Message]] = {}
+    done: set[tuple[str, str, int]] = set()
+    for request, reply in _accepted(run, "KV.put"):
+        fields = request.body.fields
+        key, value, version = fields.get("key"), fields.get("value"), fields.get("version")
+        if not isinstance(key, str) or type(version) is not int or not request.arrival_orders:
+            continue
+        before = latest.get(key)
+        is_new = (key, str(value), version) not in done
+        done.add((key, str(value), version))
+        if before and is_new and version < before[0] and before[1].order < request.arrival_orders[0]:
+            yield Clue(
+                f"server {reply.source} accepted {request.source}'s put({key!r}, …, version {version}) at "
+                f"{seconds(reply.sent)}, though one of version {before[0]} was accepted by {seconds(before[1].sent)}: "
+                "the version of a key never goes back",
+                (before[1].order, reply.order),
+            )
+        if before is None or version > before[0]:
+            latest[key] = version, reply
+
+
+@about(LINEARIZABLE)
+def mixed_get(run: FailedRun) -> Iterator[Clue]:
+    """A get whose value and version belong to different puts."""
+    values: dict[tuple[str, int], str] = {}
+    for request, _ in _accepted(run, "KV.put"):
+        asked = request.body.fields
+        if type(asked.get("version")) is int:
+            values[str(asked.get("key")), asked["version"] + 1] = str(asked.get("value"))
+    for request, reply in _accepted(run, "KV.get"):
+        told = reply.body.fields
+        key, value, version = str(request.body.fields.get("key")), str(told.get("value")), told.get("version")
+        if type(version) is not int:
+            continue
+        right = values.get((key, version), value)
+        other = next((each for each in (version - 1, version + 1) if values.get((key, each)) == value), None)
+        if right == value or other is None:
+            continue
+        restored = [note for note in run.notes(reply.source, "snapshot") if note.order < reply.order]
+        text = f"server {reply.source} answered a get of {key!r} at {seconds(reply.sent)} with {value!r} and version "
+        text += f"{version}, but that is the value of version {other}: "
+        if restored:
+            text += f"it had restored a snapshot at {seconds(restored[-1].at)}; does that hold the versions, too?"
+        else:
+            text += "are value and version read at the same moment?"
+        yield Clue(text, (reply.order,))
+
+
+@about(RIGHT_COUNT, DISTINCT_RESULTS)
+def same_command_twice(run: FailedRun) -> Iterator[Clue]:
+    """A request that stands in the log more than once."""
+    places: dict[str, list[int]] = defaultdict(list)
+    for index, command in run.commands.items():
+        places[repr(command)].append(index)
+    twice = [indices for indices in places.values() if len(indices) > 1]
+    if twice and 4 * len(twice) < len(places):
+        first, second, *_ = twice[0]
+        yield Clue(
+            f"index {first} and index {second} of the log are the same request, {words(run.commands[first])}: who "
+            "started it again?"
+        )
+
+
+@about(FAST_PUTS)
+def time_of_a_put(run: FailedRun) -> Iterator[Clue]:
+    """Where the time of a put goes."""
+    sends: dict[str, list[int]] = defaultdict(list)
+    for append in run.appends:
+        if append.last >= append.first and not append.is_snapshot:
+            sends[append.message.source].append(append.message.sent)
+    stages = []
+    for request, reply in _accepted(run, "KV.put"):
+        if not request.arrivals:
+            continue
+        leader, came, answered = reply.source, request.arrivals[0], reply.sent
+        sent = next((at for at in sends[leader] if at >= came), None)
+        applied = next((note.at for note in run.applied.get(leader, []) if note.at >= came), None)
+        if sent is not None and applied is not None and came <= sent <= applied <= answered:
+            stages.append((sent - came, applied - sent, answered - applied))
+    if len(stages) >= 10:
+        first, second, third = (median(each) / 1e6 for each in zip(*stages, strict=True))
+        yield Clue(
+            f"of a put's time the leader needs {first:.1f} ms until it sends the entry, {second:.1f} ms until it has "
+            f"applied it, and {third:.1f} ms until it answers"
+        )

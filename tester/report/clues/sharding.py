@@ -1,0 +1,36 @@
+"""The clue about a clerk or a controller of the sharded store that waits for ever: what it asks, and what it hears."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from labrpc.base.code_rules import CALLS_RETURN
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from tester.judge.trace.message_text import request_text
+from tester.judge.trace.payload_decoding import err_of
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = ["what_it_keeps_asking"]
+
+_LAST_NS = 5_000_000_000
+
+
+@about(CALLS_RETURN)
+def what_it_keeps_asking(run: FailedRun) -> Iterator[Clue]:
+    """The request that the host which the verdict names has sent most often in the run's last seconds."""
+    host, reading = run.host, run.reading
+    if not is_clerk(host):
+        return
+    recent = [each for each in reading.messages.values() if each.sent >= reading.end - _LAST_NS]
+    sent = {each.number: (group_of(each.target), request_text(each)) for each in recent if each.source == host}
+    for (group, text), times in Counter(each for each in sent.values() if each[0]).most_common(1):
+        answers = [each for each in recent if sent.get(each.reply_to) == (group, text)]
+        leaders = [each for each in answers if err_of(each.body) != "WRONG_LEADER"][-1:]
+        heard = f"was told {err_of(leaders[0].body)}" if leaders else f"no {'leader' if answers else 'server'} answered"
+        reads = "" if any(not each[0] for each in sent.values()) else "; it did not read the configuration again"
+        yield Clue(
+            f"in the last 5 s {host_title(host)} sent {text} to group {group} {times} times, and {heard}"
+            f"{reads if host.startswith('c') else ''}",
+            tuple(each.order for each in leaders),
+        )

@@ -1,0 +1,35 @@
+"""Clues about the files of a MapReduce job: one that was read while half written, or that two workers wrote at once."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from labrpc.base.host_names import host_title
+from tester.base.text import seconds
+from tester.judge.trace.run_elements import Message
+from tester.report.clues.clue import Clue, FailedRun
+
+__all__ = ["misused_files"]
+
+
+def misused_files(run: FailedRun) -> Iterator[Clue]:
+    """Follows the storage's answers in order."""
+    written: dict[str, tuple[Message, int]] = {}
+    """file -> the request that began to write it, and the number of that write."""
+    ended: list[object] = []
+    renamed: dict[str, Message] = {}
+    for request, answer in run.answers:
+        who, when = host_title(request.source), f"at {seconds(answer.sent)}"
+        match request.method, request.body:
+            case "Storage.begin_write", (str(name), *_):
+                written[name] = request, answer.body
+            case "Storage.end_write", (number, _):
+                ended.append(number)
+            case "Storage.rename", (str(old), str(new)) if old in written:
+                written[new], renamed[old] = written.pop(old), request
+            case "Storage.rename", (str(old), _) if old in renamed and renamed[old].source != request.source:
+                other = host_title(renamed[old].source)
+                yield Clue(f"{who} could not rename {old!r} {when}: {other} had used the same name", (answer.order,))
+            case "Storage.read", str(name) if name in written and written[name][1] not in ended:
+                writer = host_title(written[name][0].source)
+                yield Clue(f"{who} read {name!r} {when}, when {writer} had written half of it", (answer.order,))

@@ -1,0 +1,161 @@
+"""Clues about votes: who gave two in a term, who leads without a majority, and who starts an election too soon."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from tester.base.text import seconds
+from tester.judge.election_timers import NEW_TIMEOUT
+from tester.judge.elections import MAJORITY, ONE_VOTE, TRUE_ROLE
+from tester.judge.trace.raft_exchanges import Vote, term_of
+from tester.judge.trace.raft_run import RaftRun
+from tester.judge.trace.run_elements import Message
+from tester.report.clues.clue import Clue, FailedRun, about
+
+__all__ = ["answers_to_the_candidate", "between_two_votes", "led_without_standing", "stood_after_a_refusal"]
+
+_RACE_NS = 15_000_000
+
+
+def led_without_standing(run: FailedRun) -> Iterator[Clue]:
+    """A server that sends heartbeats or entries in a term in which it asked nobody for a vote since its last start."""
+    if not run.reading.is_whole or len(run.servers) < 2 or not run.votes:
+        return
+    candidacies = {(vote.message.source, vote.term): vote.message.order for vote in run.votes}
+    for (server, term), reign in run.reigns.items():
+        first, last = reign[0].message.order, reign[-1].message.order
+        restarts = [life.order for life in run.lives if life.server == server and first < life.order < last]
+        for append in reign[:1] + [each for each in reign if each.message.order > max(restarts, default=last)][:1]:
+            order = append.message.order
+            life = run.life_at(server, order)
+            if life is None or candidacies.get((server, term), -1) >= life.order:
+                continue
+            at = seconds(append.message.sent)
+            told = (
+                f"server {server} sent a message as the leader of term {term} at {at} and never asked for a vote in it"
+            )
+            heard = min((at for at, other in _terms_heard(run, server, order) if other == term), default=None)
+            if life.incarnation > 1:
+                told += f" since its restart at {seconds(life.start)}: a server starts as a follower (§5.2)"
+            elif heard is None:
+                told = (
+                    f"server {server} began term {term} itself and led it at {at}, before it had asked anybody for a "
+                    "vote: does an election begin without the votes of earlier ones?"
+                )
+            elif append.message.sent - heard > _RACE_NS:
+                told = (
+                    f"server {server} heard of term {term} at {seconds(heard)}, and at {at} it still leads, now in "
+                    f"term {term}: a leader that sees a newer term becomes a follower"
+                )
+            else:
+                told += ": did it still lead when it made the message?"
+            yield Clue(told, (order,))
+
+
+def _terms_heard(run: RaftRun, server: str, order: int) -> list[tuple[int, int]]:
+    """(time in ns, term) of the messages that reached `server` before event `order`."""
+    return [(each.at, term_of(each.message)) for each in run.arrivals_at(server) if each.order < order]
+
+
+@about(ONE_VOTE)
+def between_two_votes(run: FailedRun) -> Iterator[Clue]:
+    """What happened to a server between its two votes of one term."""
+    server, term = run.host, run.term
+    given = [
+        (vote.reply.order, vote.reply.sent, vote.message.source)
+        for vote in run.votes
+        if vote.term == term and vote.granted and vote.reply is not None and vote.reply.source == server
+    ]
+    if candidacy := run.candidacy(server, term):
+        given.append((candidacy.order, candidacy.sent, server))
+    if len(given) < 2:
+        return
+    (first, _, _), *_, (last, _, candidate) = sorted(given)
+    life = run.life_at(server, last)
+    newer = min(((at, other) for at, other in _terms_heard(run, server, last) if other > term), default=None)
+    if life is not None and first < life.order:
+        yield Clue(
+            f"server {server} restarted at {seconds(life.start)}, between its two votes: does it save its vote, and "
+            "read it back?",
+            (life.order,),
+        )
+    elif newer is not None and candidate != server:
+        yield Clue(
+            f"server {server} had heard of term {newer[1]} at {seconds(newer[0])}, before it voted for {candidate} "
+            f"in term {term}: a request of an older term is refused (Fig. 2, RequestVote receiver 1)",
+            (last,),
+        )
+
+
+@about(MAJORITY, TRUE_ROLE)
+def answers_to_the_candidate(run: FailedRun) -> Iterator[Clue]:
+    """Which answers that are no votes had reached a candidate before it led without a majority."""
+    server, term = run.host, run.term
+    if "votes" not in run.facts:
+        return
+    candidacy = run.candidacy(server, term)
+    if candidacy is None:
+        led = [
+            (each, reign[-1].message) for (name, each), reign in run.reigns.items() if name == server and each < term
+        ]
+        if led and run.verdict.breaks(TRUE_ROLE):
+            before, message = led[-1]
+            yield Clue(
+                f"server {server} has started no election for term {term}; it led term {before}, until "
+                f"{seconds(message.sent)}: is what get_state looks at reset when it stops leading?",
+                (message.order,),
+            )
+        return
+    voters: set[str] = set()
+    refusals: list[Message] = []
+    for vote, reply in _answers(run, server, candidacy.order):
+        at = seconds(reply.arrivals[0])
+        if vote.term < term and vote.granted:
+            yield Clue(
+                f"the vote of server {reply.source} for term {vote.term} reached server {server} at {at}, when that "
+                f"was a candidate in term {term}: a vote counts in its own term alone",
+                (reply.arrival_orders[0],),
+            )
+        if vote.term == term and vote.granted and reply.source in voters:
+            yield Clue(
+                f"server {reply.source} answered server {server} a second time at {at}: its vote for term {term} "
+                "counts once",
+                (reply.arrival_orders[0],),
+            )
+        if vote.granted:
+            voters.add(reply.source)
+        else:
+            refusals.append(reply)
+    if refusals:
+        yield Clue(
+            f"{len(refusals)} of the answers that had reached server {server} in term {term} are refusals: is "
+            "vote_granted looked at?",
+            (refusals[-1].arrival_orders[0],),
+        )
+
+
+def _answers(run: RaftRun, candidate: str, since: int) -> Iterator[tuple[Vote, Message]]:
+    """The answers that reached `candidate` after event `since`, in their order."""
+    votes = {vote.message.number: vote for vote in run.votes_asked_by(candidate)}
+    for order, _, reply in run.arrivals_at(candidate):
+        if reply.reply_to in votes and since < order == reply.arrival_orders[0]:
+            yield votes[reply.reply_to], reply
+
+
+@about(NEW_TIMEOUT)
+def stood_after_a_refusal(run: FailedRun) -> Iterator[Clue]:
+    """Whether a refusal had reached a server just before it started another election."""
+    server, term = run.host, run.term
+    candidacy = run.candidacy(server, term)
+    if candidacy is None:
+        return
+    replies = [vote.reply for vote in run.votes_asked_by(server) if vote.reply is not None and not vote.granted]
+    refusals = [each for each in replies if each.arrival_orders and each.arrival_orders[0] < candidacy.order]
+    reply = max(refusals, key=lambda each: each.arrival_orders[0], default=None)
+    if reply is not None and candidacy.sent - reply.arrivals[0] < _RACE_NS:
+        yield Clue(
+            f"server {server} started an election {(candidacy.sent - reply.arrivals[0]) / 1e6:.1f} ms after the "
+            f"refusal of server {reply.source} had reached it: a refusal starts no election, "
+            "only the next timeout does",
+            (reply.arrival_orders[0],),
+        )

@@ -1,0 +1,77 @@
+"""The command `tester export`: writes a run's journal in a format that other programs read.
+
+journal --jsonl--> export_jsonl: one line an event
+        --perfetto--> Reading --> timeline/perfetto: slices, counters and arrows, for ui.perfetto.dev
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterable
+from contextlib import closing
+from pathlib import Path
+
+from rich.console import Console
+from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
+from rich.text import Text
+
+from labrpc.errors import UsageError
+from labrpc.wire.journal import Journal
+from tester.judge.trace.journal_reader import read
+from tester.report.failures import export_jsonl
+from tester.report.failures.find_run import KeptRun, load
+from tester.report.timeline import perfetto
+
+__all__ = ["FORMATS", "export"]
+
+FORMATS = {"jsonl": ".jsonl", "perfetto": ".perfetto.json"}
+"""Format -> the suffix of its files, if no file name is given."""
+
+
+def export(console: Console, progress_console: Console, found: KeptRun, *, file_format: str, out: str | None) -> None:
+    """Writes the file.
+
+    Args:
+        progress_console: for warnings, and for a progress bar if it is a terminal.
+        out: a path, or "-" for stdout; None: beside the journal, under the journal's name.
+
+    Raises:
+        UsageError: there is no such format, the journal cannot be read, or the file cannot be written.
+    """
+    if file_format not in FORMATS:
+        raise UsageError(f"no format {file_format!r}; there are {', '.join(FORMATS)}")
+    path = None if out == "-" else Path(out) if out else found.journal.with_suffix(FORMATS[file_format])
+    if path is not None and path.exists() and path.samefile(found.journal):
+        raise UsageError(f"{path} is the journal itself; give another file, or - for stdout")
+    with closing(load(found, progress_console)) as journal:
+        count = len(journal)
+        columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())
+        is_shown = progress_console.is_terminal and not (path is None and sys.stdout.isatty())
+        with Progress(*columns, console=progress_console, transient=True, disable=not is_shown) as progress:
+            _write(path, _lines(file_format, journal, found, progress))
+    if path is not None:
+        hint = "; open it at ui.perfetto.dev" if file_format == "perfetto" else ""
+        console.print(Text(f"{count:,} events of {found.title}: {path}{hint}"), soft_wrap=True)
+
+
+def _lines(file_format: str, journal: Journal, run: KeptRun, progress: Progress) -> Iterable[bytes]:
+    if file_format == "jsonl":
+        lines = export_jsonl.lines(journal, run.failure)
+        return progress.track(lines, total=len(journal) + 1, description="writing")
+    reading = read(progress.track(journal, total=len(journal), description="reading"))
+    return perfetto.trace_lines(reading, title=run.title, verdict=run.failure.verdict if run.failure else None)
+
+
+def _write(path: Path | None, lines: Iterable[bytes]) -> None:
+    try:
+        if path is not None:
+            with path.open("wb") as file:
+                file.writelines(lines)
+            return
+        sys.stdout.buffer.writelines(lines)
+        sys.stdout.buffer.flush()
+    except BrokenPipeError:  # the reader, such as `head`, has closed the pipe
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+    except OSError as error:
+        raise UsageError(f"cannot write {path or 'stdout'}: {error.strerror or error}") from error

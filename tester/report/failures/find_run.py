@@ -1,0 +1,190 @@
+"""A run as it is named on the command line, and its journal.
+
+    nothing                            the latest failure kept below .raftlab/failures
+    test_many_elections                the latest of that test
+    test_many_elections-seed-2         a failure kept there, by its folder's name
+    DIR                                the folder of a failure, wherever it is
+    FILE                               a journal
+
+Every command that looks at a run names it so, and reads it by `load`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import shlex
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime
+from pathlib import Path
+from typing import BinaryIO
+
+import msgspec
+from rich.console import Console
+from rich.progress import BarColumn, DownloadColumn, Progress, TextColumn, TimeElapsedColumn
+from rich.text import Text
+
+from labrpc.analysis.recording.recording import Recording
+from labrpc.base.host_names import host_named
+from labrpc.errors import UsageError
+from labrpc.wire.journal import Journal
+from tester.base.terminal_excerpt import clipped
+from tester.base.text import some
+from tester.report.failures.changed_sources import SourceFile, note_on_changes
+from tester.report.failures.evidence import RECORDING
+from tester.report.failures.folder import FOLDER, JOURNAL, Failure, failure_in, kept
+
+__all__ = ["KeptRun", "find_run", "hosts_named", "load", "period_ns"]
+
+
+@dataclass(frozen=True)
+class KeptRun:
+    """A journal's file, and what is known of the run beside its events; None: nothing."""
+
+    journal: Path
+    failure: Failure | None = None
+
+    @property
+    def folder(self) -> Path:
+        return self.journal.parent
+
+    def recording(self) -> Recording | None:
+        """What was recorded of its code; None if nothing was, or the file cannot be read."""
+        try:
+            data = (self.folder / RECORDING).read_bytes() if self.failure else b""
+            return msgspec.msgpack.decode(data, type=Recording)
+        except (OSError, msgspec.MsgspecError):
+            return None
+
+    def changes(self) -> str:
+        """A note that names the files under test which have changed since the run; "" if none is known to."""
+        if self.failure is None:
+            return ""
+        return note_on_changes(self.folder, self.failure.sources or self._recorded_sources(self.failure))
+
+    def _recorded_sources(self, failure: Failure) -> dict[str, SourceFile]:
+        """For a failure of version 0.2.0, which names the folder of its code only in its replay command."""
+        words = shlex.split(failure.replay)
+        solution = words[words.index("--solution") + 1] if "--solution" in words else ""
+        code = (self.folder / "../../.." / solution).resolve()
+        texts = (self.recording() or Recording()).sources.items()
+        return {name: SourceFile.of(code / name, text, self.folder) for name, text in texts if (code / name).is_file()}
+
+    def warn_of_changes(self, console: Console) -> None:
+        """Prints `changes`, if there are any."""
+        if note := self.changes():
+            console.print(Text(f"note: {note}", style="yellow"), soft_wrap=True)
+
+    @property
+    def title(self) -> str:
+        """Which run it is, for people."""
+        return f"{self.failure.test}, seed {self.failure.seed_text}" if self.failure else self.journal.name
+
+    @property
+    def headline(self) -> str:
+        """Which run it is, when it was kept, and its verdict, on one line; "" if nothing is known of it."""
+        if self.failure is None:
+            return ""
+        when = datetime.fromtimestamp(self.journal.stat().st_mtime)
+        return clipped(f"{self.title}, {when:%Y-%m-%d %H:%M}: {' '.join(self.failure.text.split())}")
+
+
+def find_run(name: str | None, root: Path) -> KeptRun:
+    """The run that `name` names; None: the latest failure.
+
+    Args:
+        root: the folder that pytest ran in, below which failures are kept.
+
+    Raises:
+        UsageError: there is no such run; the text says which there are.
+    """
+    if name is None:
+        folders = [each.folder for each in kept(root)]
+        if not folders:
+            raise UsageError(f"no failing run is kept in {root / FOLDER}; run pytest first, or name a journal")
+        return _run_in(folders[0])
+    path = Path(name)
+    try:
+        if path.is_dir():
+            return _run_in(path)
+        if path.exists():
+            return KeptRun(path, failure_in(path.parent) if path.name == JOURNAL else None)
+        if (root / FOLDER / name).is_dir():
+            return _run_in(root / FOLDER / name)
+        of_test = [each.folder for each in kept(root) if each.failure.test == name]
+        if of_test:
+            return _run_in(of_test[0])
+    except (OSError, ValueError) as error:  # of a name too long, or with NUL in it
+        raise UsageError(f"cannot look for run {name!r}: {error}") from error
+    raise UsageError(f"there is no run {name!r}: no journal, no folder of one, {_those_kept(root)}")
+
+
+def hosts_named(names: Iterable[str], known: Iterable[str]) -> list[str]:
+    """The hosts that people call `names`; see `labrpc.base.host_names.host_named`.
+
+    Args:
+        known: the run's hosts.
+
+    Raises:
+        UsageError: the run has no such host; the text names those that it has.
+    """
+    hosts = list(known)
+    chosen = []
+    for name in names:
+        try:
+            chosen.append(host_named(name))
+        except UsageError:
+            chosen.append("")
+        if chosen[-1] not in hosts:
+            raise UsageError(f"the run has no server {name!r}; it has {', '.join(hosts) or 'none'}")
+    return chosen
+
+
+def period_ns(start: float | None, end: float | None) -> tuple[int | None, int | None]:
+    """`--from` and `--to`, which are given in seconds. Raises `UsageError` if they are in the wrong order."""
+    if start is not None and end is not None and start > end:
+        raise UsageError(f"--from {start:g} is after --to {end:g}")
+    return None if start is None else round(start * 1e9), None if end is None else round(end * 1e9)
+
+
+def load(run: KeptRun, console: Console) -> Journal:
+    """The run's journal, to be closed after use. Of a file that is cut short, what is whole of it.
+
+    Args:
+        console: for what is wrong with a file that can be read all the same, and, if it is a terminal, for how far the
+            reading is.
+
+    Raises:
+        UsageError: the file cannot be read, or is no journal, or one of a newer version, or damaged.
+    """
+    try:
+        with contextlib.ExitStack() as stack:
+            file: BinaryIO = stack.enter_context(run.journal.open("rb"))
+            if console.is_terminal:
+                columns = (TextColumn("{task.description}"), BarColumn(), DownloadColumn(), TimeElapsedColumn())
+                progress = stack.enter_context(Progress(*columns, console=console, transient=True))
+                size = run.journal.stat().st_size
+                file = progress.wrap_file(file, total=size, description=f"reading {run.journal.name}")
+            journal = Journal.read(file, partial=True)
+    except OSError as error:
+        raise UsageError(f"cannot read {run.journal}: {error.strerror or error}") from error
+    except ValueError as error:
+        raise UsageError(f"{run.journal}: {error}") from error
+    if journal.cut_short:
+        warning = f"{run.journal} is cut short: its end is missing, these are the {len(journal):,} events before that"
+        console.print(Text(warning, style="yellow"), soft_wrap=True)
+    return journal
+
+
+def _run_in(folder: Path) -> KeptRun:
+    path = folder / JOURNAL
+    if not path.is_file():
+        raise UsageError(f"there is no {JOURNAL} in {folder}; name a journal, or the folder of a failure")
+    return KeptRun(path, failure_in(folder))
+
+
+def _those_kept(root: Path) -> str:
+    names = [each.folder.name for each in kept(root)]
+    if not names:
+        return f"and no failing run is kept in {root / FOLDER}"
+    return f"and in {root / FOLDER} there are {some(names)}"

@@ -1,0 +1,181 @@
+"""What is kept of a failing run, so that it can be looked at without running it again.
+
+    .raftlab/failures/index.html                              all of them, the latest first
+    .raftlab/failures/test_many_elections-seed-2/             …-shrunk/ if it is what is left of a run
+        failure.json      test, seed, verdict, the command that replays it
+        report.txt        what pytest printed
+        timeline.html     the run as a page
+        run.journal       its events, for `labrpc.wire.journal.Journal.read`
+        run.recording     the fields of the code under test and the lines behind the events
+        files/            what hosts wrote into files: server-0/2-debug.log is of server 0's second start
+        disk/             on the real clock, if a disk lost what it had reported durable: its files
+        history.jsonl     what clients asked and were told, for `tester check-history`; history.html draws it
+
+A run with several clusters keeps the last one, which failed. Of all failures the latest `MOST_KEPT` stay.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import shutil
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+import msgspec
+
+from labrpc.base.verdict import Verdict
+from labrpc.errors import UsageError
+from tester.base.pages.document import static_page
+from tester.base.pages.markup import Markup, join, tag
+from tester.base.stored_files import load
+from tester.engine.result import storable
+from tester.judge.old_verdicts import read_old_verdict
+from tester.parts import PACKAGES
+from tester.report.failures.changed_sources import SourceFile
+from tester.report.failures.evidence import JOURNAL, Evidence
+
+__all__ = ["FOLDER", "JOURNAL", "MOST_KEPT", "Failure", "Kept", "failure_in", "keep", "kept"]
+
+FOLDER = Path(".raftlab") / "failures"
+"""Below the folder that pytest calls its root."""
+
+MOST_KEPT = 100
+
+
+class Failure(msgspec.Struct, kw_only=True, frozen=True):
+    """One failing run, as in failure.json.
+
+    Attributes:
+        text: the verdict's sentence.
+        details: the whole verdict. Files of earlier versions have only the sentence.
+        sources: the files under test, by their short paths. Files of earlier versions have none.
+    """
+
+    test: str
+    seed: int
+    text: str = msgspec.field(name="verdict")
+    virtual_seconds: float
+    journal_hash: str
+    replay: str
+    is_shrunk: bool = False
+    version: int = 1
+    details: Verdict | None = None
+    sources: dict[str, SourceFile] = {}
+
+    @property
+    def verdict(self) -> Verdict:
+        return self.details or read_old_verdict(self.text)
+
+    @property
+    def name(self) -> str:
+        """Of its folder."""
+        return f"{self.test}-seed-{self.seed}{'-shrunk' if self.is_shrunk else ''}"
+
+    @property
+    def seed_text(self) -> str:
+        """The seed, and whether the run was shrunk."""
+        return f"{self.seed}{' (shrunk)' if self.is_shrunk else ''}"
+
+
+@dataclass(frozen=True)
+class Kept:
+    """A failure and the folder that holds it."""
+
+    folder: Path
+    failure: Failure
+
+
+def keep(
+    root: Path, evidence: Evidence, report: str, *, is_shrunk: bool = False, disk: Mapping[str, bytes] | None = None
+) -> Kept:
+    """Writes the folder of a failure below `root`, over an earlier one of the same test and seed.
+
+    Args:
+        report: what was printed of it.
+        is_shrunk: whether the run is what a search has left of a longer one.
+        disk: file name -> content, of a disk that is to blame.
+
+    Raises:
+        OSError: it cannot be written.
+    """
+    assert evidence.verdict is not None
+    verdict = storable(evidence.verdict)
+    failure = Failure(
+        test=evidence.test,
+        seed=evidence.run.seed,
+        text=verdict.text,
+        virtual_seconds=evidence.seconds,
+        journal_hash=evidence.run.journal_hash,
+        replay=evidence.replay,
+        is_shrunk=is_shrunk,
+        details=verdict,
+    )
+    folder = root / FOLDER / failure.name
+    failure = msgspec.structs.replace(failure, sources=_sources(evidence, folder))
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    (folder / "report.txt").write_text(report, encoding="utf-8")
+    for name, content in (disk or {}).items():
+        (folder / "disk").mkdir(exist_ok=True)
+        (folder / "disk" / name).write_bytes(content)
+    evidence.keep(folder)
+    (folder / "failure.json").write_bytes(msgspec.json.format(msgspec.json.encode(failure)) + b"\n")
+    everything = kept(root)
+    for old in everything[MOST_KEPT:]:
+        shutil.rmtree(old.folder, ignore_errors=True)
+    (root / FOLDER / "index.html").write_text(_index(everything[:MOST_KEPT]), encoding="utf-8")
+    return Kept(folder, failure)
+
+
+def _sources(evidence: Evidence, folder: Path) -> dict[str, SourceFile]:
+    """If the run was recorded, leaves out the packages of which it names no line."""
+    options, recording = evidence.run.options, evidence.recording
+    bundle = options.bundle(instrumented=not options.is_real)
+    sources = {bundle.files[path]: SourceFile.of(Path(path), text, folder) for path, text in bundle.sources.items()}
+    if recording is None or evidence.verdict is None:
+        return sources
+    origins = (*recording.origins.values(), *(change.origin for change in recording.changes))
+    sites = {evidence.verdict.place, *(site for origin in origins for site in origin.stack)}
+    unused = {*PACKAGES} - {site.partition("/")[0] for site in sites}
+    return {name: source for name, source in sources.items() if name.partition("/")[0] not in unused}
+
+
+def kept(root: Path) -> list[Kept]:
+    """The failures kept below `root`, the latest first. Folders that are being written or are damaged are not there."""
+    found: list[tuple[float, Kept]] = []
+    for path in (root / FOLDER).glob("*/failure.json"):
+        failure = failure_in(path.parent)
+        if failure is not None:
+            with contextlib.suppress(OSError):
+                found.append((path.stat().st_mtime, Kept(path.parent, failure)))
+    return [each for _, each in sorted(found, key=lambda pair: (-pair[0], str(pair[1].folder)))]
+
+
+def failure_in(folder: Path) -> Failure | None:
+    """What failure.json in `folder` says; None if there is none, or it is damaged."""
+    try:
+        return load(folder / "failure.json", Failure)
+    except UsageError:
+        return None
+
+
+_CSS = Markup("""
+body { margin: 2rem auto; max-width: 70rem; padding: 0 1rem; font-size: 15px; }
+li { margin: 0 0 1.1rem; } code { font-size: 90%; overflow-wrap: anywhere; } p { margin: .15rem 0; }
+""")
+
+
+def _index(failures: list[Kept]) -> str:
+    rows = []
+    for each in failures:
+        links = [
+            tag("a", text, href=f"{each.folder.name}/{name}")
+            for name, text in (("timeline.html", "timeline"), ("history.html", "history"), ("report.txt", "report"))
+            if (each.folder / name).exists()
+        ]
+        failure = each.failure
+        when = f", seed {failure.seed}, at {failure.virtual_seconds:.3f} s: "
+        heading = tag("p", tag("b", failure.test), when, join(links, ", "))
+        rows.append(tag("li", heading, tag("p", failure.text), tag("p", tag("code", failure.replay))))
+    return static_page("Failing runs", join([tag("h1", "Failing runs"), tag("ol", join(rows, "\n"))]), css=_CSS)

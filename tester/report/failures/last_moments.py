@@ -1,0 +1,26 @@
+"""Says what a run was doing when its time was over."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from labrpc.base.host_names import host_title
+from tester.judge.trace.run_elements import Reading
+
+__all__ = ["last_moments"]
+
+_REQUESTS = 2_000
+"""How many requests at the end are looked at."""
+
+
+def last_moments(reading: Reading) -> str:
+    """Who sent most of the run's last requests, and in how short a time; "" if there are none.
+
+    A server that sends without end shows here: thousands of requests take it some milliseconds.
+    """
+    last = [each for each in reading.messages.values() if not each.reply_to][-_REQUESTS:]
+    if not last:
+        return ""
+    (host, method), count = Counter((each.source, each.method) for each in last).most_common(1)[0]
+    took = (reading.end - last[0].sent) / 1e9
+    return f"in the last {took:.4f} s of the run {host_title(host)} sent {count:,} {method} requests"

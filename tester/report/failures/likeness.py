@@ -1,0 +1,132 @@
+"""When two failures count as the same one, and how many failures of each kind there are.
+
+Two failures are alike if their verdicts have the same `Verdict.kind`: they break one rule, at one place in the code.
+Of many failing runs of a test, the first of each kind is reported in full, and the others are counted.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+import msgspec
+
+from labrpc.base.code_rules import IS_IMPLEMENTED, NO_MISUSE, STARTS
+from labrpc.base.verdict import Verdict
+from tester.base.terminal_excerpt import clipped
+from tester.base.text import some
+
+__all__ = [
+    "FailedRun",
+    "Kind",
+    "alike",
+    "of_the_code_itself",
+    "reported",
+    "summary",
+    "tell_apart",
+    "test_of",
+    "told_apart",
+]
+
+F = TypeVar("F")
+
+_SEEDS_SHOWN = 6
+
+
+def alike(failures: Iterable[F], verdict_of: Callable[[F], Verdict | None]) -> list[list[F]]:
+    """Groups failures by kind, each kind in their given order.
+
+    The most frequent kind comes first. Of equally frequent kinds, the one that occurred first does.
+    """
+    kinds: dict[object, list[F]] = {}
+    for failure in failures:
+        verdict = verdict_of(failure)
+        kinds.setdefault(verdict and verdict.kind, []).append(failure)
+    return sorted(kinds.values(), key=len, reverse=True)
+
+
+# ------------------------------------------------------------------ many runs of one test
+
+
+@dataclass(frozen=True)
+class FailedRun:
+    """A run that has failed.
+
+    Attributes:
+        seed: as people read it.
+        source: what it is known from: pytest's report, or the folder that is kept of it.
+    """
+
+    test: str
+    seed: str
+    verdict: Verdict
+    source: Any
+
+
+@dataclass(frozen=True)
+class Kind:
+    """Failures of one test that are alike, in the order in which they were given."""
+
+    runs: Sequence[FailedRun]
+
+    def lines(self) -> Iterator[str]:
+        """How many there are, with the first one's verdict; and their seeds."""
+        count = len(self.runs)
+        verdict = clipped(" ".join(self.runs[0].verdict.text.split()))
+        yield f"{count:6} {'run: ' if count == 1 else 'runs:'} {verdict}"
+        seeds = some([run.seed for run in self.runs], _SEEDS_SHOWN)
+        yield f"             seed{'s' if count > 1 else ''} {seeds}"
+
+
+def test_of(report: Any) -> str:
+    """The node id of a report's test, without the run's number."""
+    return str(report.nodeid).partition("[")[0]
+
+
+def reported(reports: Iterable[Any]) -> list[FailedRun]:
+    """The failing runs of pytest's reports, sorted by seed. Reports without a verdict are left out."""
+    runs = []
+    for report in reports:
+        properties = dict(getattr(report, "user_properties", ()))
+        if "details" in properties:
+            verdict = msgspec.json.decode(properties["details"], type=Verdict)
+            runs.append(FailedRun(test_of(report), properties["seed"], verdict, report))
+    return sorted(runs, key=lambda run: int(run.seed))
+
+
+def tell_apart(runs: Iterable[FailedRun]) -> dict[str, list[Kind]]:
+    """Test -> its kinds of failure."""
+    failures: dict[str, list[FailedRun]] = {}
+    for run in runs:
+        failures.setdefault(run.test, []).append(run)
+    return {test: [Kind(same) for same in alike(runs, lambda run: run.verdict)] for test, runs in failures.items()}
+
+
+def of_the_code_itself(runs: Iterable[FailedRun]) -> list[Kind]:
+    """The kinds of failure that several tests have, and that no test causes: code is missing, or does not start."""
+    early = (run for run in runs if any(map(run.verdict.breaks, (IS_IMPLEMENTED, STARTS, NO_MISUSE))))
+    return [Kind(same) for same in alike(early, lambda run: run.verdict) if len({run.test for run in same}) > 1]
+
+
+def told_apart(kinds: Sequence[Kind]) -> str:
+    """In how many ways runs of one test fail; "" if there is one run."""
+    if len(kinds) > 1:
+        return f", in {len(kinds)} ways"
+    return ", alike" if len(kinds[0].runs) > 1 else ""
+
+
+def summary(kinds: Mapping[str, Sequence[Kind]], runs: Counter[str]) -> Iterator[str]:
+    """Lines for the terminal: which tests failed, in which ways, and how often.
+
+    Args:
+        kinds: as `tell_apart` returns them.
+        runs: test -> how many runs of it there were.
+    """
+    for test, found in kinds.items():
+        failed = sum(len(kind.runs) for kind in found)
+        yield f"{test.rpartition('::')[2]}: {failed} of {runs[test]} runs failed{told_apart(found)}"
+        for kind in found:
+            yield from kind.lines()
+    yield "the first run of each kind is reported above; tester failures lists the runs that are kept"

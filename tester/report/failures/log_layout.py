@@ -1,0 +1,188 @@
+"""How `tester logs` lays out its lines in the terminal: as a list, or with one column a server.
+
+Colours only repeat what the text says. A server and a topic have the same colour in every run.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Iterable, Iterator, Sequence
+
+from rich.cells import cell_len, set_cell_size
+from rich.console import Console
+from rich.text import Text
+
+from labrpc.base.host_names import host_title, is_clerk
+from tester.report.failures.log_lines import ESCAPES, LogLine, Survey
+
+__all__ = ["LogColumns", "LogList", "choose_layout"]
+
+_LEAST_WIDTH_WITH_TOPICS = 60
+"""In a narrower terminal the list has no column for topics: they stand before the text."""
+
+_LEAST_WIDTH_SIDE_BY_SIDE = 80
+_LEAST_COLUMN = 9
+_WIDEST_TOPIC = 18
+
+
+def choose_layout(
+    out: Console, err: Console, survey: Survey, servers: Sequence[str], columns: bool
+) -> LogList | LogColumns:
+    """Columns if they are asked for and `out` has room for them, else a list.
+
+    Args:
+        err: told if there is no room for the columns.
+        servers: the hosts to show; none: all.
+    """
+    paint = _Paint(out)
+    if columns:
+        wanted = [host for host in survey.hosts if host in servers or not servers]
+        wanted = [host for host in wanted if host in survey.speakers or not is_clerk(host)]
+        layout = LogColumns(survey, paint, wanted, out.width)
+        if out.width >= _LEAST_WIDTH_SIDE_BY_SIDE and layout.column >= _LEAST_COLUMN:
+            return layout
+        enough = out.width >= _LEAST_WIDTH_SIDE_BY_SIDE
+        hint = "choose some by --server" if enough else f"{_LEAST_WIDTH_SIDE_BY_SIDE} are needed"
+        text = f"{out.width} columns are too few for {len(wanted)} side by side: {hint}; as a list"
+        err.print(Text(text, style="dim"), soft_wrap=True)
+    return LogList(survey, paint, out.width if out.is_terminal else None)
+
+
+class _Paint:
+    """Adds colours to text, if the console shows any."""
+
+    _PALETTE = (36, 33, 35, 32, 94, 96, 93, 95, 92, 34)
+
+    def __init__(self, console: Console) -> None:
+        self._is_on = console.is_terminal and not console.no_color and console.color_system is not None
+
+    def __call__(self, text: str, code: int | str) -> str:
+        return f"\x1b[{code}m{text}\x1b[0m" if self._is_on and text else text
+
+    def server(self, text: str, host: str) -> str:
+        return self(text, f"1;{self._PALETTE[int(host) % 10 if host.isdecimal() else _number(host)]}")
+
+    def label(self, text: str, line: LogLine) -> str:
+        if line.kind == "print":
+            return self(text, 2)
+        return self(text, "1;31" if line.kind == "report" else self._PALETTE[_number(line.topic)])
+
+    def text(self, text: str, line: LogLine, *, labelled: bool) -> str:
+        """Paints `text`, which is what `line` says or a part of it.
+
+        Args:
+            labelled: whether `text` begins with the line's prefix, or with as much of it as has room.
+        """
+        if line.kind == "report":
+            return self(text, "1;31")
+        if not labelled:
+            return text
+        size = min(len(text), len(line.prefix))
+        return self.label(text[:size], line) + text[size:]
+
+
+def _number(name: str) -> int:
+    return zlib.crc32(name.encode("utf-8", "replace")) % 10
+
+
+class LogList:
+    """One line below the other: time, host, topic, text.
+
+    Args:
+        width: of the terminal, at which texts are wrapped; None: they are not.
+    """
+
+    def __init__(self, survey: Survey, paint: _Paint, width: int | None) -> None:
+        self._paint = paint
+        self._width = width
+        self._time = _time_width(survey)
+        self._host = max(2, *map(len, survey.hosts), 0)
+        is_narrow = width is not None and width < _LEAST_WIDTH_WITH_TOPICS
+        self._label = 0 if is_narrow else min(survey.widest, _WIDEST_TOPIC)
+        """The width of the topics' column; 0: there is none, and the topic stands before the text."""
+
+    def header(self) -> str:
+        if self._width is None:
+            return ""
+        topic = f"{'topic':{self._label}}  " if self._label else ""
+        return self._paint(f"{'time':>{self._time}}  {'on':{self._host}}  {topic}text", 2)
+
+    def rows(self, line: LogLine) -> Iterator[str]:
+        """`line` as one or more rows of the terminal."""
+        host = self._paint.server(f"{line.host:{self._host}}", line.host)
+        start = f"{self._paint(_time(line.at, self._time), 2)}  {host}  "
+        indent = self._time + self._host + 4
+        text = line.text
+        if not self._label:
+            text = f"{line.prefix} {text}"
+        else:
+            label = line.label if self._width is None else _clipped(line.label, self._label)
+            start += self._paint.label(label, line) + " " * (self._label - cell_len(label) + 2)
+            indent += self._label + 2
+        parts = [text] if self._width is None else _wrapped(text, self._width - indent)
+        for nth, part in enumerate(parts):
+            yield (" " * indent if nth else start) + self._paint.text(part, line, labelled=not (self._label or nth))
+
+
+class LogColumns:
+    """One column a host; time runs downwards."""
+
+    def __init__(self, survey: Survey, paint: _Paint, hosts: Sequence[str], width: int) -> None:
+        self._paint = paint
+        self._hosts = hosts
+        self._time = _time_width(survey)
+        self._width = width
+        self.column = (width - self._time) // max(1, len(hosts)) - 3
+        """The width of a column's text."""
+
+    def header(self) -> str:
+        names = [_clipped(host_title(host), self.column) for host in self._hosts]
+        return self._row(self._paint(f"{'time':>{self._time}}", 2), map(self._paint.server, names, self._hosts))
+
+    def rows(self, line: LogLine) -> Iterator[str]:
+        """`line` as one or more rows of the terminal."""
+        time = self._paint(_time(line.at, self._time), 2)
+        text = line.text if line.kind == "print" else f"{line.prefix} {line.text}"
+        if not line.host:  # a line about the run as a whole goes across all columns
+            for nth, part in enumerate(_wrapped(text, self._width - self._time - 2)):
+                yield f"{' ' * self._time if nth else time}  {self._paint.text(part, line, labelled=not nth)}"
+            return
+        for nth, part in enumerate(_wrapped(text, self.column)):
+            said = self._paint.text(part, line, labelled=line.kind != "print" and not nth)
+            yield self._row(
+                " " * self._time if nth else time, (said if host == line.host else "" for host in self._hosts)
+            )
+
+    def _row(self, time: str, cells: Iterable[str]) -> str:
+        bar = self._paint("│", 2)
+        return time + "".join(f" {bar} {cell}{' ' * (self.column - _width(cell))}" for cell in cells)
+
+
+def _time_width(survey: Survey) -> int:
+    return max(8, len(_time(survey.last, 0)))
+
+
+def _time(at: int, width: int) -> str:
+    return f"{at / 1e9:>{width}.4f}"
+
+
+def _width(text: str) -> int:
+    return cell_len(ESCAPES.sub("", text))
+
+
+def _clipped(text: str, width: int) -> str:
+    return text if cell_len(text) <= width else f"{set_cell_size(text, width - 1).rstrip()}…"
+
+
+def _wrapped(text: str, width: int) -> list[str]:
+    """`text` in lines of at most `width` columns, broken at blanks where there are any."""
+    width = max(width, 2)
+    lines = []
+    while cell_len(text) > width:
+        fits = len(text) if text.isascii() else next(n for n in range(len(text)) if cell_len(text[: n + 1]) > width)
+        fits = min(fits, width)
+        blank = text.rfind(" ", 0, fits + 1)
+        cut = blank if blank > 0 and text[:blank].strip() else fits
+        lines.append(text[:cut].rstrip())
+        text = text[cut:].lstrip(" ")
+    return [*lines, text]

@@ -1,0 +1,131 @@
+"""The command `tester logs`: what servers printed, logged and annotated, in time order.
+
+    journal --log_lines--> lines --chosen by server, topic, time and text--> log_layout --> terminal
+
+What a line begins with tells its kind: a topic in brackets is an annotation's, a thread's name means that the line was
+printed or logged, and an exclamation mark means a diagnosis by the lab.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import closing
+from dataclasses import replace
+
+from rich.console import Console
+from rich.text import Text
+
+from labrpc.errors import UsageError
+from tester.base.terminal_excerpt import Excerpt, clipped
+from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
+from tester.report.failures.log_layout import choose_layout
+from tester.report.failures.log_lines import LogLine, Survey, log_lines
+
+__all__ = ["show_logs"]
+
+_HOW = (
+    "to see lines here, let the code under test call print(...), the logging module, or "
+    'labrpc.annotate("topic", "text"); with annotate("topic", "text"): ... also shows how long something lasted'
+)
+
+
+def show_logs(
+    out: Console,
+    err: Console,
+    found: KeptRun,
+    *,
+    servers: Sequence[str] = (),
+    topics: Sequence[str] = (),
+    grep: str | None = None,
+    start: float | None = None,
+    end: float | None = None,
+    columns: bool = False,
+    list_topics: bool = False,
+) -> None:
+    """Prints the lines that are asked for.
+
+    Args:
+        servers: hosts, as people call them; none: all.
+        topics: tags of annotations, kinds of diagnoses, or `print` for printed and logged lines; none: all.
+        grep: a regular expression that must match somewhere in a line's text.
+        start, end: seconds of the run's clock.
+        columns: show one column a server, if the terminal has room for that.
+        list_topics: show only the topics, and how many lines each has.
+
+    Raises:
+        UsageError: there is no such server or topic, `grep` is no regular expression, or `start` is after `end`.
+    """
+    since, until = period_ns(start, end)
+    pattern = _pattern(grep)
+    with closing(load(found, err)) as journal:
+        survey = Survey.of(journal)
+        hosts = hosts_named(servers, survey.hosts)
+        survey.check(topics)
+        if found.headline:
+            err.print(Text(found.headline, style="bold"), soft_wrap=True)
+        lines = (
+            line
+            for line in log_lines(journal, survey)
+            if (not hosts or line.host in hosts)
+            and (not topics or line.topic_name in topics)
+            and (since is None or line.end >= since)
+            and (until is None or line.at <= until)
+            and (pattern is None or pattern.search(line.text))
+        )
+        try:
+            if list_topics:
+                shown = _write_all(out, _topic_list(lines))
+            else:
+                if out.is_terminal:
+                    lines = (replace(line, text=clipped(line.text)) for line in lines)
+                layout = choose_layout(out, err, survey, hosts, columns)
+                shown = _write_all(out, (row for line in lines for row in layout.rows(line)), layout.header())
+        except BrokenPipeError:  # the reader, such as `head`, has closed the pipe
+            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+            return
+    if not survey.count:
+        err.print(Text(f"the run has no lines; {_HOW}"), soft_wrap=not err.is_terminal)
+    elif not shown:
+        err.print(Text(f"none of the run's {survey.count:,} lines is of those asked for"), soft_wrap=True)
+
+
+def _pattern(grep: str | None) -> re.Pattern[str] | None:
+    try:
+        return None if grep is None else re.compile(grep)
+    except re.error as error:
+        raise UsageError(f"--grep {grep!r} is no regular expression: {error}") from None
+
+
+def _topic_list(lines: Iterable[LogLine]) -> Iterator[str]:
+    """One row a topic with its number of lines, the most frequent first."""
+    kinds = Counter((line.topic_name, line.kind) for line in lines)
+    words = {"print": "  printed and logged lines", "report": "  diagnoses"}
+    for (topic, kind), count in sorted(kinds.items(), key=lambda item: (-item[1], item[0])):
+        yield f"{count:>9,}  {topic}{words.get(kind, '')}"
+
+
+def _write_all(out: Console, rows: Iterable[str], header: str = "") -> int:
+    """Writes each row as soon as it is there, with the header before the first; returns how many rows there were.
+
+    On a terminal, rows in the middle of very many are left out.
+    """
+    shown = Excerpt[str](
+        lambda row: _write(out, row),
+        lambda count: _write(out, f"… {count:,} rows are left out: --from, --to and --grep choose, | less shows all"),
+        is_bounded=out.is_terminal,
+    )
+    for row in rows:
+        if header and not shown.count:
+            _write(out, header)
+        shown.add(row)
+    shown.close()
+    out.file.flush()
+    return shown.count
+
+
+def _write(out: Console, row: str) -> None:
+    out.file.write(f"{row.rstrip()}\n")

@@ -1,0 +1,95 @@
+"""Repeats a run that has failed, to learn more about it. A run that passes pays for none of this.
+
+up to the failure   the code under test is recorded: its fields, and the lines behind each event
+after it            the judge does not stop the run, and so finds what the first violation leads to
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import io
+import math
+import warnings
+from collections.abc import Sequence
+from itertools import islice
+from typing import NamedTuple
+
+from labrpc.analysis.recording.host import Recorder
+from labrpc.base import code_rules
+from labrpc.base.verdict import Verdict
+from labrpc.errors import InvariantViolation, RunLimitExceeded
+from tester.clusters.run import Enough, Run, Stretch
+from tester.engine import interrupts
+from tester.engine.attempt import Attempt
+
+__all__ = ["RECORDED_EVENTS", "SecondRun", "later_symptoms", "second_run"]
+
+RECORDED_EVENTS = 10_000
+"""Of a longer run only so many events before the failure are recorded."""
+
+_MOST_SYMPTOMS = 4
+_LATER_EVENTS = 2500
+_LONGEST_WALL_S = 10.0
+"""Against code that never ends. Each event of the run adds a millisecond."""
+
+_NOT_RECORDED = code_rules.IS_IMPLEMENTED, code_rules.STARTS, code_rules.NO_SPIN, interrupts.TIME_LIMIT
+"""Their verdicts say all, or the run would take too long."""
+
+
+class SecondRun(NamedTuple):
+    """What the repetition has shown.
+
+    Attributes:
+        symptoms: the verdicts on what follows the failure: one of each kind, the test's own assertion last.
+        recorder: None unless servers are threads on the virtual clock, and the run was the same again.
+    """
+
+    symptoms: Sequence[str] = ()
+    recorder: Recorder | None = None
+
+
+def later_symptoms(attempt: Attempt, *, within_s: float | None = None) -> list[str]:
+    """`SecondRun.symptoms`, without a recording."""
+    return list(second_run(attempt, within_s=within_s, records=False).symptoms)
+
+
+def second_run(attempt: Attempt, *, within_s: float | None = None, records: bool = True) -> SecondRun:
+    """Repeats `attempt`. Only after a violation of the judge's rules can the run go on.
+
+    Args:
+        within_s: for how many seconds of its clock it goes on; None: for a few thousand events.
+    """
+    run, error = attempt.run, attempt.error
+    if not isinstance(error, AssertionError) or not run.clusters or run.options.is_real:
+        return SecondRun()
+    goes_on, journal = isinstance(error, InvariantViolation), run.clusters[-1].journal
+    records &= run.options.servers == "threads" and not Verdict.of(error).breaks(*_NOT_RECORDED)
+    if not (goes_on or records):
+        return SecondRun()
+    plan = dataclasses.replace(run.plan, carries_on=goes_on, records_code=_stretch(run) if records else None)
+    wall_s = _LONGEST_WALL_S + sum(len(each.journal) for each in run.clusters) / 1000
+    limit: contextlib.AbstractContextManager[None] = interrupts.ended_after(run, wall_s, Enough())
+    if within_s is None:
+        plan = dataclasses.replace(plan, most_events=max(len(each.journal) for each in run.clusters) + _LATER_EVENTS)
+    else:
+        limit = contextlib.nullcontext()
+        plan = dataclasses.replace(plan, longest_s=run.clusters[-1].now + within_s)
+    with warnings.catch_warnings(action="ignore"), contextlib.redirect_stdout(io.StringIO()), run.aside(plan), limit:
+        ended, recorder = attempt.again(), run.code_recorder
+        found: list[Exception] = [each for cluster in run.clusters for each in cluster.coordinator.tolerated or ()]
+    # The run was ended on purpose, by one of the limits: that is no symptom.
+    is_cut = isinstance(ended, RunLimitExceeded) and plan.longest_s < math.inf
+    if isinstance(ended, AssertionError) and not (is_cut or isinstance(ended, Enough)):
+        found.append(ended)
+    texts = {Verdict.of(error).kind: ""}
+    for verdict in map(Verdict.of, found if goes_on else ()):
+        texts.setdefault(verdict.kind, verdict.text)
+    is_same = recorder is not None and recorder.digest == journal.digest()
+    return SecondRun(list(texts.values())[1 : _MOST_SYMPTOMS + 1], recorder if is_same else None)
+
+
+def _stretch(run: Run) -> Stretch:
+    journal = run.clusters[-1].journal
+    begin = next(islice(journal, len(journal) - RECORDED_EVENTS, None)).at if len(journal) > RECORDED_EVENTS else 0
+    return Stretch(len(run.clusters) - 1, begin, len(journal))

@@ -1,0 +1,122 @@
+"""Shortens a journal that is too long to open in seconds: it keeps how the run began and how it ended.
+
+    journal --> first events | of the middle, what shows later | a note of what is left out | last events
+
+A server that sends messages without end can fill hundreds of megabytes before its run is stopped, and all of them say
+the same. The result is a journal like any other. It has fewer events, so its hash is not the run's.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+import msgspec
+
+from labrpc.wire.journal import (
+    Annotated,
+    AnnotationEnded,
+    Booted,
+    Controlled,
+    Delivered,
+    Dropped,
+    Event,
+    Faulted,
+    Journal,
+    Reported,
+    Returned,
+    Sent,
+    Stopped,
+)
+from tester.judge.trace.run_elements import LEFT_OUT
+
+__all__ = ["shortened"]
+
+_LASTING = (Booted, Stopped, Faulted, Controlled, Returned, Reported)
+"""Events that show later, in who is up, cut off or busy. They are kept from the middle, too."""
+
+_decode = msgspec.msgpack.Decoder[Any](Event).decode
+
+
+def shortened(journal: Journal, most_bytes: int) -> Journal:
+    """A journal of at most `most_bytes`: `journal` itself if it is short.
+
+    Of a longer one a quarter of the bytes is for the beginning, and half of them for the end. Between them stands a
+    `Reported` event of kind `LEFT_OUT`; docs/journal.md describes it.
+    """
+    events = journal.encoded()
+    first = [_decode(data) for data in _up_to(most_bytes // 4, events)]
+    unended = _Unended(first)
+    middle, last = _Latest(most_bytes // 4), _Latest(most_bytes // 2)
+    begin, left_out = None, 0
+    for data in events:
+        for earlier in last.add(data):
+            event = _decode(earlier)
+            is_kept = isinstance(event, _LASTING) or unended.is_ended_by(event)
+            dropped = middle.add(earlier) if is_kept else [earlier]
+            left_out += len(dropped)
+            if dropped and begin is None:
+                begin = _decode(dropped[0]).at
+    if begin is None:
+        return journal
+    end = [_decode(data) for data in last.kept]
+    text = f"{left_out:,} events from {begin / 1e9:.4f} s to {end[0].at / 1e9:.4f} s are left out"
+    note = Reported(end[0].at, "", LEFT_OUT, text, "", str(begin))
+    short = Journal(spill_bytes=2 * most_bytes)  # so that it needs no file, which somebody would have to close
+    for event in (*first, *map(_decode, middle.kept), note, *end):
+        short.append(event)
+    return short
+
+
+def _up_to(most_bytes: int, events: Iterator[bytes]) -> Iterator[bytes]:
+    """Takes events until they have `most_bytes`."""
+    taken = 0
+    while taken < most_bytes and (data := next(events, None)) is not None:
+        taken += len(data)
+        yield data
+
+
+class _Latest:
+    """Keeps the latest events, of at most so many bytes, and at least one."""
+
+    def __init__(self, most_bytes: int) -> None:
+        self.kept: deque[bytes] = deque()
+        self._most, self._bytes = most_bytes, 0
+
+    def add(self, data: bytes) -> list[bytes]:
+        """Adds an event. Returns those for which there is no room any more."""
+        self.kept.append(data)
+        self._bytes += len(data)
+        dropped = []
+        while self._bytes > self._most and len(self.kept) > 1:
+            dropped.append(self.kept.popleft())
+            self._bytes -= len(dropped[-1])
+        return dropped
+
+
+class _Unended:
+    """The messages under way and the annotations that last when the first part ends."""
+
+    def __init__(self, first: Iterable[Any]) -> None:
+        self._begun: set[tuple[str, int]] = set()
+        for event in first:
+            if isinstance(event, Sent):
+                self._begun.add(("", event.message))
+            elif isinstance(event, Annotated) and event.number:
+                self._begun.add((event.host, event.number))
+            else:
+                self.is_ended_by(event)
+
+    def is_ended_by(self, event: Any) -> bool:
+        """Whether `event` ends one of them, which is then forgotten."""
+        if isinstance(event, Delivered | Dropped):
+            key = ("", event.message)
+        elif isinstance(event, AnnotationEnded):
+            key = (event.host, event.number)
+        else:
+            return False
+        if key not in self._begun:
+            return False
+        self._begun.remove(key)
+        return True

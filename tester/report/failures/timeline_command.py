@@ -1,0 +1,126 @@
+"""The command `tester timeline`: shows a kept run's timeline in the terminal, or writes it as an HTML page."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing
+from pathlib import Path
+
+from rich.console import Console
+from rich.text import Text
+
+from labrpc.errors import UsageError
+from tester.base.terminal_excerpt import Excerpt
+from tester.judge.trace.journal_reader import read
+from tester.report.failures.find_run import KeptRun, hosts_named, load, period_ns
+from tester.report.timeline import terminal, terminal_logs
+from tester.report.timeline.html_page import write_page
+from tester.report.timeline.terminal_code import watch_lines
+
+__all__ = ["show_timeline"]
+
+_NEAR_THE_END = 200_000
+_MOST_EVENTS = 1_000_000
+"""Of a longer run only this many events are read: the last ones, or the last ones before `--to`. If only the end of the
+run is shown, the limit is `_NEAR_THE_END`."""
+
+
+def show_timeline(
+    out: Console,
+    err: Console,
+    found: KeptRun,
+    *,
+    full: bool,
+    start: float | None,
+    end: float | None,
+    servers: Sequence[str],
+    html: Path | None,
+    watched: Sequence[str] = (),
+) -> None:
+    """Prints the timeline, or writes it to `html`.
+
+    Args:
+        start, end: seconds of the run's clock.
+        servers: hosts, as people call them; only what they did and what was sent to them is shown.
+        watched: fields of the code under test. Their changes are printed in place of the timeline.
+
+    Raises:
+        UsageError: there is no such server, the journal cannot be read, or `html` cannot be written.
+    """
+    since, until = period_ns(start, end)
+    if watched and html is not None:
+        raise UsageError("--watch prints to the terminal; the page of --html has all fields, so leave one of them out")
+    if watched:
+        return _watch(out, err, found, watched, servers, since or 0, until)
+    with closing(load(found, err)) as journal:
+        events = journal if until is None else itertools.takewhile(lambda event: event.at <= until, journal)
+        is_part = not full and start is None and end is None and html is None
+        ended = round(found.failure.virtual_seconds * 1e9) if found.failure and until is None else 0
+        reading = read(events, last=_NEAR_THE_END if is_part else _MOST_EVENTS, end=ended)
+    hosts = hosts_named(servers, [*reading.servers, *reading.clerks])
+    if start is not None and start * 1e9 > reading.end:
+        raise UsageError(f"--from {start:g} is after the end, {reading.end / 1e9:.6f} s")
+    if not reading.is_whole:
+        how = "--to T shows the part before T" if reading.left_out else "tester replay with --until T shows any moment"
+        err.print(Text(f"{reading.what_is_left_out}; {how}"), soft_wrap=True)
+    failure = found.failure
+    verdict = failure.verdict if failure else None
+    if html is not None:
+        facts = {"note": note} if (note := found.changes()) else {}
+        try:
+            write_page(reading, html, title=found.title, verdict=verdict, facts=facts, recording=found.recording())
+        except OSError as error:
+            raise UsageError(f"cannot write {html}: {error.strerror or error}") from None
+        out.print(Text(f"{html} shows {found.title}"), soft_wrap=True)
+        return None
+    if failure is not None:
+        out.print(Text(found.headline, style="bold red"), soft_wrap=not out.is_terminal)
+    out.print(Text(terminal.legend(reading), style="dim"), soft_wrap=True)
+    width = max(40, out.width)
+    lines = terminal.lines(reading, width=width, full=full, start=since, end=until, hosts=hosts, verdict=verdict)
+    _print_rows(out, lines)
+    if verdict is not None and until is None and terminal_logs.is_about_logs(verdict):
+        logs = [*terminal_logs.log_lines(reading, verdict, width=width)]
+        _print_rows(out, [Text(), *logs, Text(terminal_logs.LEGEND, style="dim")] if logs else [])
+    return None
+
+
+def _watch(
+    out: Console,
+    err: Console,
+    found: KeptRun,
+    names: Sequence[str],
+    servers: Sequence[str],
+    start: int,
+    end: int | None,
+) -> None:
+    recording = found.recording()
+    if recording is None:
+        raise UsageError(
+            f"{found.title} has no recorded fields; run the failing test again under pytest, "
+            "on the virtual clock and with --servers threads"
+        )
+    hosts = hosts_named(servers, sorted({each.origin.host for each in recording.changes}))
+    if start < recording.begin:
+        err.print(f"the run is long: its fields are recorded from {recording.begin / 1e9:.3f} s on")
+    _print_rows(out, watch_lines(recording, names, width=out.width, hosts=hosts, start=start, end=end))
+
+
+def _print_rows(out: Console, lines: Iterable[Text]) -> None:
+    shown = Excerpt[Text](
+        _printer(out),
+        lambda count: out.print(Text(f"… {count:,} rows are left out: --from and --to choose, | less shows all")),
+        is_bounded=out.is_terminal,
+    )
+    for line in lines:
+        shown.add(line)
+    shown.close()
+
+
+def _printer(out: Console) -> Callable[[Text], None]:
+    """Prints a line. A file or a pipe gets its plain text: rich takes longer to print a row than we to make it."""
+    if out.is_terminal:
+        return lambda line: out.print(line, soft_wrap=True)
+    file = out.file
+    return lambda line: print(line.plain, file=file)

@@ -1,0 +1,103 @@
+"""Writes a run's timeline as one HTML page, which needs no network and no server.
+
+    Reading --page_data--> JSON, deflated --> page/page.html with styles, scripts and the data in it --> one file
+
+Time runs from left to right. Each server has a lane with its role, term and log, and each clerk one with its
+operations. Messages are arrows, and faults are bands. Panels show the servers' logs, fields and code at the cursor. All
+texts are computed here, and the page only draws them. It is built with the kit in `tester.base.pages`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from types import MappingProxyType
+from typing import Any
+
+from labrpc.analysis.recording.recording import Recording
+from labrpc.base.verdict import Verdict
+from tester.base.pages.document import chart_page, source
+from tester.base.pages.markup import Markup, filled, join, tag
+from tester.judge.linearizability import LINEARIZABLE, SERIALIZABLE, time_of_failure
+from tester.judge.recoverable import OF_SAVES
+from tester.judge.trace.run_elements import Reading
+from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.model import Model, NondeterministicModel
+from tester.report.timeline.page_code import code_of
+from tester.report.timeline.page_data import data_of
+
+__all__ = ["page_html", "timeline_parts", "write_page"]
+
+_SCRIPTS = (
+    "data.js", "view.js", "lanes.js", "annotation_bars.js", "lock_bars.js", "operations.js", "arrows.js", "drawing.js",
+    "shard_bands.js", "tooltips.js", "events.js", "panel.js", "logs.js", "code.js", "search.js", "page.js",
+)  # fmt: skip
+"""The scripts that show one run, in their order. Together they are the body of `showRun(data)`."""
+
+
+def write_page(reading: Reading, path: Path, **options: Any) -> None:
+    """Writes the page to `path`, in UTF-8. `options` are those of `page_html`."""
+    path.write_text(page_html(reading, **options), encoding="utf-8", newline="\n")
+
+
+def page_html(
+    reading: Reading,
+    *,
+    title: str,
+    verdict: Verdict | None = None,
+    facts: Mapping[str, str] = MappingProxyType({}),
+    operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
+    clues: Sequence[str] = (),
+    marked: Sequence[int] = (),
+    recording: Recording | None = None,
+    behind: Sequence[int] = (),
+) -> str:
+    """The whole page as text, with its styles, scripts and data.
+
+    Args:
+        title: names the run, for example by its test.
+        verdict: what a failed run ended with; None: the run passed. The page opens just before the return of the
+            operation that it blames, or else before the end of the run.
+        facts: more about the run, such as its seed and the command that replays it.
+        operations_verdict: the model, and what the checker found out about the clerks' operations. The page then shows
+            the order in which they took effect, or the operation that has no place in any order.
+        clues, marked: what else tells about the cause, and the numbers of the events that show it.
+        recording, behind: the fields and lines of the code under test, and the events whose lines are offered first.
+    """
+    verdict_at = None if verdict is None else min(time_of_failure(verdict) or reading.end, reading.end)
+    named = frozenset(verdict.events if verdict else ())
+    data = data_of(reading, verdict_at=verdict_at, named=named, operations_verdict=operations_verdict)
+    data |= {"cause": sorted({*named, *marked}), "behind": behind, "code": code_of(recording, data["hosts"])}
+    data["is_about_saves"] = verdict is not None and verdict.breaks(*OF_SAVES)
+    is_illegal = operations_verdict is not None and operations_verdict[1].explanation
+    is_news = is_illegal and not (verdict is not None and verdict.breaks(LINEARIZABLE, SERIALIZABLE))
+    history = f"The clerks' history is not linearizable: {data['order']['explanation']}" if is_news else ""
+    body, css, js = timeline_parts(title, verdict.text if verdict else "", history, clues, facts)
+    return chart_page(title, body, css=css, js=join([js, Markup("showRun(await pageData());")]), data=data)
+
+
+def timeline_parts(
+    title: str,
+    verdict: str = "",
+    history: str = "",
+    clues: Sequence[str] = (),
+    facts: Mapping[str, str] = MappingProxyType({}),
+    controls: str = "",
+) -> tuple[Markup, Markup, Markup]:
+    """The body, the styles, and the script that defines `showRun(data)`. `controls` stand above the chart."""
+    body = filled(
+        source("tester.report.timeline", "page.html"),
+        title=title,
+        verdict=verdict,
+        history=history,
+        clues=join(tag("p", clue) for clue in clues),
+        facts=join(join([tag("dt", name), tag("dd", fact)]) for name, fact in facts.items()),
+        opened=Markup(" open" if "note" in facts else ""),  # it says that events are left out
+        controls=controls,
+    )
+    run = Markup(f"function showRun(data) {{\n{source('tester.report.timeline', *_SCRIPTS)}\n}}\n")
+    return (
+        body,
+        source("tester.report.timeline", "page.css", "insides.css"),
+        join([source("tester.report.timeline", "state.js"), run]),
+    )

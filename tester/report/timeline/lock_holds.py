@@ -1,0 +1,73 @@
+"""Who held which lock, and when: from the return of the test's `acquire` to its call of `release`.
+
+    acquire('lock') returns on c0, release('lock') is called on c0 --> Hold("c0", "lock", from, to)
+
+If two clerks hold a lock at the same time, both holds know when.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from labrpc.base.host_names import is_clerk
+from tester.judge.trace.run_elements import Reading
+
+__all__ = ["Hold", "holds_of"]
+
+
+@dataclass(slots=True)
+class Hold:
+    """`clerk` held `lock` from `start` to `end` ns. `order` and `end_order` are the numbers of these events.
+
+    Attributes:
+        released: whether the clerk released it; else it held the lock to the end of the run.
+        others: the clerks that held the lock already.
+        shared: the time in ns from which and to which another clerk held it too; None if that never happened.
+    """
+
+    clerk: str
+    lock: Any
+    start: int
+    end: int
+    order: int
+    end_order: int
+    released: bool = False
+    others: tuple[str, ...] = ()
+    shared: tuple[int, int] | None = None
+
+
+def holds_of(reading: Reading) -> list[Hold]:
+    """All holds of a run, in the order in which they began."""
+    changes = [(call.end_order, call.end, call) for call in reading.calls if call.name == "acquire"]
+    changes += [(call.order, call.start, call) for call in reading.calls if call.name == "release"]
+    holds: list[Hold] = []
+    held: list[Hold] = []
+    for order, at, call in sorted(changes, key=lambda change: change[0]):
+        if at is None or not is_clerk(call.host) or len(call.args) != 1:
+            continue
+        (lock,) = call.args
+        if call.name == "release":
+            for hold in [each for each in held if (each.clerk, each.lock) == (call.host, lock)]:
+                held.remove(hold)
+                _end(hold, at, order, held)
+                hold.released = True
+            continue
+        others = tuple(each.clerk for each in held if each.lock == lock)
+        hold = Hold(call.host, lock, at, reading.end, order, reading.events, others=others)
+        holds.append(hold)
+        held.append(hold)
+    while held:
+        _end(held.pop(), reading.end, reading.events, held)
+    return holds
+
+
+def _end(hold: Hold, at: int, order: int, held: list[Hold]) -> None:
+    """Ends `hold`, and notes on it and on the holds of the same lock that still last when they overlapped."""
+    hold.end, hold.end_order = at, order
+    for other in held:
+        if other.lock == hold.lock:
+            both = max(hold.start, other.start), at
+            for each in (hold, other):
+                start, end = each.shared or both
+                each.shared = min(start, both[0]), max(end, both[1])

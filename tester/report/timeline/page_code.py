@@ -1,0 +1,53 @@
+"""The part of the page's data that is about the code under test: its fields, and the lines behind the events."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from labrpc.analysis.recording.recording import Origin, Recording
+from tester.judge.trace.source_lines import SourceLines
+from tester.report.timeline.page_data import Interned
+
+__all__ = ["code_of"]
+
+
+def code_of(recording: Recording | None, hosts: Sequence[str]) -> dict[str, Any] | None:
+    """Ready for JSON. Fields and values are numbers in `texts`, and a value of -1 means that the field is gone.
+
+    A place is a number in `places`, whose rows are [thread, site, the sites of its callers…]. A site is a number in
+    `sites`, whose rows are [file, line, function].
+    """
+    if recording is None:
+        return None
+    texts, places, sites = Interned(), Interned(), Interned()
+    numbers = {host: number for number, host in enumerate(hosts)}
+    source = SourceLines(recording.sources)
+
+    def place(origin: Origin) -> int:
+        return places((origin.thread, origin.stack))
+
+    changes = [
+        [
+            each.origin.at,
+            numbers[each.origin.host],
+            texts(each.field),
+            -1 if each.value is None else texts(each.value),
+            texts(each.items),
+            place(each.origin),
+        ]
+        for each in recording.changes
+        if each.origin.host in numbers
+    ]
+    origins = {order: place(origin) for order, origin in recording.origins.items()}
+    rows = [[thread, *map(sites, stack)] for thread, stack in places.all]
+    files = {site.rpartition(":")[0] for site in sites.all}
+    return {
+        "begin": recording.begin,
+        "changes": changes,
+        "origins": origins,
+        "places": rows,
+        "sites": [[site.rpartition(":")[0], int(site.rpartition(":")[2]), source[site].function] for site in sites.all],
+        "sources": {file: recording.sources.get(file, "") for file in sorted(files)},
+        "texts": texts.all,
+    }

@@ -1,0 +1,262 @@
+"""The data of the HTML page: a run as columns of numbers and texts, which are small to store and quick to unpack.
+
+    Reading --> {"messages": {"sent": [differences], "from": [...], ...}, "notes": ..., "texts": [each once], ...}
+
+Hosts are numbers: servers first, then clerks; -1 is the run as a whole. Times are in ns, and `order` is an event's
+number in the journal. The columns `sent`, `at`, `start` and `order` hold the difference from the previous row. The
+columns `took` and `end_order` hold the difference from the start of the same row.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Collection, Iterable, Sequence
+from itertools import pairwise
+from typing import Any, Final
+
+from labrpc import SHARDS
+from labrpc.base.host_names import host_order, host_title, is_clerk
+from tester.base.text import shortened
+from tester.judge.trace.faults import fault_drawn_as
+from tester.judge.trace.message_text import KINDS, call_text, fields_of, kind_of, label_of, words
+from tester.judge.trace.run_elements import Band, Call, Message, Reading
+from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.model import Model, NondeterministicModel
+from tester.report.timeline.lock_holds import holds_of
+from tester.report.timeline.page_linearization import order_of
+
+__all__ = ["Interned", "data_of"]
+
+_NOTE_KINDS: Final = ("boot", "crash", "shutdown", "save", "saved", "apply", "snapshot", "print", "annotate", "report")
+
+_MOST_CHARACTERS = 2000
+"""Longer texts of printed lines, annotations and reports are cut off."""
+
+
+def data_of(
+    reading: Reading,
+    *,
+    verdict_at: int | None = None,
+    named: Collection[int] = (),
+    operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
+) -> dict[str, Any]:
+    """The page's data, ready for JSON.
+
+    Args:
+        verdict_at: the page opens just before this time, in ns; None: the run passed.
+        named: the events that the verdict names, as numbers in the journal.
+        operations_verdict: as in `page_html`.
+    """
+    columns = _Columns(reading)
+    calls = sorted(reading.calls, key=lambda call: call.start)
+    bands = reading.bands if reading.gap is None else [*reading.bands, reading.gap]
+    return {
+        "hosts": columns.hosts,
+        "titles": [host_title(host) for host in columns.hosts],
+        "servers": columns.servers,
+        "has_raft": reading.has_raft,
+        "shards": SHARDS,
+        "holdings": [dataclasses.asdict(each) for each in reading.holdings],
+        "events": reading.events,
+        "end": reading.end,
+        "verdict_at": verdict_at,
+        "message_kinds": KINDS,
+        "note_kinds": _NOTE_KINDS,
+        "messages": columns.messages(),
+        "notes": columns.notes(),
+        "intervals": columns.intervals(),
+        "holds": columns.holds(),
+        "calls": columns.calls(calls),
+        "roles": columns.roles(),
+        "progress": columns.progress(),
+        "logs": columns.logs(),
+        "bands": [columns.band(band) for band in sorted(bands, key=lambda band: band.start)],
+        "order": None if operations_verdict is None else order_of(*operations_verdict, calls, reading.end),
+        "named": [n for n, call in enumerate(calls) if call.order in named or call.end_order in named],
+        "shapes": columns.shapes.all,
+        "bodies": columns.bodies.all,
+        "texts": columns.texts.all,
+    }
+
+
+class Interned:
+    """Gives each distinct value a number, so that it is stored only once."""
+
+    def __init__(self) -> None:
+        self.all: list[Any] = []
+        self._numbers: dict[Any, int] = {}
+
+    def __call__(self, value: Any) -> int:
+        number = self._numbers.get(value)
+        if number is None:
+            number = self._numbers[value] = len(self.all)
+            self.all.append(value)
+        return number
+
+
+class _Columns:
+    def __init__(self, reading: Reading) -> None:
+        self._reading = reading
+        servers, clerks = _hosts(reading)
+        self.hosts = [*servers, *clerks]
+        self.servers = len(servers)
+        self._number = {host: number for number, host in enumerate(self.hosts)}
+        self.texts = Interned()
+        self.texts("")  # number 0: nothing
+        self.shapes = Interned()
+        self.bodies = Interned()
+
+    def _host(self, host: str) -> int:
+        return self._number.get(host, -1)
+
+    def _text(self, text: str) -> int:
+        return self.texts(shortened(text, _MOST_CHARACTERS))
+
+    def messages(self) -> dict[str, Any]:
+        by_number = self._reading.messages
+        rows = sorted(by_number.values(), key=lambda message: message.sent)
+        places = {message.number: place for place, message in enumerate(rows)}
+        kinds: list[str] = []
+        again = []
+        for place, message in enumerate(rows):
+            request = by_number.get(message.reply_to) if message.reply_to else None
+            kinds.append(kind_of(message, request))
+            arrivals = zip(message.arrivals[1:], message.arrival_orders[1:], strict=True)
+            again += [[place, arrival - message.sent, order - message.order] for arrival, order in arrivals]
+        return {
+            "sent": _differences(message.sent for message in rows),
+            "order": _differences(message.order for message in rows),
+            "took": [_took(message) for message in rows],  # until it arrived or was lost; null: neither happened
+            "end_order": [(*message.arrival_orders, message.drop_order)[0] - message.order for message in rows],
+            "lost": [self._text(message.reason or "lost") if _is_lost(message) else 0 for message in rows],
+            "again": again,  # further arrivals of a message
+            "from": [self._host(message.source) for message in rows],
+            "to": [self._host(message.target) for message in rows],
+            "method": [self._text(message.method) for message in rows],
+            "kind": [KINDS.index(kind) for kind in kinds],
+            "request": [  # for a reply: how many rows above its request is; 0: it is no reply
+                place - places[message.reply_to] if message.reply_to in places else 0
+                for place, message in enumerate(rows)
+            ],
+            "label": [self._text(label_of(message, kind)) for message, kind in zip(rows, kinds, strict=True)],
+            "body": [self._body(message) for message in rows],
+            "size": [message.size for message in rows],
+        }
+
+    def _body(self, message: Message) -> int:
+        type_name, names, values = fields_of(message)
+        return self.bodies((self.shapes((type_name, names)), *values))
+
+    def notes(self) -> dict[str, Any]:
+        rows = sorted(self._reading.notes, key=lambda note: note.at)
+        return {
+            "at": _differences(note.at for note in rows),
+            "order": _differences(note.order for note in rows),
+            "host": [self._host(note.host) for note in rows],
+            "kind": [_NOTE_KINDS.index(note.kind) for note in rows],
+            "text": [self._text(note.text) for note in rows],
+            "topic": [self._text(note.topic) for note in rows],
+        }
+
+    def intervals(self) -> dict[str, Any]:
+        rows = self._reading.intervals
+        ends = [self._reading.end if interval.ended_by == "run" else interval.end for interval in rows]
+        return {
+            "start": _differences(interval.start for interval in rows),
+            "order": _differences(interval.order for interval in rows),
+            "took": [end - interval.start for end, interval in zip(ends, rows, strict=True)],
+            "end_order": [interval.end_order - interval.order for interval in rows],
+            "host": [self._host(interval.lane) for interval in rows],
+            "text": [self._text(interval.text) for interval in rows],
+            "topic": [self._text(interval.topic) for interval in rows],
+            "by": [interval.ended_by for interval in rows],
+        }
+
+    def holds(self) -> dict[str, Any]:
+        rows = holds_of(self._reading)
+        return {
+            "start": _differences(hold.start for hold in rows),
+            "order": _differences(hold.order for hold in rows),
+            "took": [hold.end - hold.start for hold in rows],
+            "end_order": [hold.end_order - hold.order for hold in rows],
+            "host": [self._host(hold.clerk) for hold in rows],
+            "lock": [self._text(words(hold.lock)) for hold in rows],
+            "shared": [hold.shared for hold in rows],  # from when to when another clerk held it too; null: never
+        }
+
+    def calls(self, rows: Sequence[Call]) -> dict[str, Any]:
+        return {
+            "start": _differences(call.start for call in rows),
+            "order": _differences(call.order for call in rows),
+            "took": [None if call.end is None else call.end - call.start for call in rows],
+            "end_order": [call.end_order - call.order for call in rows],
+            "host": [self._host(call.host) for call in rows],
+            "text": [self._text(call_text(call.name, call.args)) for call in rows],
+            "result": [0 if call.end is None else self._text(words(call.result)) for call in rows],
+        }
+
+    def roles(self) -> dict[str, Any]:
+        rows = self._reading.roles
+        return {
+            "start": _differences(span.start for span in rows),
+            "order": _differences(span.order for span in rows),
+            "took": [span.end - span.start for span in rows],
+            "host": [self._host(span.lane) for span in rows],
+            "role": [span.role for span in rows],
+            "term": [span.term for span in rows],
+        }
+
+    def progress(self) -> dict[str, Any]:
+        rows = sorted(self._reading.progress, key=lambda progress: progress.at)
+        return {
+            "at": _differences(progress.at for progress in rows),
+            "host": [self._host(progress.lane) for progress in rows],
+            "last_index": [progress.last_index for progress in rows],
+            "last_term": [progress.last_term for progress in rows],
+            "commit_index": [progress.commit_index for progress in rows],
+            "applied_index": [progress.applied_index for progress in rows],
+        }
+
+    def logs(self) -> list[Any]:
+        """[time, host, first index, the terms from there to the log's end, the snapshot's last index] of each edit."""
+        edits = self._reading.log_edits
+        return [[each.at, self._host(each.lane), each.first, each.terms, each.snapshot_index] for each in edits]
+
+    def band(self, band: Band) -> dict[str, Any]:
+        groups = [group.split() for group in band.detail.split("|")] if band.kind == "partition" else []
+        return {
+            "kind": band.kind,
+            "detail": band.detail,
+            "text": fault_drawn_as(band.kind).describe(band.detail),
+            "start": band.start,
+            "end": self._reading.end if band.end_order is None else band.end,
+            "order": band.order,
+            "end_order": band.end_order,
+            "hosts": [self._host(host) for host in band.hosts],
+            "groups": [[self._number[host] for host in group if host in self._number] for group in groups],
+        }
+
+
+def _hosts(reading: Reading) -> tuple[list[str], list[str]]:
+    """All servers and clerks, including those whose start is not among the events."""
+    servers, clerks = list(reading.servers), list(reading.clerks)
+    known = {*servers, *clerks, ""}
+    named = {host for message in reading.messages.values() for host in (message.source, message.target)}
+    named |= {note.host for note in reading.notes} | {call.host for call in reading.calls}
+    named |= {interval.lane for interval in reading.intervals}
+    for host in sorted(named - known, key=host_order):
+        (clerks if is_clerk(host) else servers).append(host)
+    return servers, clerks
+
+
+def _is_lost(message: Message) -> bool:
+    return message.dropped is not None and not message.arrivals
+
+
+def _took(message: Message) -> int | None:
+    end = message.arrivals[0] if message.arrivals else message.dropped
+    return None if end is None else end - message.sent
+
+
+def _differences(numbers: Iterable[int]) -> Sequence[int]:
+    return [number - before for before, number in pairwise([0, *numbers])]

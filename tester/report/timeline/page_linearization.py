@@ -1,0 +1,80 @@
+"""The linearization of the clerks' operations, as the HTML page shows it on their bars.
+
+(Model, LinearizationInfo) --> for each operation: its place in the order, and the state after it
+
+The page places the linearization points, with `linearizationPoints` of tester/base/pages/operations.js.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from tester.base.text import shortened
+from tester.judge.trace.message_text import words
+from tester.judge.trace.run_elements import Call
+from tester.porcupine.explain import explanation_in_seconds
+from tester.porcupine.linearization_info import LinearizationInfo
+from tester.porcupine.model import Model, NondeterministicModel, Operation
+
+__all__ = ["order_of"]
+
+_MOST_CHARACTERS = 240
+"""Longer descriptions of a state are cut off."""
+
+
+def order_of(
+    model: Model | NondeterministicModel, info: LinearizationInfo, calls: Sequence[Call], end: int
+) -> dict[str, Any]:
+    """Columns of the page's data, with one row for each operation that the checker saw.
+
+    Args:
+        calls: the run's calls. An operation is found among them by its client and the time of its call.
+        end: the run's end in ns, for operations that never returned.
+    """
+    if isinstance(model, NondeterministicModel):
+        model = model.to_model()
+    numbers = {(call.host, call.start): number for number, call in enumerate(calls)}
+    columns: dict[str, list[Any]] = {name: [] for name in ("call", "place", "of", "deadline", "state", "partition")}
+    culprit = None
+    for partition, operations in enumerate(info.partitions):
+        found = info.partial_linearizations[partition] if partition < len(info.partial_linearizations) else []
+        order = found[0] if found else []
+        places = {index: place for place, index in enumerate(order)}
+        states = _states(model, operations, order)
+        for index, operation in enumerate(operations):
+            call = numbers.get((str(operation.client_id).partition("/")[0], int(operation.call_time)))
+            if call is None:
+                continue
+            place = places.get(index, -1)
+            if info.culprit == (partition, index):
+                culprit = call
+            columns["call"].append(call)
+            columns["place"].append(place + 1)
+            columns["of"].append(len(order))
+            columns["deadline"].append(end if operation.return_time is None else operation.return_time)
+            columns["state"].append(states[place] if place >= 0 else "")
+            columns["partition"].append(partition)
+    return {
+        "explanation": explanation_in_seconds(info),
+        "culprit": culprit,
+        "partitions": [_name(operations, number) for number, operations in enumerate(info.partitions)],
+        **columns,
+    }
+
+
+def _states(model: Model, operations: Sequence[Operation], order: Sequence[int]) -> list[str]:
+    """Describes the state after each operation of `order`."""
+    state = model.init()
+    described = []
+    for index in order:
+        _, state = model.step(state, operations[index].input, operations[index].output)
+        described.append(shortened(model.describe_state(state), _MOST_CHARACTERS))
+    return described
+
+
+def _name(operations: Sequence[Operation], number: int) -> str:
+    """Names a partition by the key that all its inputs share, or else by its number."""
+    keys = {getattr(each.input, "key", None) for each in operations}
+    key = keys.pop() if len(keys) == 1 else None
+    return f"partition {number + 1}" if key is None else f"key {words(key)}"

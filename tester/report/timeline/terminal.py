@@ -1,0 +1,359 @@
+"""Draws a run's timeline in the terminal: one line an event, with a lane for each server and one for all clients.
+
+       time   0     1     2    clients
+     0.3181   C1    F0    F0           0 starts an election for term 1
+     0.3193   C1◄───F1    F0           1 votes for 0, term 1
+   ┏ 0.4840   L1a   F1b   F1b   1…     == partition 0 | 1 2
+   ┃ 0.5120   L1a   F1b   F1b   c3     put('x', '1', 0) …
+
+A lane shows the server's role (F follower, C candidate, L leader, - down) and term, as far as its messages tell. A mark
+behind them means: x cut off from all others, z paused, a, b, … the sides of a partition. The clients' lane names the
+client that acts, or else says how many clients wait. The bracket on the left shows how long a fault of the whole
+network lasts. Colours only repeat what the text says.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from itertools import accumulate
+
+from rich.text import Span, Text
+
+from labrpc.base.host_names import is_clerk
+from labrpc.base.verdict import Verdict
+from tester.base.text import shortened
+from tester.judge.linearizability import time_of_failure
+from tester.judge.trace.run_elements import RAFT, STORE, Band, Reading, RoleSpan
+from tester.report.timeline.terminal_row_selection import Gap, between, names, near, quieten_groups, single_out
+from tester.report.timeline.terminal_rows import DETAIL, Row, rows_of
+
+__all__ = ["LEGEND", "legend", "lines", "named_events"]
+
+LEGEND = "role (F follower, C candidate, L leader, - down) and term of each server"
+
+_MARKS = {
+    "*": "* is about what the verdict names",
+    "x": "x cut off",
+    "z": "z paused",
+    "a": "a, b sides of the partition",
+    "✕": "✕ lost",
+    "┃": "┃ a fault of the network lasts",
+    "…": "1… a client waits",
+    "report": "! found by the lab",
+}
+"""Mark -> its explanation, which stands below every timeline that has the mark."""
+
+_MOST_LINES = 54
+_MOST_TEXT = 160
+"""Longer phrases are cut off. The report shows printed lines in full below the timeline."""
+
+_LEAST_PHRASE = 26
+"""If the lanes would leave fewer characters than this for a phrase, they are not drawn."""
+
+_ROLE_STYLE = {"F": "cyan", "C": "yellow", "L": "green", "-": "dim"}
+_SIDES = "abcdefgh"
+_BRACKETS = 3
+
+
+def legend(reading: Reading) -> str:
+    """What the lanes of this run show."""
+    return LEGEND if reading.has_raft else "a lane for each server (· up, - down)"
+
+
+def named_events(reading: Reading, verdict: Verdict) -> list[int]:
+    """The numbers of the events whose rows `lines` marks for `verdict`, the latest first."""
+    return [row.order for row in reversed(rows_of(reading)) if names(verdict, row)]
+
+
+def lines(
+    reading: Reading,
+    *,
+    width: int,
+    full: bool = False,
+    start: int | None = None,
+    end: int | None = None,
+    hosts: Collection[str] = (),
+    verdict: Verdict | None = None,
+    marked: Collection[int] = (),
+    focus: int | None = None,
+) -> Iterator[Text]:
+    """The timeline, line by line.
+
+    Without `full`, `start` and `end`, it shows what matters near the failure, in at most 60 lines.
+
+    Args:
+        width: of the terminal, in characters.
+        full: also show heartbeats, replies, saves, lost messages, and the test's calls that only read state.
+        start, end: ns; show everything between them.
+        hosts: show only what these hosts did, what was sent to them, and faults.
+        verdict: of the run. Rows about the hosts, term, index and events that it names are marked with *.
+        marked: more events to mark, by their numbers in the journal.
+        focus: the time of the failure in ns. By default it is the return of the operation that `verdict` blames, or
+            the end of the run if it blames none.
+    """
+    rows = rows_of(reading)
+    quieten_groups(rows, verdict)
+    if verdict is not None:
+        focus = time_of_failure(verdict) if focus is None else focus
+        single_out(rows, verdict)
+    for row in rows:
+        if row.order in marked:
+            row.cited, row.weight = True, max(row.weight, DETAIL)
+    rows = between(rows, full=full, start=start or 0, end=end, hosts=hosts)
+    drawing = _Drawing(reading, width)
+    if full or start is not None or end is not None:
+        for row in rows:
+            row.cited = row.cited or names(verdict, row)
+        yield from drawing.draw(rows)
+        return
+    most = _MOST_LINES
+    loops = bool(reading.services - {RAFT, STORE})  # nobody knows which messages of other services are routine
+    while True:
+        drawn = list(drawing.draw(near(rows, most=most, focus=focus, verdict=verdict, loops=loops)))
+        if len(drawn) <= _MOST_LINES + 4 or most <= 4:
+            break
+        most = max(4, most - (len(drawn) - _MOST_LINES - 4))
+    yield from drawn
+
+
+class _Drawing:
+    """Draws rows of one run as lines. `draw` may be called more than once."""
+
+    def __init__(self, reading: Reading, width: int) -> None:
+        self._reading = reading
+        self._servers = reading.servers
+        self._width = width
+        self._states = _States(reading)
+        self._clients = 4 if reading.clerks else 0
+        self._brackets = min(_BRACKETS, _most_at_once(self._states.network_bands))
+        self._lane = {name: max(self._states.widest + 2, len(name) + 1) for name in self._servers}
+        beside = self._brackets + 11 + sum(self._lane.values()) + self._clients + 1
+        self._has_lanes = width - beside >= _LEAST_PHRASE * (2 if reading.holdings else 1)
+        self._beside = beside if self._has_lanes else self._brackets + 11
+        self._room = max(12, width - self._beside)
+        self._lanes: dict[tuple[object, ...], Text] = {}
+        """The lanes as they were drawn since a state last changed, by the row's arrow."""
+        self._lane_marks: set[str] = set()
+
+    def draw(self, rows: Iterable[Row | Gap]) -> Iterator[Text]:
+        """A heading, then each row as one or more lines, then the explanation of the marks."""
+        self._states.restart()
+        if self._has_lanes:
+            lanes = "".join(f"{name:<{self._lane[name]}}" for name in self._servers)
+            clients = "cli " if self._clients else ""
+            yield Text(f"{' ' * self._brackets}     time  {lanes}{clients} what happens", style="bold", end="")
+        nothing = True
+        marks: set[str] = set()
+        for row in rows:
+            nothing = False
+            if isinstance(row, Gap):
+                yield from self._gap(row)
+            else:
+                yield from self._row(row)
+                marks.update(self._marks(row))
+
+        if nothing:
+            yield Text("nothing but routine messages, replies and saves: --full shows them", style="dim", end="")
+        explained = "; ".join(text for mark, text in _MARKS.items() if mark in marks)
+        if explained:
+            yield from _wrapped(Text(explained, style="dim", end=""), self._width)
+
+    def _marks(self, row: Row) -> Iterator[str]:
+        """The marks that need an explanation in the line of `row`, which has just been drawn."""
+        if row.cited:
+            yield "*"
+        if row.lost and self._has_lanes:
+            yield "✕"
+        if self._states.brackets(self._brackets, row.order).strip():
+            yield "┃"
+        if self._clients and self._has_lanes and self._states.waiting and not is_clerk(row.actor):
+            yield "…"
+        yield row.kind
+        yield from self._lane_marks
+
+    def _gap(self, gap: Gap) -> Iterator[Text]:
+        rows = "1 row" if gap.count == 1 else f"{gap.count} rows"
+        yield Text(f"{' ' * self._brackets}       …   {rows} up to {gap.end / 1e9:.4f} s", style="dim", end="")
+
+    def _row(self, row: Row) -> Iterator[Text]:
+        if self._states.advance(row.order):
+            self._lanes.clear()
+            ends = {self._states.of(name)[-1] for name in self._servers}
+            self._lane_marks = {"a" if end in _SIDES else end for end in ends if end in f"xz{_SIDES}"}
+        line = Text(end="")
+        line.append(self._states.brackets(self._brackets, row.order), style="magenta")
+        line.append("*" if row.cited else " ", style="bold red")
+        line.append(f"{row.at / 1e9:8.4f}  ", style="dim")
+        if self._has_lanes:
+            arrow = row.actor, row.lost, *row.targets
+            if arrow not in self._lanes:
+                self._draw_lanes(self._lanes.setdefault(arrow, Text()), row)
+            line.append_text(self._lanes[arrow])
+            if self._clients:
+                acts = row.actor if is_clerk(row.actor) else self._states.waiting
+                line.append(f"{acts:<4}", style="bold reverse" if acts and acts == row.actor else "dim")
+            line.append(" ")
+        for number, text in enumerate(_wrapped(self._phrase(row), self._room)):
+            if number:
+                brackets = self._states.brackets(self._brackets, row.order).replace("┏", "┃").replace("┗", " ")
+                line = Text(brackets, style="magenta", end="")
+                line.append(" " * (self._beside - self._brackets))
+            line.append_text(text)
+            line.rstrip()
+            yield line
+
+    def _draw_lanes(self, line: Text, row: Row) -> None:
+        """Adds each server's role and term, and the arrow of a message from its source to its targets."""
+        places = {name: number for number, name in enumerate(self._servers)}
+        source = places.get(row.actor)
+        targets = [places[name] for name in row.targets if name in places]
+        drawn = source is not None and targets
+        low = min([source, *targets]) if drawn and source is not None else 0
+        high = max([source, *targets]) if drawn and source is not None else 0
+        line_of, heads = ("┄", "✕✕") if row.lost else ("─", "◄►")
+        for number, name in enumerate(self._servers):
+            state = self._states.of(name)
+            style = _ROLE_STYLE.get(state[:1], "")
+            inside = drawn and low <= number <= high
+            if inside and number != source and number not in targets:
+                state = line_of * len(state)
+                style = "dim"
+            line.append(state, style=f"bold reverse {style}" if name == row.actor else style)
+            room = self._lane[name] - len(state)
+            if not drawn or source is None or not low <= number < high:
+                line.append(" " * room)
+                continue
+            left = heads[0] if number in targets and number < source else line_of
+            right = heads[1] if number + 1 in targets and number + 1 > source else line_of
+            line.append(left + line_of * (room - 2) + right, style="red" if row.lost else "bold")
+
+    def _phrase(self, row: Row) -> Text:
+        text = " ".join(shortened(row.phrase, _MOST_TEXT).split("\n"))
+        if not row.actor:
+            return Text(f"== {text}", style="bold magenta")
+        actor = row.actor
+        if not self._has_lanes and not is_clerk(actor):
+            actor = f"{actor} {self._states.of(actor)}".removesuffix(" ·")
+        return Text.assemble((f"{actor} ", "bold"), text)
+
+
+def _wrapped(text: Text, room: int) -> Iterator[Text]:
+    """Pieces of at most `room` characters, broken at spaces where there are any."""
+    plain, begin = text.plain, 0
+    while len(plain) - begin > room:
+        place = plain.rfind(" ", begin + room // 2, begin + room + 1)
+        cut = place if place > begin else begin + room
+        yield _piece(text, begin, cut)
+        begin = cut + 1 if place > begin else cut
+    yield _piece(text, begin, len(plain)) if begin else text
+
+
+def _piece(text: Text, begin: int, end: int) -> Text:
+    """`text[begin:end]`, several times as fast."""
+    inside = (span for span in text.spans if span.start < end and span.end > begin)
+    spans = [Span(max(start - begin, 0), min(stop, end) - begin, style) for start, stop, style in inside]
+    return Text(text.plain[begin:end], text.style, spans=spans)
+
+
+class _States:
+    """The state of every lane at an event. `advance` moves on to later events."""
+
+    def __init__(self, reading: Reading) -> None:
+        self.network_bands = [band for band in reading.bands if not band.hosts and band.end_order != band.order]
+        self._changes = sorted(_changes(reading), key=lambda change: change[0])
+        widths = [len(_role_text(span)) for span in reading.roles]
+        has_marks = any(band.kind in ("disconnected", "paused", "partition") for band in reading.bands)
+        self.widest = max([2, *widths]) + has_marks
+        self.restart()
+
+    def restart(self) -> None:
+        """Back to the start of the run."""
+        self._next = 0
+        self._roles: dict[str, str] = {}
+        self._cut_off: set[str] = set()
+        self._paused: set[str] = set()
+        self._side: dict[str, str] = {}
+        self._waiting = 0
+
+    def advance(self, order: int) -> bool:
+        """Moves on to the state just after event `order`. Returns whether it may differ from that of the last call."""
+        changes, before = self._changes, self._next
+        while self._next < len(changes) and changes[self._next][0] <= order:
+            _, what, host, value = changes[self._next]
+            self._next += 1
+            if what == "role":
+                self._roles[host] = value
+            elif what == "waiting":
+                self._waiting += int(value)
+            elif what == "partition":
+                self._side = {
+                    name: _SIDES[min(number, len(_SIDES) - 1)]
+                    for number, group in enumerate(value.split("|") if value else ())
+                    for name in group.split()
+                }
+            else:
+                held = self._cut_off if what == "disconnected" else self._paused
+                (held.add if value else held.discard)(host)
+        return self._next != before or not before
+
+    def of(self, server: str) -> str:
+        """A server's role, term and mark, such as L7x."""
+        role = self._roles.get(server, "")
+        if role == "-":
+            return role
+        mark = "x" if server in self._cut_off else "z" if server in self._paused else self._side.get(server, "")
+        return f"{role}{mark}" or " "
+
+    @property
+    def waiting(self) -> str:
+        """How many operations have not returned yet, such as `3…`; "" if none."""
+        return f"{self._waiting}…" if self._waiting else ""
+
+    def brackets(self, count: int, order: int) -> str:
+        """The brackets of the faults of the whole network at event `order`."""
+        slots = [" "] * count
+        busy: list[int] = [0] * count
+        for band in self.network_bands:
+            if band.order > order:
+                break
+            slot = next((number for number in range(count) if busy[number] < band.order), None)
+            if slot is None:
+                continue
+            busy[slot] = 1 << 62 if band.end_order is None else band.end_order
+            if busy[slot] >= order:
+                slots[slot] = "┏" if band.order == order else "┗" if busy[slot] == order else "┃"
+        return "".join(slots)
+
+
+def _role_text(span: RoleSpan) -> str:
+    """Role and term, as L7; "-" if it is down, "·" where there are no roles."""
+    return (span.role or "·") if span.role in ("-", "") else f"{span.role}{span.term}"
+
+
+def _changes(reading: Reading) -> Iterator[tuple[int, str, str, str]]:
+    """(order, what, host, new value)"""
+    for span in reading.roles:
+        yield span.order, "role", span.lane, _role_text(span)
+    crashes = {note.host: note.order for note in reading.notes if note.kind == "crash"}
+    for call in reading.calls:
+        if is_clerk(call.host):
+            yield call.order, "waiting", call.host, "1"
+            if call.end is not None:
+                yield call.end_order, "waiting", call.host, "-1"
+            elif call.host in crashes:
+                yield crashes[call.host], "waiting", call.host, "-1"
+    for band in reading.bands:
+        if band.kind in ("disconnected", "paused"):
+            for value, order in (("1", band.order), ("", band.end_order)):
+                if order is not None:
+                    yield order, band.kind, band.hosts[0], value
+        elif band.kind == "partition":
+            yield band.order, "partition", "", band.detail
+            if band.end_order is not None:
+                yield band.end_order, "partition", "", ""
+
+
+def _most_at_once(bands: Sequence[Band]) -> int:
+    ends = [(band.order, 1) for band in bands]
+    ends += [(band.end_order + 1, -1) for band in bands if band.end_order is not None]
+    return max(accumulate(change for _, change in sorted(ends)), default=0)

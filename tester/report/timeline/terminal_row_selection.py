@@ -1,0 +1,243 @@
+"""Chooses the rows that the terminal timeline shows: what led to the failure, and what the verdict names.
+
+all rows --single_out--> those that the verdict names are marked
+         --between-----> the rows of a period and of some hosts, with what happened at once merged
+         --near--------> those worth showing, with repetitions folded into one row
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from labrpc.base.host_names import group_of, is_clerk
+from labrpc.base.verdict import Verdict
+from tester.report.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row
+
+__all__ = ["Gap", "between", "names", "near", "quieten_groups", "single_out"]
+
+_MERGED_NS = 10_000_000
+_MERGED_ROWS = 4
+"""A row is merged into an earlier one of the same kind if that is at most this much time and this many rows before."""
+
+_MOST_ASIDE = 4
+"""How many routine messages are shown between two rows that the verdict names."""
+
+_AFTER = 6
+"""How many rows after the focus are shown."""
+
+_PRINTED_ROWS = 12
+"""How many printed lines are shown of a run that does not fit, so that they do not take the place of events."""
+
+_DURATION = re.compile(r"\b(after|for) \d+\.\d{3} s\b")
+"""What may differ between rows that are folded into one."""
+
+
+@dataclass(frozen=True)
+class Gap:
+    """Stands for `count` rows between `start` and `end` ns that are not shown."""
+
+    count: int
+    start: int
+    end: int
+
+
+def names(verdict: Verdict | None, row: Row) -> bool:
+    """Whether `row` is one of the verdict's events, about its shard, or about one of its hosts at its index.
+
+    If the verdict has no index, the row must be of its term.
+    """
+    if verdict is None:
+        return False
+    if row.order in verdict.events:
+        return True
+    if row.weight == ROUTINE:
+        return False
+    if row.shard is not None and row.shard == verdict.facts.get("shard"):
+        return True
+    if row.lost or {row.actor, *row.targets}.isdisjoint(verdict.hosts):
+        return False
+    if verdict.index is not None:
+        return row.span is not None and row.span[0] <= verdict.index <= row.span[1]
+    return row.term is not None and row.term == verdict.term
+
+
+def between(
+    rows: Iterable[Row], *, full: bool = False, start: int = 0, end: int | None = None, hosts: Collection[str] = ()
+) -> list[Row]:
+    """The rows from `start` to `end` (ns, inclusive), with repetitions merged.
+
+    Args:
+        full: also routine rows.
+        hosts: if given, only rows about one of these hosts, and faults.
+    """
+    found = (
+        row
+        for row in rows
+        if (full or row.weight > ROUTINE)
+        and start <= row.at
+        and (end is None or row.at <= end)
+        and (not hosts or not row.actor or not {row.actor, *row.targets}.isdisjoint(hosts))
+    )
+    return _merged(found)
+
+
+def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
+    """Makes routine what the Rafts of groups do, but for new leaders, and but for a group that the verdict blames."""
+    blamed = None if verdict is None else verdict.facts.get("group")
+    for row in rows:
+        is_rafts = row.weight == DETAIL and (row.term is not None or row.span is not None)
+        if is_rafts and group_of(row.actor) not in ("", blamed):
+            row.weight = ROUTINE
+
+
+def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
+    """Marks the events that the verdict names, and shows them even if they are routine.
+
+    It also shows routine messages that may explain the failure: those that reached a server between its last two deeds
+    that the verdict names. For example, a server may vote twice in a term because a heartbeat made it forget the first
+    vote.
+    """
+    for row in rows:
+        if row.order in verdict.events:
+            row.cited, row.weight = True, max(row.weight, DETAIL)
+    if verdict.term is None and verdict.index is None:
+        return
+    named = [row for row in rows if names(verdict, row)]  # before any row is shown on account of another one
+    for server in verdict.hosts:
+        orders = [row.order for row in named if row.actor == server]
+        if len(orders) < 2 or is_clerk(server):
+            continue
+        first, last = orders[-2:]
+        between = [
+            row
+            for row in rows
+            if row.weight == ROUTINE and server in row.targets and row.arrival and first < row.arrival < last
+        ]
+        for row in between[-_MOST_ASIDE:]:
+            row.weight = DETAIL
+
+
+def near(
+    rows: Sequence[Row], *, most: int, focus: int | None = None, verdict: Verdict | None = None, loops: bool = False
+) -> list[Row | Gap]:
+    """Chooses at most `most` rows: those that led up to `focus`, and of the earlier ones those that are cited or key.
+
+    Rows that are equal but for their time are folded into one, unless something cited or key happened between them.
+
+    Args:
+        rows: as `between` returns them. A `Gap` takes the place of the rows that are left out.
+        focus: ns; None: the end of the run.
+        loops: whether to fold rows even if their host did something else in between, as long as that is nothing new.
+    """
+    for row in rows:
+        row.cited = row.cited or names(verdict, row)
+    rows = _folded(rows, loops)
+    place = len(rows) if focus is None else bisect_right(rows, focus, key=lambda row: row.at)
+    stop = min(len(rows), place + _AFTER)
+    if stop <= most:
+        chosen = set(range(stop))
+    else:
+        chosen = set(_latest(rows[:stop], most * 2 // 3))
+        early = range(min(chosen) - 1, -1, -1)
+        worth = [number for number in early if rows[number].cited]
+        worth += [number for number in early if rows[number].weight == KEY and not rows[number].cited]
+        chosen.update(worth[: most - len(chosen)])
+    shown: list[Row | Gap] = []
+    hidden: list[Row] = []
+    for number, row in enumerate(rows):
+        if number not in chosen:
+            hidden.append(row)
+            continue
+        shown += _gap(hidden)
+        hidden = []
+        shown.append(row)
+    return [*shown, *_gap(hidden)]
+
+
+def _latest(rows: Sequence[Row], most: int) -> Iterator[int]:
+    """The places of the last `most` rows, from the end on, with few printed lines among them."""
+    printed = 0
+    for number in range(len(rows) - 1, -1, -1):
+        printed += rows[number].kind == "print"
+        if rows[number].kind != "print" or printed <= _PRINTED_ROWS:
+            yield number
+            most -= 1
+        if not most:
+            return
+
+
+def _folded(rows: Iterable[Row], loops: bool) -> list[Row]:
+    folded: list[Row] = []
+    seen: set[object] = set()
+    latest: dict[object, Row] = {}
+    """actor, with `loops` also the text -> its latest row since the last one that is cited or key"""
+    for row in rows:
+        if row.cited or row.weight == KEY:
+            latest.clear()
+            folded.append(row)
+            continue
+        key = (row.actor, row.text, row.targets) if loops else row.actor
+        if loops and key not in seen:
+            seen.add(key)
+            latest.clear()
+        before = latest.get(key)
+        if before is not None and _is_like(before, row):
+            before.times += row.times
+            before.until = row.at
+            continue
+        latest[key] = row = replace(row)
+        folded.append(row)
+    return folded
+
+
+def _is_like(row: Row, other: Row) -> bool:
+    """Whether they are equal but for their time."""
+    if (row.kind, row.targets, row.span) != (other.kind, other.targets, other.span):
+        return False
+    return _DURATION.sub("", row.text) == _DURATION.sub("", other.text)
+
+
+def _gap(rows: Sequence[Row]) -> Sequence[Row | Gap]:
+    """A gap in place of `rows`, or the row itself if there is only one."""
+    return [Gap(len(rows), rows[0].at, rows[-1].at)] if len(rows) > 1 else rows
+
+
+def _merged(rows: Iterable[Row]) -> list[Row]:
+    merged: list[Row] = []
+    for row in rows:
+        if row.cited:
+            merged.append(replace(row))
+            continue
+        # A merged row stands at its first event. Rows with a span of indices are merged only with the row directly
+        # before them: else index 7 could be shown as applied before the append that brought it.
+        most = 1 if row.kind in ("apply", "commit") else _MERGED_ROWS
+        for earlier in merged[-1 : -most - 1 : -1]:
+            if row.at - earlier.at <= _MERGED_NS and _joins(earlier, row):
+                break
+        else:
+            merged.append(replace(row))
+    return merged
+
+
+def _joins(earlier: Row, row: Row) -> bool:
+    """Merges `row` into `earlier` if their texts allow it; whether it did."""
+    if earlier.cited or earlier.actor != row.actor or earlier.kind != row.kind:
+        return False
+    if row.kind in ("apply", "commit") and earlier.span and row.span and earlier.span[1] + 1 == row.span[0]:
+        earlier.text = "applies {span}" if row.kind == "apply" else earlier.text
+        earlier.span = earlier.span[0], row.span[1]
+    elif row.targets and row.text == earlier.text and row.span == earlier.span and not row.kind.startswith("reply"):
+        if row.targets[0] in earlier.targets:
+            earlier.times += 1
+        else:
+            earlier.targets = *earlier.targets, *row.targets
+            if not row.actor:
+                earlier.order = row.order  # faults: the lanes show the state after the last of them
+    elif row.kind and row.text == earlier.text and row.span == earlier.span and row.targets == earlier.targets:
+        earlier.times += 1
+    else:
+        return False
+    return True

@@ -1,0 +1,412 @@
+"""The rows of the terminal timeline: at one instant, one host did what a short phrase says.
+
+    Reading --rows_of--> all rows --terminal_row_selection--> those that are shown
+
+Each row has a weight. Routine rows (a heartbeat, a save) are shown only with `--full`. Key rows (a new leader, a crash,
+a partition) are shown even if they happened long before the failure.
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import groupby
+from typing import Any
+
+from labrpc.base.host_names import group_of, is_clerk
+from labrpc.wire.codec import Record
+from tester.judge.trace.faults import fault_drawn_as
+from tester.judge.trace.message_text import call_text, kind_of, request_text, result_text, words
+from tester.judge.trace.packet_text import SOCKET, packet_of, packet_sentence
+from tester.judge.trace.payload_decoding import err_of
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL
+from tester.judge.trace.run_elements import Call, Message, Note, Reading
+from tester.judge.trace.shard_moves import shard_in
+from tester.report.timeline.lock_holds import Hold, holds_of
+
+__all__ = ["DETAIL", "KEY", "ROUTINE", "Row", "rows_of"]
+
+ROUTINE, DETAIL, KEY = range(3)
+
+_QUESTIONS = (
+    "counter", "decs", "done", "get_state", "outputs", "persist_bytes", "read_raft_state", "record", "snapshot_bytes",
+    "threads",
+)  # fmt: skip
+"""The test's calls that only read state. They are routine rows, because tests make so many of them."""
+
+_LONG_NS = 100_000_000
+"""An operation that took longer than this has a second row, at its call."""
+
+
+_LOST = {"vote": "its vote", "append": "its append", "snapshot": "its snapshot", "heartbeat": "its heartbeat"}
+"""Kind of message -> its name in the row that tells of its loss."""
+
+_NOTES = {  # kind of note -> weight, how its text is shown
+    "boot": (KEY, "{}"),
+    "crash": (KEY, "{}"),
+    "shutdown": (KEY, "{}"),
+    "report": (KEY, "! {}"),
+    "snapshot": (DETAIL, "{}"),
+    "print": (DETAIL, "prints » {}"),
+    "save": (ROUTINE, "{}"),
+    "saved": (ROUTINE, "{}"),
+}
+
+
+@dataclass(slots=True)
+class Row:
+    """At `at` ns, `actor` did to `targets` what `text` says. The actor "" is the test or the network.
+
+    Attributes:
+        order: the event's number in the journal.
+        kind: only rows of the same kind are merged.
+        span: the first and the last log index that the row is about.
+        lost: whether the row is about a message that was lost.
+        times: how many rows with the same text it stands for.
+        until: when the last of them was, in ns; None: at about the same time as the first.
+        cited: whether the verdict names what the row is about.
+        arrival: for a message that arrived, the number of that event in the journal.
+        shard: the shard that it is about.
+    """
+
+    at: int
+    order: int
+    actor: str
+    text: str
+    weight: int
+    kind: str = ""
+    targets: tuple[str, ...] = ()
+    term: int | None = None
+    span: tuple[int, int] | None = None
+    lost: bool = False
+    times: int = 1
+    until: int | None = None
+    cited: bool = False
+    arrival: int | None = None
+    shard: int | None = None
+
+    @property
+    def phrase(self) -> str:
+        """The text with its log indices, its targets and the number of merged rows filled in."""
+        text = self.text
+        if self.span is not None and "{span}" in text:
+            first, last = self.span
+            text = text.replace("{span}", str(first) if first == last else f"{first}–{last}")
+        text = text.replace("{targets}", ", ".join(self.targets))
+        if self.until is not None:
+            return f"{text}; … {self.times - 1} more like it up to {self.until / 1e9:.4f} s"
+        return f"{text} (×{self.times})" if self.times > 1 else text
+
+
+def rows_of(reading: Reading) -> list[Row]:
+    """All rows of a run, in the order of their events."""
+    rows = [
+        *_roles(reading),
+        *_commits(reading),
+        *(row for note in reading.notes if (row := _note(note)) is not None),
+        *(row for message in reading.messages.values() for row in _message(message, reading)),
+        *_calls(reading),
+        *_intervals(reading),
+        *_faults(reading),
+    ]
+    rows.sort(key=lambda row: row.order)
+    _tell_once(rows)
+    _tell_second_votes(rows)
+    return rows
+
+
+def _tell_once(rows: Iterable[Row]) -> None:
+    """A candidate repeats its vote requests: shows only once a term that a closed link loses them."""
+    told = set()
+    for row in rows:
+        if row.kind == "lost vote" and row.text.endswith(")"):
+            key = row.actor, row.targets, row.term
+            if key in told:
+                row.weight = ROUTINE
+            told.add(key)
+
+
+def _tell_second_votes(rows: Iterable[Row]) -> None:
+    """If a server votes for a second candidate in a term, its row says so."""
+    first: dict[tuple[str, int | None], str] = {}
+    for row in rows:
+        if row.kind == "reply vote" and row.text.startswith("votes for"):
+            (candidate,) = row.targets
+            earlier = first.setdefault((row.actor, row.term), candidate)
+            if earlier != candidate:
+                row.text += f", after it voted for {earlier}"
+
+
+def _roles(reading: Reading) -> Iterator[Row]:
+    before: dict[str, str] = {}
+    heard = _arrivals(reading, lambda it: it.arrivals if not it.reply_to and it.method in (APPEND, INSTALL) else ())
+    for span in reading.roles:
+        was = before.get(span.lane, "F")
+        before[span.lane] = span.role
+        if span.order <= reading.left_out:
+            continue
+        if span.role == "C":
+            text = f"starts an election for term {span.term}{_silence(heard.get(span.lane, ()), span.start)}"
+            yield Row(span.start, span.order, span.lane, text, DETAIL, term=span.term)
+        elif span.role == "L":
+            yield Row(span.start, span.order, span.lane, f"leads term {span.term}", KEY, term=span.term)
+        elif span.role == "F" and was == "L":
+            yield Row(span.start, span.order, span.lane, f"steps down, in term {span.term}", KEY, term=span.term)
+
+
+def _arrivals(reading: Reading, wanted: Callable[[Message], Sequence[int]]) -> dict[str, list[tuple[int, str]]]:
+    """host -> (time, sender) of what reached it, in order. `wanted` chooses among the arrivals of a message."""
+    found: dict[str, list[tuple[int, str]]] = {}
+    for message in reading.messages.values():
+        for at in wanted(message):
+            found.setdefault(message.target, []).append((at, message.source))
+    return {host: sorted(each) for host, each in found.items()}
+
+
+def _silence(heard: Sequence[tuple[int, str]], at: int) -> str:
+    """How long before `at` a server last heard from a leader; "" if it never did."""
+    place = bisect_right(heard, (at, "~")) - 1
+    if place < 0:
+        return ""
+    return f", {(at - heard[place][0]) / 1e9:.3f} s after hearing leader {heard[place][1]}"
+
+
+def _commits(reading: Reading) -> Iterator[Row]:
+    """A row for each time that a leader's commit index rises."""
+    leading: dict[str, list[tuple[int, int]]] = {}
+    for span in reading.roles:
+        if span.role == "L":
+            leading.setdefault(span.lane, []).append((span.start, span.end))
+    before: dict[str, int] = {}
+    for progress in reading.progress:
+        index, lane = progress.commit_index, progress.lane
+        was = before.get(lane, 0)
+        before[lane] = index
+        spans = leading.get(lane, ())
+        place = bisect_right(spans, (progress.at, reading.end + 1)) - 1
+        if index > was and progress.order > reading.left_out and place >= 0 and progress.at <= spans[place][1]:
+            text = "commits index {span}"
+            yield Row(progress.at, progress.order, lane, text, DETAIL, "commit", span=(was + 1, index))
+
+
+def _note(note: Note) -> Row | None:
+    at, order, host = note.at, note.order, note.host
+    if note.kind == "apply":
+        text = note.text if type(note.value) is int else f"applies {note.text.partition(': ')[2]}"
+        return Row(at, order, host, text, DETAIL, "apply", span=_span(note.value))
+    if note.kind == "annotate":
+        return Row(at, order, host, f"[{note.topic}] {note.text}", DETAIL)
+    weight, text = _NOTES[note.kind]
+    if note.kind == "boot" and note.value == 1:
+        weight = ROUTINE
+    span = _span(note.value) if note.kind == "snapshot" else None
+    kind = note.kind if note.kind in ("print", "report") else ""
+    return Row(at, order, host, text.format(note.text), weight, kind, span=span)
+
+
+def _span(index: Any) -> tuple[int, int] | None:
+    return (index, index) if type(index) is int else None
+
+
+def _message(message: Message, reading: Reading) -> Iterator[Row]:
+    request = reading.messages.get(message.reply_to) if message.reply_to else None
+    kind = kind_of(message, request)
+    body = message.body.fields if isinstance(message.body, Record) else {}
+    asked = request.body.fields if request is not None and isinstance(request.body, Record) else {}
+    weight, text, span = _reply(kind, body, request) if message.reply_to else _request(message, kind, body)
+    if not message.is_of_the_lab:
+        body, span = {}, None
+        weight, text = ROUTINE if reading.has_raft else DETAIL, _plain(message, request)
+        if is_clerk(message.source) and message.arrivals and message.service != SOCKET:
+            weight = ROUTINE  # the answer's row tells the request too
+    shard = None
+    if reading.holdings and request is not None and group_of(message.source) and is_clerk(message.target):
+        shard = shard_in(request.body)
+        if "key" not in asked and err_of(message.body) != "WRONG_LEADER":
+            weight = DETAIL
+    term = body.get("term")
+    is_lost = message.dropped is not None and not message.arrivals
+    row = Row(
+        message.sent,
+        message.order,
+        message.source,
+        text,
+        ROUTINE if is_lost else weight,
+        kind=f"{'reply' if message.reply_to else 'request'} {kind}",
+        targets=(message.target,),
+        term=term if type(term) is int else None,
+        span=span,
+        arrival=message.arrival_orders[0] if message.arrivals else None,
+        shard=shard,
+    )
+    yield row
+    asked_in = asked.get("term")
+    if body.get("vote_granted") is True and type(asked_in) is int and asked_in < message.receiver_term:
+        late = f"is told only now: {message.source} voted for it in term {asked_in}"
+        yield Row(
+            message.arrivals[0], message.arrival_orders[0], message.target, late, DETAIL, term=message.receiver_term
+        )
+    if weight == DETAIL and not message.reply_to and len(message.arrivals) > 1:
+        name = kind if message.is_of_the_lab else request_text(message)
+        again = f"gets the {name} of {'index {span} from ' if span else ''}{message.source} once more"
+        yield Row(
+            message.arrivals[1], message.arrival_orders[1], message.target, again, DETAIL, term=row.term, span=span
+        )
+    if message.dropped is not None and is_lost:
+        what = f"{_LOST.get(kind, 'its')} {'reply' if message.reply_to else 'request'} to {{targets}}"
+        if kind == "append" and span is not None:
+            what = "its append of index {span} to {targets}"
+        is_clients = is_clerk(message.source) or is_clerk(message.target)
+        if is_clients or not message.is_of_the_lab:
+            name = request_text(request or message)
+            what = f"its answer to {{targets}}'s {name}" if message.reply_to else f"its {name} to {{targets}}"
+        matters = kind == "vote" or ((weight == DETAIL or is_clients) and message.reason == "lost")
+        matters = matters or (weight == DETAIL and not message.is_of_the_lab)
+        yield replace(
+            row,
+            at=message.dropped,
+            order=message.drop_order,
+            text=f"loses {what}{'' if message.reason == 'lost' else f' ({_brief(message.reason)})'}",
+            weight=DETAIL if matters else ROUTINE,
+            kind=f"lost {kind}",
+            lost=True,
+        )
+
+
+def _plain(message: Message, request: Message | None) -> str:
+    """The text of a message whose meaning is not known."""
+    if packet := packet_of(message.method, message.body):
+        return packet_sentence(*packet)
+    if not message.reply_to:
+        return f"asks {{targets}}: {request_text(message)}"
+    question = "" if request is None else f"'s {request_text(request)}"
+    return f"answers {{targets}}{question}{'' if message.body is None else f': {words(message.body)}'}"
+
+
+def _brief(reason: str) -> str:
+    """The reason for a loss without the hosts, which the row names already."""
+    return re.sub(r"^\S+ is (?=down|disconnected|cut)", "", reason) or "no reason given"
+
+
+_Described = tuple[int, str, tuple[int, int] | None]
+
+
+def _request(message: Message, kind: str, body: dict[str, Any]) -> _Described:
+    if kind == "vote":
+        return ROUTINE, "asks {targets} for a vote", None
+    if kind == "heartbeat":
+        return ROUTINE, "sends a heartbeat to {targets}", None
+    if kind == "append":
+        span = _appended(body)
+        if span is not None:
+            entries = body["entries"]
+            in_turn = groupby([entry.fields.get("term") for entry in entries if isinstance(entry, Record)])
+            terms = dict.fromkeys(words(term) for term, _ in in_turn)
+            terms.pop(words(body.get("term")), None)
+            older = f" (term {', '.join(terms)})" if terms else ""
+            return DETAIL, f"appends index {{span}}{older} to {{targets}}", span
+        return DETAIL, "appends to {targets}", None
+    if kind == "snapshot":
+        index = body.get("last_included_index")
+        return DETAIL, "sends {targets} its snapshot of index {span}", _span(index)
+    return ROUTINE, f"asks {{targets}}: {request_text(message)}", None
+
+
+def _appended(body: dict[str, Any]) -> tuple[int, int] | None:
+    """The first and the last index of the entries in an append; None if it has none."""
+    previous, entries = body.get("prev_log_index"), body.get("entries")
+    return (previous + 1, previous + len(entries)) if type(previous) is int and entries else None
+
+
+def _reply(kind: str, body: dict[str, Any], request: Message | None) -> _Described:
+    asked = request.body.fields if request is not None and isinstance(request.body, Record) else {}
+    term = asked.get("term", body.get("term"))
+    if "vote_granted" in body:
+        return DETAIL, f"{'votes for' if body['vote_granted'] else 'refuses'} {{targets}}, term {term}", None
+    if type(body.get("success")) is bool:
+        span = _appended(asked)
+        what = f"{kind if kind == 'heartbeat' else 'append'}{' of index {span}' if span else ''}, term {term}"
+        if body["success"]:
+            return ROUTINE, f"accepts {{targets}}'s {what}", span
+        return DETAIL, f"rejects {{targets}}'s {what}", span
+    if kind == "snapshot":
+        span = _span(asked.get("last_included_index"))
+        return ROUTINE, f"has got {{targets}}'s snapshot{' of index {span}' if span else ''}", span
+    question = f"'s {request_text(request)}" if request is not None else ""
+    return ROUTINE, f"answers {{targets}}{question}: {result_text(body)}", None
+
+
+def _calls(reading: Reading) -> Iterator[Row]:
+    told = _arrivals(reading, lambda it: it.arrivals[:1] if it.reply_to and it.is_of_the_lab else ())
+    holds = {hold.order: hold for hold in holds_of(reading)}
+    for call in reading.calls:
+        if call.name == "send" and call.host.startswith("k") and reading.holdings:
+            continue  # a request of the test's own: the group's answer has a row
+        if is_clerk(call.host):
+            yield from _operation(call, reading.end, told.get(call.host, ()), holds.get(call.end_order))
+        else:
+            yield _control(call)
+
+
+def _operation(call: Call, end: int, told: Sequence[tuple[int, str]], hold: Hold | None) -> Iterator[Row]:
+    """The rows of a client's operation, with which it gets the lock of `hold` if that is not None."""
+    text = call_text(call.name, call.args)
+    took = (end if call.end is None else call.end) - call.start
+    if took > _LONG_NS or call.end is None:
+        yield Row(call.start, call.order, call.host, f"{text} …", DETAIL)
+    if hold is not None:
+        yield Row(hold.start, hold.order, hold.clerk, _held(hold), DETAIL)
+    elif call.end is not None:
+        place = bisect_right(told, (call.end, "~")) - 1
+        told_by = told[place][1:] if place >= 0 and told[place][0] >= call.start else ()
+        by = ", told by {targets}" if told_by else ""
+        late = f", after {took / 1e9:.3f} s" if took > _LONG_NS else ""
+        text = f"{text} -> {words(call.result)}{by}{late}"
+        weight = ROUTINE if call.name == "release" and not late else DETAIL  # the row of the hold says when
+        yield Row(call.end, call.end_order, call.host, text, weight, targets=told_by)
+
+
+def _held(hold: Hold) -> str:
+    how_long = f"for {(hold.end - hold.start) / 1e9:.3f} s" if hold.released else "from now on"
+    others = f", while {' and '.join(hold.others)} {'holds' if len(hold.others) == 1 else 'hold'} it"
+    return f"holds lock {words(hold.lock)} {how_long}{others if hold.others else ''}"
+
+
+def _control(call: Call) -> Row:
+    text = f"test: {call_text(call.name, call.args)}"
+    if call.end is None:
+        return Row(call.start, call.order, call.host, f"{text} …", DETAIL)
+    is_routine = call.name in _QUESTIONS or (call.name == "start" and _is_refused(call.result))
+    weight = ROUTINE if is_routine else DETAIL
+    return Row(call.end, call.end_order, call.host, f"{text} -> {words(call.result)}", weight)
+
+
+def _is_refused(result: Any) -> bool:
+    """Whether `result` is what `start` returns on a server that is not the leader."""
+    return isinstance(result, tuple) and result[-1:] == (False,)
+
+
+def _intervals(reading: Reading) -> Iterator[Row]:
+    for interval in reading.intervals:
+        text = f"[{interval.topic}] {interval.text}"
+        yield Row(interval.start, interval.order, interval.lane, f"{text} …", DETAIL)
+        if interval.ended_by == "code":
+            took = (interval.end - interval.start) / 1e9
+            yield Row(interval.end, interval.end_order, interval.lane, f"{text}, until now: {took:.4f} s", DETAIL)
+
+
+def _faults(reading: Reading) -> Iterator[Row]:
+    if reading.gap is not None:
+        yield Row(reading.gap.end, reading.gap.order, "", reading.gap.detail, KEY)
+    for band in reading.bands:
+        fault = fault_drawn_as(band.kind)
+        what = f"{'{targets} ' if band.hosts else ''}{fault.split(band.detail)[1]}"
+        begin, end = f"{band.kind} {what}", f"{fault.end or f'end of {band.kind}'} {what}"
+        if shown := fault.describe(band.detail):
+            begin, end = shown, f"ended: {shown}"
+        if band.order > reading.left_out:
+            yield Row(band.start, band.order, "", begin.strip(), KEY, "fault", band.hosts)
+        if band.end_order is not None and band.end_order != band.order:
+            yield Row(band.end, band.end_order, "", end.strip(), KEY, "fault", band.hosts)

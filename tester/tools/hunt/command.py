@@ -1,0 +1,140 @@
+"""The command `tester hunt`: checks its arguments, finds the tests, and has pytest search in them."""
+
+from __future__ import annotations
+
+import math
+import os
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Annotated
+
+import msgspec
+import typer
+from rich.console import Console
+
+from labrpc.base.systems import demand_fork
+from labrpc.errors import HarnessError, UsageError
+from tester.base.course_parts import files_of_tests, use_nearest_course
+from tester.base.shell_words import relative
+from tester.clusters.run import Options, parse_seed
+from tester.engine.find_test import find_test, own_test_files
+from tester.engine.pytest_command import run_pytest
+from tester.parts import NAME, PACKAGES, PARTS, packages_of
+from tester.tools.shrink.command import Solution
+from tester.tools.shrink.delta_debugging import parse_budget
+
+__all__ = ["Request", "hunt", "register"]
+
+
+class Request(msgspec.Struct):
+    """What the command asks of `tester.plugin.hunt`, beside pytest's own options."""
+
+    seconds: float
+    processes: int
+    skips_unwritten: bool
+    most_faults: int | None
+    breaches_fail: bool
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    app.command("hunt", epilog="Exit codes: 0 nothing found, 1 a finding, 2 a usage error, 3 a harness error.")(hunt)
+
+
+def hunt(
+    where: Annotated[
+        list[str] | None,
+        typer.Argument(
+            metavar="[PART]...",
+            help="Parts, names of tests, files of tests, or pytest node IDs.",
+            show_default="all parts that are implemented, or the project's own tests",
+        ),
+    ] = None,
+    solution: Solution = None,
+    seconds: Annotated[float, typer.Option(help="CPU seconds to search, in all processes together.")] = 60,
+    seed: Annotated[str | None, typer.Option(help="The first seed.", show_default="a fresh one")] = None,
+    processes: Annotated[int, typer.Option("-n", metavar="N", help="Search in N processes.")] = 1,
+    exhaustive: Annotated[
+        int | None,
+        typer.Option(
+            metavar="K", help="Try every placement of up to K faults in a small scenario.", show_default=False
+        ),
+    ] = None,
+    watch: Annotated[bool, typer.Option(help="Count a breach of Figure 2's invariants as a finding.")] = True,
+    shrink: Annotated[bool, typer.Option(help="Shrink the finding.")] = True,
+    budget: Annotated[str, typer.Option(help="The most time or runs to spend on shrinking: 60s, 200runs.")] = "60s",
+) -> None:
+    """Search for a run that fails.
+
+    Runs storms, and now and then the other tests, under ever new seeds. Shrinks
+    the first run that fails, and prints its report. If none fails, lists the
+    lines of your code that never ran.
+
+    For example: tester hunt 2B 2C --seconds 120 -n 4
+    """
+    if not 0 < seconds < math.inf:
+        raise UsageError(f"--seconds {seconds:g} is no time to search in; give a number above 0")
+    if exhaustive is not None and exhaustive < 0:
+        raise UsageError(f"--exhaustive {exhaustive} is not a number of faults; give 0 or more")
+    if processes < 1:
+        raise UsageError(f"-n {processes} is not a number of processes; give 1 or more")
+    if processes > 1:
+        demand_fork("-n", "start several hunts with different --seed")
+    parse_budget(budget)
+    options = Options(solution=solution)
+    use_nearest_course([Path()])
+    tests = [test for name in where for test in _tests_named(name)] if where else _all_tests(options)
+    console = Console()
+    request = Request(seconds, processes, skips_unwritten=not where, most_faults=exhaustive, breaches_fail=watch)
+    arguments = [
+        *dict.fromkeys(tests), f"--hunt={msgspec.json.encode(request).decode()}", "--shrink-budget", budget,
+        "-p", "raftlab.plain_imports", "-p", "tester.plugin.hunt", "-p", "no:xdist", "-qq", "--no-header",
+        f"--color={'yes' if console.is_terminal and not console.no_color else 'no'}",
+        *(["--shrink"] if shrink else []),
+        *([] if seed is None else ["--seed", str(parse_seed(seed))]),
+        *([] if solution is None else ["--solution", str(solution)]),
+    ]  # fmt: skip
+    code = run_pytest(arguments)
+    if code == 3:
+        raise HarnessError("what pytest says of it is above")
+    raise typer.Exit(min(code, 2))
+
+
+def _tests_named(name: str) -> list[str]:
+    """What pytest is to collect for one argument."""
+    if NAME.fullmatch(name.upper()):
+        if name.upper() not in PARTS:
+            raise UsageError(f"part {name} is not one of {', '.join(PARTS)}")
+        return _tests_of([name.upper()])
+    if os.path.exists(name):
+        return [name]
+    if not name.partition("[")[0].isidentifier() and "::" not in name:
+        raise UsageError(f"{name} is no part, no test and no file; the parts are {', '.join(PARTS)}")
+    return [find_test(name)]
+
+
+def _all_tests(options: Options) -> list[str]:
+    """The graded tests of the parts that the code has packages for; without such code, the project's own tests."""
+    from tester.engine.graded import graded_parts
+
+    here = Path.cwd()
+    above = (each for each in (here, *here.parents) if any((each / p / "__init__.py").is_file() for p in PACKAGES))
+    root = options.solution or next(above, None)
+    if root is None:
+        if own := own_test_files():
+            return list(map(str, own))
+        raise UsageError(
+            "there is no solution here, and no test of servers of one's own; name a test file, or --solution DIR"
+        )
+    present = {file.partition("/")[0] for file in Options(solution=root).bundle().files.values()}
+    parts = [part for part in graded_parts() if present.issuperset(packages_of(part))]
+    if not parts:
+        raise UsageError(f"{root} has the packages of no part; a solution has some of {', '.join(PACKAGES)}")
+    return _tests_of(parts)
+
+
+def _tests_of(parts: Sequence[str]) -> list[str]:
+    from tester.engine.graded import graded_tests
+
+    files = {file.name: relative(file) for file in files_of_tests()}
+    return [f"{files[Path(test.file).name]}::{test.name}" for part in parts for test in graded_tests(part)]

@@ -1,0 +1,56 @@
+"""Tells which lines of the code under test no run of a hunt has reached."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
+
+from labrpc.hosts.code.coverage import Lines
+from labrpc.hosts.code.project import Project
+from tester.clusters.run import Options
+
+__all__ = ["never_ran", "tell_never_ran"]
+
+_MOST_FUNCTIONS = 30
+
+
+def never_ran(options: Options, branches: Mapping[Project | None, Collection[int]]) -> list[Lines]:
+    """The lines that never ran, in the files of which something has run.
+
+    Args:
+        branches: see `Hunt.branches`. Tests of one's own servers may each load another set of files.
+    """
+    missed: dict[str, dict[int, str]] = {}
+    """File -> line -> its function."""
+    for project, hit in branches.items():
+        coverage = replace(options, project=project, covers=True).coverage()
+        # A server's class may stand in the file of its tests, which never run on a host.
+        unreached = [each for each in coverage.never_ran(hit) if not each.function.startswith("test_")]
+        for file in coverage.files:
+            if any(probe in hit for probe in coverage.probes_in(file)):
+                own = (each for each in unreached if each.file == file)
+                lines = {line: each.function for each in own for line in range(each.first, each.last + 1)}
+                missed[file] = {line: lines[line] for line in missed.get(file, lines) if line in lines}
+    return [each for file in sorted(missed) for each in _stretches(file, missed[file])]
+
+
+def _stretches(file: str, lines: Mapping[int, str]) -> Iterator[Lines]:
+    for (_, function), group in itertools.groupby(enumerate(sorted(lines)), lambda at: (at[1] - at[0], lines[at[1]])):
+        numbers = [line for _, line in group]
+        yield Lines(file, numbers[0], numbers[-1], function)
+
+
+def tell_never_ran(missed: list[Lines]) -> list[str]:
+    """A line for each function: `raft/raft.py:120-124, 131  in Raft.start`."""
+    if not missed:
+        return ["every line has run, in the files that these tests use"]
+    rows = []
+    for (file, function), group in itertools.groupby(missed, lambda each: (each.file, each.function)):
+        spans = (f"{each.first}-{each.last}" if each.last > each.first else str(each.first) for each in group)
+        rows.append((f"{file}:{', '.join(spans)}", function))
+    more = [f"    and lines of {len(rows) - _MOST_FUNCTIONS} more functions"] if len(rows) > _MOST_FUNCTIONS else []
+    rows = rows[:_MOST_FUNCTIONS]
+    width = min(60, max(len(place) for place, _ in rows))
+    head = "these lines never ran, so a mistake in them could not show:"
+    return [head, *(f"    {place:{width}}  in {function}" for place, function in rows), *more]

@@ -1,0 +1,131 @@
+"""The command `tester play`."""
+
+from __future__ import annotations
+
+import shlex
+import signal
+import webbrowser
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from labrpc.errors import UsageError
+from tester.clusters.run import Options, Run, parse_seed
+from tester.report.failures.commands import KeptSeed
+from tester.tools.shrink.command import Solution
+
+if TYPE_CHECKING:
+    from tester.tools.play.session import Session
+
+__all__ = ["register", "serve"]
+
+_BEFORE_THE_VERDICT_S = 0.01
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    app.command("play", epilog="Exit codes: 0 ended by Ctrl-C, 2 a usage error, 3 a harness error.")(play)
+
+
+def play(
+    failure: Annotated[
+        str | None,
+        typer.Argument(help="A kept failure's name or folder, or a test (its latest failure).", show_default=False),
+    ] = None,
+    seed: KeptSeed = None,
+    at: Annotated[
+        float | None,
+        typer.Option(min=0, help="Open the failure at this time, in seconds.", show_default="just before the verdict"),
+    ] = None,
+    scene: Annotated[
+        str | None, typer.Option(help="split-vote, figure-7, figure-8 or snapshot.", show_default=False)
+    ] = None,
+    size: Annotated[int, typer.Option(min=1, max=9, help="How many servers there are.")] = 3,
+    store: Annotated[bool, typer.Option("--store", help="Play with the store of part 4, not with bare Raft.")] = False,
+    snapshots: Annotated[int, typer.Option(min=0, help="Take a snapshot about every so many entries; 0: never.")] = 0,
+    solution: Solution = None,
+    port: Annotated[int, typer.Option(min=0, max=65535, help="0: any free port.")] = 0,
+    browser: Annotated[bool, typer.Option(help="Open the page in your browser.")] = True,
+) -> None:
+    """Drive your own Raft or store by hand, on a page in your browser.
+
+    Hold, drop or double messages, crash and partition servers, fire timers and
+    submit commands, while the judge watches. Go back to any instant, and save
+    what you did as a test. The page is served to this machine only.
+
+    tester play --size 5
+    tester play --scene figure-8
+    tester play test_many_elections --seed 2 --at 0.85
+    """
+    from tester.engine.nearest_code import nearest_code
+    from tester.tools.play.server import open_scene
+    from tester.tools.play.session import Session, new_cluster
+
+    if failure is not None:
+        if scene or store or snapshots:
+            raise UsageError("a failure brings its own cluster; leave out --scene, --store and --snapshots")
+        raise typer.Exit(_play_failure(failure, seed, at, solution, port, browser))
+    if at is not None:
+        raise UsageError("--at needs a failure; name it first, as in: tester play test_many_elections --at 0.85")
+    run = Run(parse_seed(seed or "1"), Options(solution=solution or nearest_code(Path(), ())))
+    title = f"{size} servers of {'the store' if store else 'Raft'}"
+    session = Session(run, new_cluster(title, run.seed, size, store=store, snapshots=snapshots))
+    if scene is not None:
+        open_scene(session, scene)
+    serve(session, port=port, browser=browser)
+
+
+def serve(session: Session, *, port: int, browser: bool) -> None:
+    """Serves the page until Ctrl-C."""
+    from tester.tools.play.server import PlayServer
+
+    server = PlayServer(session, Path.cwd(), port)
+
+    def stop(*_: object) -> None:
+        signal.signal(signal.SIGINT, signal.SIG_DFL)  # a second Ctrl-C ends code that never returns
+        server.stop()
+
+    before = signal.signal(signal.SIGINT, stop)
+    try:
+        print(f"open {server.address}\nCtrl-C ends it", flush=True)
+        if browser:
+            webbrowser.open(server.address)
+        server.serve()
+    finally:
+        signal.signal(signal.SIGINT, before)
+        session.close()
+
+
+def _play_failure(
+    name: str, seed: str | None, at: float | None, solution: Path | None, port: int, browser: bool
+) -> int:
+    """The test may need fixtures, so it runs under pytest, with the plugin `tester.plugin.play`."""
+    from tester.engine.find_test import find_test
+    from tester.engine.pytest_command import run_pytest
+    from tester.report.failures.find_run import find_run
+
+    found = find_run(name if seed is None else f"{name}-seed-{parse_seed(seed)}", Path())
+    failure = found.failure
+    if note := found.changes():
+        print(f"note: {note}. This plays today's code, so the run may differ", flush=True)
+    if failure is None or not failure.replay:
+        raise UsageError(f"{name} does not say which test it is of; name a failure that `tester failures` lists")
+    if at is not None and not at <= failure.virtual_seconds:
+        raise UsageError(f"--at {at:g} is after the verdict, at {failure.virtual_seconds:.4f} s")
+    program, *arguments = shlex.split(failure.replay)
+    if program == "tester":
+        arguments[:2] = [find_test(arguments[1])]
+    if "--clock" in arguments:
+        raise UsageError("a run on the real clock cannot be repeated; make it fail on the virtual clock")
+    at = max(0, failure.virtual_seconds - _BEFORE_THE_VERDICT_S) if at is None else at
+    code = run_pytest([
+        *(each for each in arguments if each != "--check-determinism"), "--servers", "threads",
+        *([] if solution is None else [f"--solution={solution}"]),
+        "-p", "raftlab.plain_imports", "-p", "tester.plugin.play", "-p", "no:xdist", "--timeout=0",
+        f"--play={at},{failure.journal_hash.count('+')},{port},{int(browser)}",
+        "-qq", "--capture=no", "--no-header", "--no-summary",
+    ])  # fmt: skip
+    if code:
+        raise UsageError("the failure cannot be opened; what pytest says is above. Is this the folder that it ran in?")
+    return 0

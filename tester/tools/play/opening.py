@@ -1,0 +1,110 @@
+"""Begins a story: with a new cluster, or inside a test that is under way."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from greenlet import GreenletExit, getcurrent, greenlet
+
+from labrpc.base.random_streams import Streams
+from labrpc.errors import UsageError
+from labrpc.simulation.disturbance import Disturbance
+from labrpc.simulation.network_climate import Climate
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.run import Run
+from tester.clusters.service_cluster import ReplicatedKVCluster
+from tester.engine.graded import graded_test
+from tester.tools.play.story import Story
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
+
+__all__ = ["LONGEST_S", "MOST_SERVERS", "inside_a_test", "new_story", "saved_story"]
+
+LONGEST_S = 3600.0
+MOST_SERVERS = 9
+_LATENCY_S = 0.01
+
+
+def new_story(run: Run, servers: int, *, store: bool = False, snapshots: int = 0) -> Story:
+    """A cluster in which nothing goes wrong by itself. A message takes about 10 ms, so that it can be caught.
+
+    Args:
+        store: whether the servers are those of part 4, and not bare Rafts.
+        snapshots: if not 0, a bare Raft gets a snapshot every so many entries; a store every 100 times so many bytes.
+
+    Raises:
+        UsageError: the number of servers is out of range.
+    """
+    if not 1 <= servers <= MOST_SERVERS:
+        raise UsageError(f"cannot play with {servers} servers; choose 1 to {MOST_SERVERS}")
+    calm = Disturbance(Streams(run.seed), "none")
+    calm.is_stormy, calm.climate = True, Climate(is_steady=True)  # in a storm nobody is blamed for waiting long
+    calm.longest_async_save_ns = calm.longest_sync_save_ns = 0
+    run.options = replace(run.options, disturbance=calm)
+    if store:
+        limit = 100 * snapshots or -1
+        return Story(ReplicatedKVCluster(run, servers, max_raft_state=limit, time_limit=LONGEST_S, latency=_LATENCY_S))
+    config = {"snapshot_intervals": dict.fromkeys(range(servers), snapshots)}
+    return Story(RaftCluster(run, servers, config=config, time_limit=LONGEST_S, latency=_LATENCY_S))
+
+
+@contextlib.contextmanager
+def inside_a_test(run: Run, test: Callable[[], BaseException | None], cluster: int = 0) -> Iterator[Story]:
+    """The story of the test's cluster number `cluster`, from its start on. What fails the test, a step raises.
+
+    Args:
+        test: runs the test on `run`, and returns what it raised.
+
+    Raises:
+        UsageError: the test has closed that cluster, or does not build it.
+    """
+    guest = getcurrent()
+
+    def run_the_test() -> None:
+        error = test()
+        if error is None and len(run.clusters) > cluster:
+            run.clusters[cluster].sleep(LONGEST_S)  # it has passed, and the story goes on
+        raise error or UsageError("the test has ended without building that cluster")
+
+    run.on_simulator = lambda coordinator: coordinator.admit(guest) if len(run.clusters) == cluster else None
+    host = greenlet(run_the_test)
+    try:
+        host.switch()
+        yield Story(run.clusters[cluster])
+    finally:
+        run.on_simulator = None
+        with contextlib.suppress(Exception):  # of the test's own `finally`
+            host.throw(GreenletExit)
+
+
+@contextlib.contextmanager
+def saved_story(
+    run: Run,
+    *,
+    seed: int,
+    servers: int = 3,
+    store: bool = False,
+    snapshots: int = 0,
+    during: str = "",
+    cluster: int = 0,
+    schedule: str = "mix",
+    shrunk: str = "",
+) -> Iterator[Story]:
+    """The beginning of a saved test, under its own `seed` whatever the run's is.
+
+    Args:
+        servers, store, snapshots: see `new_story`.
+        during: a graded test. The story is then that of its `cluster`, under `schedule` or as in the file `shrunk`.
+    """
+    run.seed = seed
+    if not during:
+        yield new_story(run, servers, store=store, snapshots=snapshots)
+        return
+    run.options = replace(run.options, schedule=schedule)
+    if shrunk:
+        plan = ShrunkRun.load(Path(shrunk)).plan()
+        run.plan = replace(run.plan, overrides=plan.overrides, calm=plan.calm)
+    with inside_a_test(run, lambda: graded_test(during).attempt(run), cluster) as story:
+        yield story

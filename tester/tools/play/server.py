@@ -1,0 +1,199 @@
+"""Serves the page of a session on the loopback interface, to that page alone.
+
+    GET /TOKEN/     the page
+    POST /TOKEN/    {"do": …}  -->  {"view": …, "said": …, "error": …, "goes_on": …}
+
+The token is random, so other users of the machine cannot drive the session. A request with another `Host` or `Origin`
+is refused, so no other site can. The simulator runs in the thread that calls `serve`, and requests wait their turn.
+"""
+
+from __future__ import annotations
+
+import json
+import queue
+import secrets
+import threading
+from concurrent.futures import Future
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Annotated, Any, Literal
+
+import msgspec
+
+from labrpc.errors import UsageError
+from tester.base.pages.document import chart_page, source
+from tester.base.pages.markup import filled, join, tag
+from tester.base.shell_words import command_line, relative
+from tester.report.timeline.html_page import timeline_parts
+from tester.tools.play.saved_test import Step, save_test
+from tester.tools.play.scenes import SCENES
+from tester.tools.play.session import Session, new_cluster
+from tester.tools.play.view import view_of
+
+__all__ = ["PlayServer", "open_scene"]
+
+_LONGEST_REQUEST = 10_000
+
+
+class _Order(msgspec.Struct, forbid_unknown_fields=True):
+    do: Literal["look", "act", "advance", "event", "caption", "back", "reload", "scene", "save"]
+    step: Step | None = None
+    seconds: Annotated[float, msgspec.Meta(ge=0, le=3600)] = 0.0
+    name: str = ""
+
+
+def open_scene(session: Session, name: str) -> None:
+    """Has `session` begin the scene `name`.
+
+    Raises:
+        UsageError: there is no such scene.
+    """
+    if name not in SCENES:
+        raise UsageError(f"there is no scene {name}; there are {', '.join(SCENES)}")
+    scene = SCENES[name]
+    session.start(new_cluster(scene.title, session.run.seed, scene.servers, snapshots=scene.snapshots), scene.steps)
+
+
+class PlayServer:
+    """The server of `session`. Tests are saved into `folder`. With `port` 0 the system chooses one.
+
+    Raises:
+        UsageError: the port cannot be used.
+    """
+
+    def __init__(self, session: Session, folder: Path, port: int = 0) -> None:
+        self._session, self._folder, self._first = session, folder, session.opening
+        self._orders: queue.Queue[tuple[_Order, Future[bytes]] | None] = queue.Queue()
+        try:
+            self._http = _Http(("127.0.0.1", port), _Handler)
+        except OSError as error:
+            raise UsageError(f"cannot listen on port {port}: {error.strerror}; leave out --port") from None
+        self._http.path, self._http.page, self._http.orders = f"/{secrets.token_urlsafe(12)}/", _page(), self._orders
+        self.address = f"http://127.0.0.1:{self._http.server_port}{self._http.path}"
+
+    def serve(self) -> None:
+        """Answers requests until `stop` or Ctrl-C."""
+        threading.Thread(target=self._http.serve_forever, args=(0.05,), name="play", daemon=True).start()
+        try:
+            while True:
+                try:
+                    asked = self._orders.get(timeout=0.5)  # on Windows only a wait with a timeout sees Ctrl-C
+                except queue.Empty:
+                    continue
+                if asked is None:
+                    return
+                asked[1].set_result(self._answer(asked[0]))
+        finally:
+            self._http.shutdown()
+            self._http.server_close()
+
+    def stop(self) -> None:
+        """Any thread may call it."""
+        self._orders.put(None)
+
+    def _answer(self, order: _Order) -> bytes:
+        try:
+            answer = self._obey(order)
+        except (UsageError, TypeError, ValueError) as error:  # the last two: of a step's arguments
+            answer = {"error": str(error)}
+        return json.dumps({**answer, "view": view_of(self._session)}, separators=(",", ":")).encode("ascii")
+
+    def _obey(self, order: _Order) -> dict[str, Any]:
+        session = self._session
+        match order.do:
+            case "act" if order.step is not None:
+                session.act(order.step)
+            case "advance":
+                return {"goes_on": session.advance(min(order.seconds, 10))}
+            case "event":
+                session.go_to_event()
+            case "caption":
+                session.go_to_caption()
+            case "back":
+                session.go_back(order.seconds)
+            case "reload":
+                session.reload()
+                return {"said": "the code is read again, and the same steps are taken"}
+            case "scene" if order.name:
+                open_scene(session, order.name)
+            case "scene":
+                session.start(self._first)
+            case "save":
+                return {"said": self._save(order.name)}
+        return {}
+
+    def _save(self, name: str) -> str:
+        session = self._session
+        if session.opening.arguments is None:
+            raise UsageError("a story inside a test of your own cannot be saved; copy its steps from the list")
+        steps, verdict = [each for _, each in session.steps], str(session.verdict or "")
+        path = relative(save_test(self._folder, name, session.opening.arguments, steps, verdict))
+        solution = session.run.options.solution
+        elsewhere = [] if solution is None or relative(solution) == "." else [f"--solution={relative(solution)}"]
+        return f"saved; run it with: {command_line(['pytest', path, *elsewhere])}"
+
+
+def _page() -> bytes:
+    scenes = join(tag("option", scene.title, value=name) for name, scene in SCENES.items())
+    body, css, js = timeline_parts(
+        "tester play", controls=filled(source("tester.tools.play", "play.html"), scenes=scenes)
+    )
+    css, js = join([css, source("tester.tools.play", "play.css")]), join([js, source("tester.tools.play", "play.js")])
+    return chart_page("tester play", body, css=css, js=js, data=None, is_served=True).encode()
+
+
+class _Http(ThreadingHTTPServer):
+    allow_reuse_address = False
+    path: str
+    page: bytes
+    orders: queue.Queue[tuple[_Order, Future[bytes]] | None]
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """No-op: a browser that leaves breaks its connection."""
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: _Http
+    timeout = 10
+
+    def do_GET(self) -> None:
+        if self._is_ours():
+            self._send(self.server.page, "text/html; charset=utf-8")
+
+    def do_POST(self) -> None:
+        if not self._is_ours():
+            return
+        length = self.headers.get("Content-Length", "")
+        if not length.isdecimal() or int(length) > _LONGEST_REQUEST:
+            self.send_error(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, explain=f"send at most {_LONGEST_REQUEST} bytes")
+            return
+        try:
+            order = msgspec.json.decode(self.rfile.read(int(length)), type=_Order)
+        except (msgspec.MsgspecError, UnicodeDecodeError) as error:
+            self.send_error(HTTPStatus.BAD_REQUEST, explain=str(error))
+            return
+        answer: Future[bytes] = Future()
+        self.server.orders.put((order, answer))
+        self._send(answer.result(), "application/json")
+
+    def _is_ours(self) -> bool:
+        host = self.headers.get("Host", "")
+        is_here = host in (f"127.0.0.1:{self.server.server_port}", f"localhost:{self.server.server_port}")
+        has_token = secrets.compare_digest(self.path.encode(), self.server.path.encode())
+        if is_here and has_token and self.headers.get("Origin", f"http://{host}") == f"http://{host}":
+            return True
+        self.send_error(HTTPStatus.FORBIDDEN, explain="open the address that tester play has printed")
+        return False
+
+    def _send(self, body: bytes, kind: str) -> None:
+        self.send_response(HTTPStatus.OK)
+        self.send_header("Content-Type", kind)
+        self.send_header("Content-Length", str(len(body)))
+        self.send_header("Cache-Control", "no-store")
+        self.send_header("X-Frame-Options", "DENY")
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """No-op: the terminal stays quiet."""

@@ -1,0 +1,223 @@
+"""A story in progress: the steps that were taken, and those that lie ahead.
+
+To go back is to tell the story again from its start, up to the instant. The steps after it then lie ahead, until a step
+by hand takes another branch.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+from collections import deque
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
+from typing import Any
+
+from labrpc.base.verdict import Verdict
+from labrpc.errors import UsageError
+from labrpc.wire.journal import Annotated, Printed, Saved, Saving
+from tester.clusters.options import forget_compiled_code
+from tester.clusters.run import Run, Stretch
+from tester.judge.trace.journal_reader import Reader
+from tester.tools.play.opening import new_story
+from tester.tools.play.saved_test import Step, step
+from tester.tools.play.story import STEPS, TICK_NS, Story
+
+__all__ = ["Opening", "Session", "new_cluster"]
+
+SHOWN_EVENTS = 300
+"""The page has between so many and twice so many of the latest events."""
+
+_RECORDED_NS = 2_000_000_000
+"""A story that is told again records only so much before its end."""
+
+_LONGEST_STEP_S = 5.0
+
+
+@dataclass(frozen=True)
+class Opening:
+    """How a story begins.
+
+    Attributes:
+        arguments: those of `saved_story`; None if a saved test cannot begin like this.
+        cluster: the number of the story's cluster in its run.
+    """
+
+    title: str
+    begin: Callable[[Run], contextlib.AbstractContextManager[Story]]
+    arguments: dict[str, Any] | None
+    cluster: int = 0
+
+
+def new_cluster(title: str, seed: int, servers: int, *, store: bool = False, snapshots: int = 0) -> Opening:
+    """The opening with a `new_story`."""
+    options: dict[str, Any] = {name: each for name, each in (("store", store), ("snapshots", snapshots)) if each}
+    arguments = {"servers": servers, **options, "seed": seed}
+    return Opening(title, lambda run: contextlib.nullcontext(new_story(run, servers, **options)), arguments)
+
+
+class Session:
+    """Plays on `run`. After a verdict no step is possible, only a way back."""
+
+    story: Story
+    reader: Reader
+    verdict: Verdict | None
+    _cut: Step | None
+    """The last step as a whole, if going back has ended it early."""
+
+    def __init__(self, run: Run, opening: Opening, ahead: Iterable[Step] = ()) -> None:
+        self.run, self._plan, self._options = run, run.plan, run.options
+        self._open = contextlib.ExitStack()
+        self.start(opening, ahead)
+
+    def start(self, opening: Opening, ahead: Iterable[Step] = ()) -> None:
+        """Begins another story, and goes up to its first caption."""
+        self.opening = opening
+        self._retell([], 0)
+        self.ahead = deque(ahead)
+        if self.ahead:
+            self.go_to_caption()
+        else:
+            self.advance(0.001)  # for the servers to start
+
+    def close(self) -> None:
+        self._open.close()
+        self.run.discard()
+
+    @property
+    def now(self) -> int:
+        """In ns."""
+        return self.story.cluster.coordinator.now
+
+    # -------------------------------------------------------------- forwards
+
+    def act(self, taken: Step) -> None:
+        """Takes a step by hand.
+
+        Raises:
+            UsageError: there is no such step, it does not fit, or the story has ended with a verdict.
+        """
+        if self.verdict is not None:
+            raise UsageError("the judge has ended this run; go back to an earlier time")
+        try:
+            if taken.name not in STEPS:
+                raise TypeError(f"there are {', '.join(STEPS)}")
+            inspect.signature(getattr(self.story, taken.name)).bind(*taken.args, **taken.options)
+        except TypeError as error:
+            raise UsageError(f"there is no step {taken}: {error}") from None
+        self._take(taken)
+        self.ahead.clear()
+        self.story.caption, self._cut = "", None
+
+    def advance(self, seconds: float) -> bool:
+        """Lets time pass, with the steps that lie ahead. Returns False if a caption or a verdict has stopped it."""
+        end = self.now + round(seconds * 1e9 / TICK_NS) * TICK_NS
+        self._finish_cut_step()
+        while self.verdict is None and self.now < end:
+            taken = self.ahead.popleft() if self.ahead else _wait(end - self.now)
+            if taken.name == "wait" and (rest := round(taken.args[0] * 1e9) - (end - self.now)) > 0:
+                self.ahead.appendleft(_wait(rest))
+                taken = _wait(end - self.now)
+            self._take(taken)
+            if taken.name == "say":
+                return False
+        return self.verdict is None
+
+    def go_to_caption(self) -> None:
+        """Takes the steps that lie ahead, up to the next caption."""
+        self._finish_cut_step()
+        while self.ahead and self.verdict is None:
+            self._take(taken := self.ahead.popleft())
+            if taken.name == "say":
+                return
+
+    def go_to_event(self) -> None:
+        """Lets time pass until a message is sent or arrives, or something is applied."""
+        before, end = self._deeds, self.now + _LONGEST_STEP_S * 1e9
+        while self._deeds == before and self.now < end and self.advance(0.001):
+            pass
+
+    def _finish_cut_step(self) -> None:
+        """A step cannot go on from its middle, so the story is told again with the whole step."""
+        if self._cut is not None:
+            ahead = self.ahead
+            self._retell([*(each for _, each in self.steps[:-1]), self._cut], self.now)
+            self.ahead += ahead
+
+    def _take(self, taken: Step) -> None:
+        began = self.now
+        try:
+            getattr(self.story, taken.name)(*taken.args, **taken.options)
+        except AssertionError as error:
+            self.verdict = Verdict.of(error)
+        if taken.name == "wait" and self.steps and self.steps[-1][1].name == "wait":
+            began, before = self.steps.pop()
+            taken = step("wait", round(before.args[0] + taken.args[0], 4))
+        self.steps.append((began, taken))
+
+    # -------------------------------------------------------------- backwards
+
+    def go_back(self, seconds: float) -> None:
+        """Goes back to a time, before the steps of that instant.
+
+        Raises:
+            UsageError: it is not in the past.
+        """
+        if not 0 <= seconds <= self.now / 1e9 + 1e-4:
+            raise UsageError(f"cannot go back to {seconds:g} s; choose 0 to {self.now / 1e9:.4f} s")
+        at = min(round(seconds * 1e9), self.now - (self.verdict is not None)) // TICK_NS * TICK_NS
+        if self._cut is not None:
+            self.steps[-1] = self.steps[-1][0], self._cut
+        cut = self._cut if at == self.now else None
+        kept = [each for began, each in self.steps if began < at]
+        later = [each for _, each in self.steps[len(kept) :]]
+        ends = [*(began for began, _ in self.steps[1:]), self.now]
+        if kept and (cut or ends[len(kept) - 1] > at):
+            last, taken = kept.pop(), at - self.steps[len(kept)][0]
+            if last.name == "wait":
+                kept.append(_wait(taken))
+                later.insert(0, _wait(round(last.args[0] * 1e9) - taken))
+            elif last.name in ("elect", "fire_timer"):  # all others end within a tick
+                kept.append(step(last.name, *last.args, within=round(taken / 1e9, 4)))
+                cut = last
+        ahead = [*later, *self.ahead]
+        self._retell(kept, at)
+        self.ahead, self._cut = deque(ahead), cut
+
+    def skip_to(self, seconds: float) -> None:
+        """Begins again, and lets so much time pass."""
+        self._retell([step("wait", round(seconds, 4))], round(seconds * 1e9))
+
+    def reload(self) -> None:
+        """Reads the code under test again, and repeats the steps."""
+        forget_compiled_code()
+        ahead, cut = self.ahead, self._cut
+        self._retell([each for _, each in self.steps], self.now)
+        self.ahead, self._cut = self.ahead + ahead, None if self.verdict else cut
+
+    def _retell(self, steps: list[Step], until: int) -> None:
+        self._open.close()
+        stretch = Stretch(self.opening.cluster, max(0, until - _RECORDED_NS))
+        self.run.restart(replace(self._plan, records_code=stretch), self._options)
+        self.steps: list[tuple[int, Step]] = []
+        """(when it began, the step)"""
+        self.verdict = self._cut = None
+        self.story = self._open.enter_context(self.opening.begin(self.run))
+        self.reader, self._deeds = Reader(), 0
+        journal = self.story.cluster.journal
+        for event in journal:
+            self._read(event)
+        journal.subscribe(self._read, journal.kinds, first=True)
+        self.ahead = deque(steps)
+        while self.ahead and self.verdict is None:
+            self._take(self.ahead.popleft())
+
+    def _read(self, event: Any) -> None:
+        if self.reader.unpruned >= 2 * SHOWN_EVENTS:
+            self.reader.prune(SHOWN_EVENTS, event.at)
+        self.reader.take(event)
+        self._deeds += type(event) not in (Annotated, Printed, Saved, Saving)
+
+
+def _wait(ns: int) -> Step:
+    return step("wait", round(ns / 1e9, 4))

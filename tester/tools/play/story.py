@@ -1,0 +1,272 @@
+"""What can be done to a cluster by hand. A sequence of such steps is a story, which can be told to any solution.
+
+    story.fire_timer(0); story.wait(0.05); story.submit(0, "a"); story.drop("append_entries", 0, to=2)
+
+Steps name servers and kinds of messages, never a message's number. A step that does not apply to a solution is left out
+with a warning: no such message is in flight, say. Only the judge's rules of safety can fail a story.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from labrpc.base.host_names import host_title
+from labrpc.errors import UsageError
+from labrpc.virtual.clock import VirtualClock
+from labrpc.virtual.in_flight import Flight, InFlight
+from labrpc.wire.journal import Sent
+from tester.base.text import listed
+from tester.clusters.clerks import Clerk
+from tester.clusters.cluster import Cluster
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.service_cluster import RSMCluster, WithClerks
+from tester.judge.trace.raft_exchanges import APPEND, METHODS, VOTE
+
+__all__ = ["STEPS", "TICK_NS", "Story", "kind_of"]
+
+__tracebackhide__ = True
+
+Host = int | str
+
+STEPS = (
+    "wait", "say", "fire_timer", "slow_timers", "elect", "submit", "put", "get", "crash", "restart", "pause", "resume",
+    "partition", "heal", "hold", "deliver", "drop", "double",
+)  # fmt: skip
+"""The methods of `Story` that are steps."""
+
+TICK_NS = 100_000
+"""Every step ends at a multiple of this time, so that a story's waits are short to write. A step that gives a
+server something to do takes so long."""
+
+_MOST_TIMERS = 400
+_MOST_CLERKS = 8
+
+
+def kind_of(flight: Flight) -> str:
+    """What a story calls a message: `append_entries`, or `append_entries reply`."""
+    return flight.rpc.method.rpartition(".")[2] + " reply" * flight.is_reply
+
+
+class Story:
+    """Drives `cluster`. Times are in seconds. A test that is under way goes on until the first step but `wait`.
+
+    Raises:
+        AssertionError: from any step: the judge has found a violation.
+        UsageError: there is no such server, or an argument is out of range.
+    """
+
+    def __init__(self, cluster: Cluster) -> None:
+        assert isinstance(cluster.coordinator.clock, VirtualClock)
+        self.cluster, self.in_flight = cluster, InFlight(cluster.coordinator)
+        self._coordinator, self._clock = cluster.coordinator, cluster.coordinator.clock
+        self.caption = ""
+        self.is_by_hand = self.has_slow_timers = False
+        self._idle: list[Clerk] = []
+        self._clerks = 0
+        self._requests: dict[str, list[str]] = {}
+        """host -> the methods that it has called since the test last looked."""
+        cluster.journal.subscribe(self._on_sent, [Sent])
+
+    def _on_sent(self, event: Sent) -> None:
+        if not event.reply_to and event.source in self._requests:
+            self._requests[event.source].append(event.method)
+
+    # -------------------------------------------------------------- time
+
+    def wait(self, seconds: float) -> None:
+        """Lets time pass."""
+        if not 0 <= seconds < math.inf:
+            raise UsageError(f"cannot wait {seconds} s; name 0 or more")
+        self._run_until(self._clock.now + round(seconds * 1e9 / TICK_NS) * TICK_NS)
+
+    def _run_until(self, due: int) -> None:
+        """All that is due by then happens, so two short waits are the same as one long one."""
+        self._coordinator.sleep_ns(max(0, due - self._clock.now))
+        while self._clock.queue and self._clock.queue[0][0] <= self._clock.now:
+            self._coordinator.sleep_ns(0)
+
+    def say(self, caption: str) -> None:
+        """Tells the reader what is about to happen."""
+        self.caption = caption
+
+    def slow_timers(self, on: bool = True) -> None:
+        """Makes the clocks of all servers ten times slower, so that little happens by itself."""
+        self._take_over(upsets_timers=True)
+        self.has_slow_timers = on
+        for name in self.cluster.names:
+            self.cluster.network.set_clock(name, drift=-0.9 if on else 0)
+
+    def fire_timer(self, server: Host, *, within: float = 0.01) -> None:
+        """Moves the server's clock from one of its timers to the next, until it sends a request."""
+        if (name := self._running(server, "fire a timer of")) is None:
+            return
+        self._take_over(upsets_timers=True)
+        sent, end = self._requests.setdefault(name, []), self._clock.now + round(within * 1e9)
+        before = len(sent)
+        for _ in range(_MOST_TIMERS):
+            if len(sent) > before or self._clock.now >= end or not self._coordinator.skip_to_timer(name):
+                break
+            self._run_until(min(self._clock.now + TICK_NS // 5, end))
+        self._run_until(-(-self._clock.now // TICK_NS) * TICK_NS)
+
+    def elect(self, server: Host, *, within: float = 10.0) -> None:
+        """Fires the server's timer, and drops the requests of all other Rafts, until it has just become the leader."""
+        if (name := self._running(server, "elect")) is None:
+            return None
+        end, fire_at = self._clock.now + round(within * 1e9), 0
+        sent = self._requests[name] = []
+        while not (VOTE in sent and APPEND in sent[sent.index(VOTE) :]):
+            if self._clock.now >= end:
+                return self._leave_out(f"{host_title(name)} was not elected within {within:g} s")
+            if self._clock.now >= fire_at:
+                self.fire_timer(name, within=min(0.01, (end - self._clock.now) / 1e9))
+                fire_at = self._clock.now + 8 * self.cluster.network.latency_ns + 50 * TICK_NS
+                continue
+            for flight in self.in_flight.all():
+                if flight.rpc.method in METHODS and flight.rpc.source.name != name:
+                    self.in_flight.drop(flight)
+            self._run_until(min(self._clock.now + 10 * TICK_NS, end))
+        return None
+
+    # -------------------------------------------------------------- work
+
+    def submit(self, server: Host, command: str) -> None:
+        """Gives a command to a server of Raft, by `start`, or to a replicated counter. The answer is not waited for."""
+        if not isinstance(self.cluster, RaftCluster) or isinstance(self.cluster, WithClerks):
+            raise UsageError("these servers take no commands; a store takes put and get")
+        if (name := self._running(server, "give a command to")) is not None:
+            handle = self.cluster.server(name)
+            if isinstance(self.cluster, RSMCluster):
+                self._spawn(handle.submit_surely, command if command in ("inc", "null") else "inc")
+            else:
+                self._spawn(handle.start_surely, command)
+
+    def put(self, key: str, value: str) -> None:
+        """A clerk gets `key`, and then puts `value` at the version that it has got. The result is not waited for."""
+        self._operate(lambda clerk: clerk.put(key, value, clerk.get(key)[1]))
+
+    def get(self, key: str) -> None:
+        """A clerk gets `key`. The result is not waited for."""
+        self._operate(lambda clerk: clerk.get(key))
+
+    def _operate(self, operation: Callable[[Clerk], object]) -> None:
+        store = self.cluster
+        if not isinstance(store, WithClerks):
+            raise UsageError("these servers are no store; Raft takes commands by submit")
+        if not self._idle and self._clerks == _MOST_CLERKS:
+            return self._leave_out(f"all {_MOST_CLERKS} clerks still wait for their answers")
+        self._take_over()
+        self._clerks += not self._idle
+        clerk = self._idle.pop(0) if self._idle else store.clerk()
+
+        def operate() -> None:
+            operation(clerk)
+            store.assert_linearizable()
+            self._idle.append(clerk)
+
+        return self._spawn(operate)
+
+    def _spawn(self, function: Callable[..., object], *args: Any) -> None:
+        self._take_over()
+        self.cluster.spawn(function, *args)
+        self._run_until(self._clock.now + TICK_NS)
+
+    # -------------------------------------------------------------- servers and links
+
+    def crash(self, server: Host) -> None:
+        """The server stops, and keeps only what is durable."""
+        if self._coordinator.is_up(name := self._name(server)):
+            self._take_over()
+            self._coordinator.crash(name)
+        else:
+            self._leave_out(f"cannot crash {host_title(name)}, which is down")
+
+    def restart(self, server: Host) -> None:
+        """Starts a server that is down, from its disk."""
+        if self._coordinator.is_up(name := self._name(server)):
+            self._leave_out(f"cannot restart {host_title(name)}, which is up")
+        else:
+            self._take_over()
+            self.cluster.start(name)
+            self._run_until(self._clock.now + TICK_NS)
+
+    def pause(self, server: Host) -> None:
+        """The server does nothing until `resume`, and messages for it wait."""
+        if (name := self._running(server, "pause")) is not None:
+            self._take_over(upsets_timers=True)
+            self.cluster.network.pause(name)
+
+    def resume(self, server: Host) -> None:
+        """Ends `pause`."""
+        if self._coordinator.is_paused(name := self._name(server)):
+            self._take_over()
+            self.cluster.network.resume(name)
+
+    def partition(self, *sides: Sequence[Host]) -> None:
+        """Servers talk only within their side. Those that are on none of `sides` form one more."""
+        named = [[self._name(each) for each in side] for side in sides]
+        rest = [name for name in self.cluster.names if not any(name in side for side in named)]
+        self._take_over()
+        self.cluster.network.partition(*filter(None, (*named, rest)))
+
+    def heal(self) -> None:
+        """Opens all links."""
+        self._take_over()
+        self.cluster.network.heal()
+
+    # -------------------------------------------------------------- messages
+
+    def hold(self, kind: str, source: Host, *, to: Host, nth: int = 0) -> None:
+        """Holds the oldest message of `kind` that is in flight from `source`, or the `nth` after it; see `kind_of`."""
+        self._with_flight(self.in_flight.hold, kind, source, to, nth)
+
+    def deliver(self, kind: str, source: Host, *, to: Host, nth: int = 0) -> None:
+        """Has a message arrive now, whether it is held or not. The arguments are those of `hold`."""
+        self._with_flight(self.in_flight.deliver, kind, source, to, nth)
+
+    def drop(self, kind: str, source: Host, *, to: Host, nth: int = 0) -> None:
+        """Loses a message. The arguments are those of `hold`."""
+        self._with_flight(self.in_flight.drop, kind, source, to, nth)
+
+    def double(self, kind: str, source: Host, *, to: Host, nth: int = 0) -> None:
+        """Makes a copy of a message, which is held until it is delivered. The arguments are those of `hold`."""
+        if str(source).startswith("c") and not kind.endswith(" reply"):
+            raise UsageError("a clerk's request is never doubled: the lab's stores would do it twice")
+        self._with_flight(self.in_flight.double, kind, source, to, nth)
+
+    def _with_flight(self, act: Callable[[Flight], None], kind: str, source: Host, to: Host, nth: int) -> None:
+        ends = str(source), str(to)
+        alike = [each for each in self.in_flight.all() if each.ends == ends and kind_of(each) == kind]
+        if not 0 <= nth < len(alike):
+            return self._leave_out(f"no {kind} is in flight from {host_title(ends[0])} to {host_title(ends[1])}")
+        self._take_over()
+        act(alike[nth])
+        return self._run_until(self._clock.now + TICK_NS)
+
+    # -------------------------------------------------------------- what all steps share
+
+    def _take_over(self, *, upsets_timers: bool = False) -> None:
+        if not self.is_by_hand:
+            self.is_by_hand = True
+            self._coordinator.stop_other_tasks()
+            self._coordinator.calls_wait_until_ns = 1 << 62
+            self.cluster.events.are_certain = self.cluster.network.events.are_certain = True
+        for judge in self.cluster.rafts if upsets_timers else ():
+            judge.timers.judges = False
+
+    def _name(self, server: Host) -> str:
+        if str(server) not in self.cluster.names:
+            raise UsageError(f"there is no server {server!r}; there are {listed(self.cluster.names)}")
+        return str(server)
+
+    def _running(self, server: Host, verb: str) -> str | None:
+        name = self._name(server)
+        if self._coordinator.is_up(name) and not self._coordinator.is_paused(name):
+            return name
+        self._leave_out(f"cannot {verb} {host_title(name)}, which is down or paused")
+        return None
+
+    def _leave_out(self, why: str) -> None:
+        self._coordinator.warnings.append(f"a step at {self.cluster.now:.4f} s is left out: {why}")

@@ -1,0 +1,109 @@
+"""What the page shows of a session: the timeline's data for its latest events, and the state of the controls."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Any
+
+from labrpc.analysis.recording.recording import Change, Recording
+from labrpc.base.host_names import host_title, is_clerk
+from tester.clusters.raft_cluster import RaftCluster
+from tester.clusters.service_cluster import WithClerks
+from tester.judge.trace import message_text
+from tester.judge.trace.run_elements import Reading
+from tester.report.clues.code_behind import code_behind
+from tester.report.clues.find_clues import find_clues
+from tester.report.clues.leading_events import leading_events
+from tester.report.timeline.page_code import code_of
+from tester.report.timeline.page_data import data_of
+from tester.tools.play.session import Session
+from tester.tools.play.story import kind_of
+
+__all__ = ["view_of"]
+
+_MOST_FLIGHTS = 60
+
+
+def view_of(session: Session) -> dict[str, Any]:
+    """Ready for JSON. `run` is for the timeline's `showRun`."""
+    story, verdict, recorder, now = session.story, session.verdict, session.run.code_recorder, session.now
+    assert recorder is not None
+    cluster, reading = story.cluster, session.reader.so_far(now)
+    clues = find_clues(reading, verdict, cluster.protocol) if verdict and reading.is_whole else []
+    marked = [order for clue in clues for order in clue.orders]
+    deeds = code_behind(leading_events(reading, verdict, marked), recorder, verdict) if verdict else []
+    run = data_of(reading, verdict_at=now if verdict else None, named=verdict.events if verdict else ())
+    margin = max(now - reading.begin, 10**6) // 50
+    run |= {
+        "is_live": True,
+        "span": [reading.begin - margin, now + margin],
+        "cause": [*(verdict.events if verdict else ()), *marked],
+        "behind": [deed.happening.order for deed in deeds],
+        "code": code_of(_recent(recorder.recording, reading), run["hosts"]),
+    }
+    coordinator = cluster.coordinator
+    return {
+        "run": run,
+        "title": session.opening.title,
+        "now": now,
+        "verdict": verdict.text if verdict else "",
+        "clues": [*(clue.text for clue in clues), *coordinator.warnings[-3:]],
+        "caption": story.caption,
+        "has_slow_timers": story.has_slow_timers,
+        "ahead": len(session.ahead),
+        "steps": [str(each) for _, each in session.steps[-100:]],
+        "work": "store" if isinstance(cluster, WithClerks) else "raft" if isinstance(cluster, RaftCluster) else "",
+        "servers": [_server(session, name, reading) for name in cluster.names],
+        "flights": _flights(session, reading),
+    }
+
+
+def _server(session: Session, name: str, reading: Reading) -> dict[str, Any]:
+    coordinator = session.story.cluster.coordinator
+    last = next((span for span in reversed(reading.roles) if span.lane == name), None)
+    return {
+        "name": _argument(name),
+        "title": host_title(name),
+        "role": last.role if last else "",
+        "term": last.term if last else 0,
+        "is_up": coordinator.is_up(name),
+        "is_paused": coordinator.is_paused(name),
+        "side": coordinator.network.side_of(name),
+    }
+
+
+def _flights(session: Session, reading: Reading) -> list[dict[str, Any]]:
+    in_flight, seen, found = session.story.in_flight, Counter[tuple[str, ...]](), []
+    held = {each.sequence for each in in_flight.held}
+    for flight in in_flight.all()[:_MOST_FLIGHTS]:
+        (source, target), kind, message = flight.ends, kind_of(flight), reading.messages.get(flight.message)
+        request = reading.messages.get(flight.rpc.message) if flight.is_reply else None
+        found.append(
+            {
+                "kind": kind,
+                "source": _argument(source),
+                "to": _argument(target),
+                "nth": seen[kind, source, target],
+                "label": message_text.label_of(message, message_text.kind_of(message, request)) if message else kind,
+                "is_held": flight.sequence in held,
+                "may_double": flight.is_reply or not is_clerk(source),
+            }
+        )
+        seen[kind, source, target] += 1
+    return found
+
+
+def _argument(host: str) -> int | str:
+    return int(host) if host.isdigit() else host
+
+
+def _recent(recording: Recording, reading: Reading) -> Recording:
+    """Drops for good what is older than `reading`, except for the value that each field had then."""
+    older: dict[tuple[str, str], Change] = {}
+    for change in recording.changes:
+        if change.origin.at < reading.begin:
+            older.pop(key := (change.origin.host, change.field), None)
+            older[key] = change
+    recording.changes[:] = [*older.values(), *(each for each in recording.changes if each.origin.at >= reading.begin)]
+    recording.origins = {order: each for order, each in recording.origins.items() if order > reading.left_out}
+    return recording

@@ -1,0 +1,191 @@
+"""The command `tester replay`: repeats the run of one test under one seed, to look into it.
+
+    tester replay TEST --seed 7                           runs the test, and keeps the run even if it passes
+    tester replay TEST --seed 7 --until 3.2               shows the state of every server at that instant
+    tester replay TEST --seed 7 --break server=2,time=3.2 opens pdb in that server at that instant
+    tester replay TEST --seed 7 --server 2                runs only that server, with the messages recorded for it
+
+The last form is for debugging with print statements, which do not change a run. A student adds some and repeats this
+one server in a fraction of a second. The command also says whether the server still does exactly the same.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+from rich.console import Console
+
+from labrpc.base.host_names import host_named
+from labrpc.errors import HarnessError, UsageError
+from labrpc.simulation.disturbance import SCHEDULES, check_schedule
+from tester.clusters.run import SERVERS, Options, parse_seed
+from tester.engine.find_test import file_name_of, find_test, has_own_servers
+from tester.engine.pytest_command import run_pytest
+from tester.tools.shrink.command import Solution, Test
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
+
+if TYPE_CHECKING:
+    from labrpc.virtual.debugger import Break
+
+__all__ = ["FOLDER", "HARNESS_FAULT", "Request", "register", "replay"]
+
+FOLDER = Path(".raftlab") / "replays"
+
+HARNESS_FAULT = 3
+"""pytest's exit code for a fault of the harness."""
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    app.command(
+        "replay",
+        epilog="Exit codes: 0 the run passed, was stopped by --until, or (--server) behaved as recorded; 1 failed, "
+        "or behaved differently; 2 a usage error; 3 a harness error.",
+    )(replay)
+
+
+def replay(
+    test: Test,
+    seed: Annotated[str | None, typer.Option(help="The run's seed.", show_default="that of --shrunk")] = None,
+    until: Annotated[
+        str | None,
+        typer.Option(
+            help="Stop after this many virtual seconds, and show every server and thread.", show_default=False
+        ),
+    ] = None,
+    breaks: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--break",
+            metavar="server=I,time=T",
+            help="Stop in that server with pdb; also server=I,line=FILE:LINE. May be repeated.",
+            show_default=False,
+        ),
+    ] = None,
+    server: Annotated[
+        str | None,
+        typer.Option(help="Replay only this server (or clerk: c0), which takes a moment.", show_default=False),
+    ] = None,
+    record: Annotated[
+        bool, typer.Option("--record", help="With --server: record again what the server receives.")
+    ] = False,
+    solution: Solution = None,
+    servers: Annotated[str, typer.Option(help="Run servers as threads or processes; the run is the same.")] = "threads",
+    schedule: Annotated[
+        str | None, typer.Option(help=f"{', '.join(SCHEDULES)}.", show_default="mix, or that of --shrunk")
+    ] = None,
+    shrunk: Annotated[Path | None, typer.Option(help="Replay the shrunk run in this file.", show_default=False)] = None,
+) -> None:
+    """Repeat a run and look into it.
+
+    Prints the report of a run that fails. The timeline is kept even if the run
+    passes, in .raftlab/replays.
+
+    tester replay test_re_election --seed 7 --until 3.2
+    shows the timeline up to 3.2 virtual seconds, and the state of each server:
+    its role, its threads, what they wait for, and the locks they hold.
+
+    tester replay test_re_election --seed 7 --break server=2,time=3.2
+    opens pdb in server 2 at that instant, in your code, while everything else
+    stands still. Debugging does not change the run. n and s step, c continues,
+    q ends the run.
+
+    tester replay test_re_election --seed 7 --server 2
+    replays server 2 alone from its recorded messages, in a fraction of a second:
+    add print statements to your code and repeat it. Works with --break and
+    --until.
+    """
+    from tester.engine.debugged_run import check_lines
+    from tester.tools.replay.breakpoints import parse_break, parse_end
+    from tester.tools.replay.replay_server import replay_server
+
+    console = Console(highlight=False)
+    if seed is None and shrunk is None:
+        raise UsageError("which run? name its seed with --seed N, or a shrunk run with --shrunk FILE")
+    if servers not in SERVERS:
+        raise UsageError(f"--servers {servers} is not one of {', '.join(SERVERS)}")
+    if schedule is not None:
+        check_schedule(schedule)
+    if breaks and servers != "threads":
+        raise UsageError("--break works only without --servers processes; the run is the same")
+    if record and server is None:
+        raise UsageError("--record is about one server: name it with --server")
+    host = "" if server is None else host_named(server)
+    kept = None if shrunk is None else ShrunkRun.load(shrunk)
+    number = parse_seed(seed) if seed is not None else ShrunkRun.load(shrunk or Path()).seed
+    if schedule is None:
+        schedule = Options.schedule if kept is None else kept.schedule
+    test = find_test(test)
+    name = test.rpartition("::")[2]
+    request = Request(
+        test=test,
+        name=name,
+        seed=number,
+        folder=FOLDER / f"{file_name_of(test)}-seed-{number}",
+        until_ns=None if until is None else parse_end("--until", until),
+        breaks=[parse_break(text, server=host) for text in breaks or ()],
+        servers=servers,
+        options=Options(solution=solution, schedule=schedule),
+        shrunk=shrunk,
+    )
+    if not has_own_servers(Path(test.partition("::")[0])):  # else only the run knows the code under test
+        check_lines(request.options.bundle(), request.breaks)
+    if not host:
+        arguments = [f"--replay-break={text}" for text in breaks or ()]
+        if request.until_ns is not None:
+            arguments += ["--replay-until", str(request.until_ns)]
+        raise typer.Exit(request.run(console, arguments))
+    raise typer.Exit(replay_server(console, request, host, anew=record))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Request:
+    """The run to repeat, with its options."""
+
+    test: str
+    name: str
+    seed: int
+    folder: Path
+    until_ns: int | None
+    breaks: list[Break]
+    servers: str
+    options: Options
+    shrunk: Path | None
+
+    @property
+    def world(self) -> str:
+        """Describes what the run depends on besides test and seed. A recorded inbox is reused only if this is equal."""
+        solution, schedule = self.options.solution, self.options.schedule
+        parts = [
+            "the repository's code" if solution is None else f"the code in {solution.resolve()}",
+            "" if schedule == Options.schedule else f"schedule {schedule}",
+            f"shrunk as in {self.shrunk.resolve()}" if self.shrunk else "",
+        ]
+        return ", ".join(part for part in parts if part)
+
+    def run(self, console: Console, arguments: Sequence[str]) -> int:
+        """Repeats the whole run under pytest; 0 if it passed, 1 if it failed."""
+        colour = "yes" if console.is_terminal and not console.no_color else "no"
+        command = [
+            self.test, "--seed", str(self.seed), "--servers", self.servers,
+            "--schedule", self.options.schedule, "--replay-folder", str(self.folder), f"--color={colour}",
+            "-p", "raftlab.plain_imports", "-p", "tester.plugin.replay", "-p", "no:xdist",
+            "-qq", "--capture=no", "--no-header", "--no-summary", "-o", "console_output_style=classic",
+            *(["--timeout=0"] if self.breaks else []), *arguments,
+        ]  # fmt: skip
+        if self.options.solution is not None:
+            command += ["--solution", str(self.options.solution)]
+        if self.shrunk is not None:
+            command += ["--shrunk", str(self.shrunk)]
+        code = run_pytest(command)
+        if code == HARNESS_FAULT:
+            raise HarnessError("what pytest says of it is above")
+        if code in (4, 5):
+            raise UsageError(f"there is no run of {self.test} to replay; what pytest says is above")
+        if code not in (0, 1):
+            raise UsageError(f"pytest ended with exit code {code}; what it says is above")
+        return code

@@ -1,0 +1,102 @@
+"""`tester replay --server`: one server replayed alone, from what it received in the recorded run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from rich.console import Console
+from rich.text import Text
+
+from labrpc.base.host_names import host_title
+from labrpc.errors import UsageError
+from labrpc.virtual.debugger import DebuggedMachines
+from labrpc.virtual.recorded_inbox import Inbox, Lived, replay_alone, this_python
+from tester.engine.debugged_run import calls_breakpoint, check_lines
+from tester.tools.replay.command import Request
+from tester.tools.replay.server_trace import both_in_words, tell_life
+
+__all__ = ["replay_server"]
+
+_PASSED, _FAILED = 0, 1
+
+
+def replay_server(console: Console, request: Request, server: str, *, anew: bool) -> int:
+    """Replays `server` alone; the exit code: 0 if it behaved as recorded, 1 if it did something else.
+
+    Args:
+        anew: whether to record what the server receives again, even if there is a recording.
+    """
+
+    def say(text: str, style: str = "") -> None:
+        console.print(Text(text, style=style), soft_wrap=True)
+
+    path = request.folder / f"server-{server}.inbox"
+    inbox = None if anew else _usable(console, path, request, server)
+    if inbox is None:
+        inbox = _record(console, path, request, server)
+    say(f"{host_title(server)} alone, from {path}")
+    left: list[bool] = []
+    code = replace(request.options, project=inbox.head.project).bundle()
+    check_lines(code, request.breaks)
+    machines = DebuggedMachines(code, request.breaks, lambda: left.append(True), everywhere=calls_breakpoint(code))
+
+    def lives() -> Iterator[Lived]:
+        for each in replay_alone(inbox, machines.create, until_ns=request.until_ns):
+            if left:
+                return
+            yield each
+
+    stops = bool(request.breaks) or calls_breakpoint(code)
+    told = tell_life(console, inbox, lives(), is_bounded=console.is_terminal and not stops)
+    console.print()
+    if left:
+        console.print("left before its end")
+        return _PASSED
+    for missed in machines.missed:
+        say(f"not reached: {missed}")
+    if told.difference is None:
+        part = "" if request.until_ns is None else f" up to {request.until_ns / 1e9:g} s"
+        counts = f"{told.steps} steps, {told.messages} messages"
+        say(f"every effect is equal to the recorded one{part}: {counts}", "bold green")
+        return _PASSED
+    difference = told.difference
+    first = f"first at {difference.at / 1e9:.9f} s"
+    say(f"{host_title(server)} does something else than in the recorded run, {first}", "bold red")
+    for title, text in zip(("was", "is"), both_in_words(server, difference), strict=True):
+        say(f"  {title:<3}  {text}")
+    say("what it received after that was recorded for the old code; --record repeats the whole run with the new code")
+    return _FAILED
+
+
+def _usable(console: Console, path: Path, request: Request, server: str) -> Inbox | None:
+    """The inbox recorded in `path`; None if there is none, or if it was recorded with other code or options.
+
+    Raises:
+        UsageError: the file is damaged, or belongs to another run.
+    """
+    if not path.exists():
+        return None
+    try:
+        inbox = Inbox.load(path)
+    except UsageError as error:
+        raise UsageError(f"{error}; --record records it again") from None
+    head = inbox.head
+    if (head.test, head.seed, head.host) != (request.name, request.seed, server):
+        of = f"{head.test}, seed {head.seed}, {host_title(head.host)}"
+        raise UsageError(f"{path} is of {of}; --record records it again")
+    for what, was, now in (("of", head.world, request.world), ("recorded on Python", head.python, this_python())):
+        if was != now:
+            console.print(Text(f"{path} is {what} {was}, not {now}: it is recorded again"), soft_wrap=True)
+            return None
+    return inbox
+
+
+def _record(console: Console, path: Path, request: Request, server: str) -> Inbox:
+    console.print(f"recording {host_title(server)}: the whole run, once …")
+    path.unlink(missing_ok=True)
+    request.run(console, ["--replay-record", server, "--replay-world", request.world, "--replay-quiet"])
+    if not path.exists():
+        raise UsageError(f"no {host_title(server)} was started in {request.name}; those that were are named above")
+    return Inbox.load(path)

@@ -1,0 +1,48 @@
+"""Shows a run that was stopped at an instant: its timeline, and the role, threads and locks of each server."""
+
+from __future__ import annotations
+
+import io
+import shutil
+
+from rich.console import Console
+from rich.text import Text
+
+from labrpc.base.host_names import host_title, is_clerk
+from tester.clusters.cluster import Cluster
+from tester.judge.trace.journal_reader import read
+from tester.report.failures.report import section
+from tester.report.timeline import terminal
+
+__all__ = ["standstill_text"]
+
+_ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
+_MOST_EVENTS = 200_000
+
+
+def standstill_text(cluster: Cluster, at: int, *, colour: bool) -> str:
+    """The state of a run that was stopped at `at` ns and is not closed, as text for the terminal.
+
+    It does not call the servers: their roles and terms are inferred from their messages.
+    """
+    width = max(80, min(shutil.get_terminal_size((110, 40)).columns, 160))
+    out = io.StringIO()
+    console = Console(
+        file=out, width=width, force_terminal=colour, no_color=not colour, highlight=False, legacy_windows=False
+    )
+    reading = read(cluster.journal, last=_MOST_EVENTS)
+    section(console, f"timeline up to {at / 1e9:g} s: {terminal.legend(reading)}")
+    for line in terminal.lines(reading, width=width):
+        console.print(line, soft_wrap=True)
+    last = {span.lane: span for span in reading.roles}
+    coordinator = cluster.coordinator
+    for name in coordinator.hosts:
+        if not coordinator.is_up(name):
+            section(console, f"{host_title(name)}: down")
+            continue
+        span = last.get(name)
+        role = f", {_ROLES[span.role]} in term {span.term}" if span is not None and span.role in _ROLES else ""
+        cut = "" if is_clerk(name) or cluster.network.is_connected(name) else ", cut off"
+        section(console, f"{host_title(name)}: up{role}{cut}")
+        console.print(Text(coordinator.threads_of(name)), soft_wrap=True)
+    return out.getvalue().lstrip("\n").rstrip() + "\n"

@@ -1,0 +1,85 @@
+"""The command `tester shrink`: shrinks the failing run of one test under one seed."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+from rich.console import Console
+from rich.text import Text
+
+from labrpc.errors import UsageError
+from labrpc.simulation.disturbance import check_schedule
+from tester.clusters.run import Options, parse_seed
+from tester.engine.find_test import file_name_of, find_test
+from tester.engine.pytest_command import run_pytest
+from tester.tools.shrink.delta_debugging import parse_budget
+
+__all__ = ["Solution", "Test", "register", "shrink"]
+
+Test = Annotated[str, typer.Argument(help="The test: a graded test's name, or a pytest node ID.", show_default=False)]
+Solution = Annotated[
+    Path | None, typer.Option(help="The folder with the solution to test.", show_default="this repository")
+]
+
+_NOT_FOUND = (4, 5)
+"""Exit codes with which pytest says that there is no such test."""
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    app.command(
+        "shrink",
+        epilog="Exit codes: 0 shrunk, 1 the run fails but could not be shrunk, 2 a usage error, 3 a harness error.",
+    )(shrink)
+
+
+def shrink(
+    test: Test,
+    seed: Annotated[str, typer.Option(help="The seed of the failing run.", show_default=False)],
+    solution: Solution = None,
+    budget: Annotated[str, typer.Option(help="The most time or runs to spend: 60s, 2m, or 200runs.")] = "60s",
+    schedule: Annotated[str, typer.Option(help="The schedule of the failing run.")] = Options.schedule,
+) -> None:
+    """Find the few faults and scheduling decisions that make a run fail.
+
+    Repeats the run with faults and decisions left out, and keeps each smaller run
+    that fails in the same way. Explains the smallest one step by step, and saves
+    it in .raftlab/shrunk for pytest --shrunk.
+
+    For example: tester shrink test_many_elections --seed 2
+    """
+    console = Console(highlight=False)
+    number = parse_seed(seed)
+    parse_budget(budget)
+    check_schedule(schedule)
+    test = find_test(test)
+    command = [test, "--seed", str(number), "--shrink", "--shrink-budget", budget, "-q", "--schedule", schedule]
+    if solution is not None:
+        command += ["--solution", str(solution)]
+    name = file_name_of(test)
+    file = Path(".raftlab") / "shrunk" / f"{name}-{number}.json"
+    before = _changed_at(file)
+    colour = "yes" if console.is_terminal and not console.no_color else "no"
+    try:
+        code = run_pytest([*command, f"--color={colour}"])
+    except KeyboardInterrupt:
+        if _changed_at(file) == before:
+            raise
+        code = 1  # the run fails, and the smallest one that was found by then is kept
+    if _changed_at(file) != before:
+        console.print(Text(f"the shrunk run is in {file}; the command after `replay` above repeats it"), soft_wrap=True)
+        return
+    if code == 0:
+        raise UsageError(f"{name} passes under seed {number}: there is nothing to shrink")
+    if code in _NOT_FOUND:
+        raise UsageError(f"there is no test {test}; what pytest says is above")
+    if code != 1:
+        raise UsageError(f"pytest ended with exit code {code}; what it says is above")
+    raise typer.Exit(1)
+
+
+def _changed_at(file: Path) -> int:
+    """When `file` was last changed, in ns; 0 if it does not exist."""
+    return file.stat().st_mtime_ns if file.exists() else 0

@@ -1,0 +1,260 @@
+"""Shrinks one failing run: records its decisions, and leaves out all that the failure does not need.
+
+    the run fails --repeat it, recorded--> its decisions --Shrinker--> the few it needs --repeat--> the shrunk run
+
+A smaller run may replace the failing one only if it fails alike: it breaks the same rule at the same place (see
+`likeness`). Its failure must also still be the fault of the code under test. Violations and diagnoses
+always are. But a test's assertion may depend on what the test did before. For example, if the shrunk run
+leaves out the partition, "nothing was applied without a majority" accuses a correct Raft.
+
+So the kind of failure decides what may be left out. Random disturbances are those of messages, threads and disks:
+
+    a violation of the judge's rules, or a diagnosis     everything
+    any failure of a storm                               everything
+    missing progress, or a wrong history                 random disturbances and faults, but no commands
+    the test's own assertion, or `no_leader`             random disturbances; the rest only if the reference Raft does
+                                                         not fail in the same way
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import math
+import os
+import traceback
+import warnings
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NoReturn
+
+import labrpc
+import tester
+from labrpc.base.decision_ledger import Decision
+from labrpc.base.verdict import Verdict
+from labrpc.errors import CodeFault, InvariantViolation, RunLimitExceeded
+from tester.clusters.run import Options, Plan, reference_root
+from tester.engine import interrupts
+from tester.engine.attempt import Attempt
+from tester.judge.trace.decision_origins import COMMANDS, origin_of
+from tester.tools.shrink.delta_debugging import Budget, Shrinker
+
+__all__ = ["CannotShrink", "Shrunk", "likeness", "shrink_run"]
+
+Key = tuple[str, int]
+"""(stream, decision number)"""
+
+_HARNESS = tuple(f"{Path(package.__file__ or '').parent}{os.sep}" for package in (labrpc, tester))
+
+_SLICES = 16
+
+_SLACK = 1.5
+_SLACK_S = 2.0
+"""A run is ended after `_SLACK` times the failing run's time and `_SLACK_S` seconds more: it does not fail alike."""
+_STORM_SLACK, _STORM_SLACK_S = 1.1, 0.5
+"""The same for a storm, whose steps keep their times whatever is left out."""
+
+
+class CannotShrink(Exception):
+    """The run cannot be shrunk. The text says why."""
+
+
+@dataclass(frozen=True)
+class Shrunk:
+    """The result of shrinking. The shrunk run itself is the `Run` that was passed to `shrink_run`.
+
+    Attributes:
+        error: the exception that the shrunk run raised.
+        before, after: the decisions that differ from a fault-free run, in the failing run and in the shrunk one.
+        runs, seconds: how many runs the search tried, and how many seconds it took, by the clock of its budget.
+        is_complete: whether every decision that is left is needed; else the budget ended the search.
+    """
+
+    error: Exception
+    before: list[Decision]
+    after: list[Decision]
+    runs: int
+    seconds: float
+    is_complete: bool
+
+    @property
+    def decisions(self) -> dict[Key, int]:
+        """The decisions that are left: (stream, number) -> value."""
+        return _values(self.after)
+
+
+def shrink_run(
+    attempt: Attempt, *, budget: Budget | None = None, on_try: Callable[[int, int], None] | None = None
+) -> Shrunk:
+    """Shrinks the run of an attempt that has failed. Afterwards `attempt.run` is the shrunk run, at its end.
+
+    Args:
+        on_try: called after each run with the number of runs so far and the number of decisions that are left.
+
+    Raises:
+        CannotShrink: the failure does not repeat. `attempt.run` is then the original failing run again.
+    """
+    budget = budget or Budget()
+    began = budget.clock()
+    search = _Search(attempt, budget)
+    shrinker = Shrinker(
+        search.optional,
+        search.is_same_failure,
+        levels=(_family, _kind, _place, search.slice_of),
+        in_effect=search.in_effect,
+        budget=dataclasses.replace(budget, seconds=max(1e-9, search.deadline - budget.clock())),
+        expected_tries=search.expected_tries,
+        on_try=None if on_try is None else lambda runs, left: on_try(runs, left + len(search.fixed)),
+    )
+    try:
+        shrinker.shrink()
+    except KeyboardInterrupt:  # the user stops the search; the smallest run found so far is shown
+        pass
+    after = search.replay(shrinker.kept)
+    return Shrunk(
+        after, search.before, attempt.run.decisions, shrinker.runs, budget.clock() - began, shrinker.is_complete
+    )
+
+
+def likeness(error: BaseException) -> Hashable:
+    """What a smaller run's failure must have in common with `error`.
+
+    Beside the verdict's kind, that is which exception a thread died of, and which call or operation failed.
+    """
+    verdict = Verdict.of(error)
+    return type(error), verdict.kind, verdict.facts.get("type"), verdict.facts.get("call")
+
+
+class _TooSlow(AssertionError):
+    """A run took more time than it is allowed."""
+
+
+class _Search:
+    """The recorded failing run. It tells whether a part of its decisions makes the test fail in the same way."""
+
+    def __init__(self, attempt: Attempt, budget: Budget) -> None:
+        assert attempt.error is not None
+        run, error = attempt.run, attempt.error
+        self._run = run
+        self._patience: float | None = None
+        """Seconds that a run may take; None: no limit."""
+        self._clock = budget.clock
+        self.expected_tries = math.inf
+        self.deadline = budget.clock() + budget.seconds
+        self._attempt_again = attempt.again
+        self._wanted = likeness(error)
+        self._original = run.plan
+        self._options = dataclasses.replace(run.options, servers="threads")  # the same run, and one that is recorded
+        self._reference: Options | None = None
+        """The options to run the reference Raft with, if it must not fail in the same way; else None."""
+        journal_hash = run.journal_hash
+        longest_s = max((cluster.now for cluster in run.clusters), default=0.0)
+        began = budget.clock()
+        found = self._fails(dataclasses.replace(run.plan, recorded=True), self._options)
+        if found != self._wanted or run.journal_hash != journal_hash:
+            self._give_up("the same seed did not fail in the same way again: the run is not deterministic")
+        self.before = run.decisions
+        self._values = _values(self.before)
+        factor, more = (_STORM_SLACK, _STORM_SLACK_S) if run.is_stormy else (_SLACK, _SLACK_S)
+        self._longest_s = math.inf if isinstance(error, RunLimitExceeded) else factor * longest_s + more
+        allowed = self._what_may_go(error)
+        self.optional = [key for key in self._values if allowed(key)]
+        self.fixed = [key for key in self._values if not allowed(key)]
+        self._order = {key: place for place, key in enumerate(self.optional)}
+        self._effects: list[Key] = []
+        self._last: frozenset[Key] = frozenset(self.optional)
+        """The latest part of the decisions with which the run failed in the same way."""
+        if self._fails(self._plan(self._last), self._options) != self._wanted:
+            self._give_up("what was recorded of the run does not make it fail again")
+        if math.isfinite(budget.seconds):
+            twice = budget.clock() - began
+            self._patience = _SLACK_S + _SLACK * twice
+            self.expected_tries = 2 * budget.seconds / max(twice, 1e-3)
+            self.deadline -= twice / 2  # for the replay at the end
+
+    def is_same_failure(self, kept: frozenset[Key]) -> bool:
+        """Whether the run fails in the same way with only the decisions in `kept` and the fixed ones."""
+        if self._fails(self._plan(kept), self._options) != self._wanted:
+            return False
+        self._effects = list(_values(self._run.decisions))
+        if self._reference is not None and self._fails(self._plan(kept), self._reference) == self._wanted:
+            return False
+        self._last = kept
+        return True
+
+    def slice_of(self, key: Key) -> int:
+        """The number of the slice of the run, in the order of time, that the decision `key` belongs to."""
+        return self._order[key] * _SLICES // len(self._order)
+
+    def in_effect(self) -> list[Key]:
+        """The decisions of the latest run that differ from a fault-free run."""
+        return self._effects
+
+    def replay(self, kept: list[Key]) -> Exception:
+        """Repeats the run with the decisions in `kept`, and returns what it raised."""
+        self._patience = None
+        error = self._again(self._plan(frozenset(kept)), self._options)
+        if error is None or likeness(error) != self._wanted:  # a decision that seemed to have no effect is needed
+            error = self._again(self._plan(self._last), self._options)
+        if error is None or likeness(error) != self._wanted:
+            self._give_up("the shrunk run does not fail again")
+        return error
+
+    def _what_may_go(self, error: Exception) -> Callable[[Key], bool]:
+        """Tells for each decision whether it may be left out, as the module's docstring explains."""
+        if isinstance(error, InvariantViolation | CodeFault) or self._run.is_stormy:
+            return lambda key: True
+        # `Clerk.demand` only raises what its caller has found.
+        innermost = [each for each in traceback.extract_tb(error.__traceback__) if each.name != "demand"][-1]
+        if innermost.filename.startswith(_HARNESS) and innermost.name != "no_leader":
+            return lambda key: _kind(key) not in COMMANDS
+        solution = self._options.solution
+        if solution is not None and solution.resolve() != reference_root().resolve():
+            self._reference = dataclasses.replace(self._options, solution=None)
+            return lambda key: True
+        return lambda key: not _family(key)
+
+    def _plan(self, kept: frozenset[Key]) -> Plan:
+        wanted = kept.union(self.fixed)
+        overrides = {key: value for key, value in self._values.items() if key in wanted}
+        return Plan(overrides, calm=True, recorded=True, longest_s=self._longest_s)
+
+    def _fails(self, plan: Plan, options: Options) -> Hashable:
+        error = self._again(plan, options)
+        return None if error is None else likeness(error)
+
+    def _again(self, plan: Plan, options: Options) -> Exception | None:
+        self._run.restart(plan, options)
+        with warnings.catch_warnings(), self._limited():
+            warnings.simplefilter("ignore")
+            return self._attempt_again()
+
+    def _limited(self) -> contextlib.AbstractContextManager[None]:
+        """Ends a run that takes longer than it may, or longer than the budget allows."""
+        if self._patience is None:
+            return contextlib.nullcontext()
+        seconds = min(self._patience, self.deadline - self._clock())
+        return interrupts.ended_after(self._run, seconds, _TooSlow("it took too long to be tried"), clock=self._clock)
+
+    def _give_up(self, reason: str) -> NoReturn:
+        self._again(self._original, self._options)
+        raise CannotShrink(reason)
+
+
+def _values(decisions: list[Decision]) -> dict[Key, int]:
+    return {(decision.stream, decision.number): decision.value for decision in decisions}
+
+
+def _family(key: Key) -> bool:
+    """Whether the decision is an event, such as a fault or a command, and not a random disturbance."""
+    return origin_of(key[0]).family == "event"
+
+
+def _kind(key: Key) -> str:
+    return origin_of(key[0]).kind
+
+
+def _place(key: Key) -> tuple[str, str]:
+    origin = origin_of(key[0])
+    return origin.kind, origin.place

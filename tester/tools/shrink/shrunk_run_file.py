@@ -1,0 +1,123 @@
+"""The file of a shrunk run: the decisions that are left of a failing run, which are enough to repeat it.
+
+    {"format": "raftlab-shrunk", "version": 1,
+     "test": "test_many_elections", "seed": 2, "of": 312,
+     "decisions": [["event/disconnect", 0, 1], ["net/0->1/jitter", 5, 130211]]}
+
+Each decision is a stream, a number in it, and a value, as in `labrpc.base.random_streams`. All other decisions are
+fault-free: they disturb nothing. For an event such as a crash, the value 1 means that it happens. `of` is the number of
+decisions that the run had before it was shrunk, and may be missing. "schedule" may be missing if the run has the usual
+one. `"breaches_fail": true` says that a breach of a watched variable ends the run, as it does in `tester hunt`.
+"revision" is that of the test, and is missing for its first.
+
+`pytest TEST --shrunk FILE` repeats the run.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated
+
+from msgspec import Meta, Struct
+
+from labrpc.errors import UsageError
+from labrpc.simulation.disturbance import SCHEDULES
+from tester.base.stored_files import load
+from tester.clusters.run import Options, Plan
+
+__all__ = ["FORMAT", "VERSION", "ShrunkRun"]
+
+FORMAT = "raftlab-shrunk"
+VERSION = 1
+
+_REVISIONS = dict.fromkeys(
+    """
+    test_fast_backup test_figure8 test_figure8_unreliable test_reliable_churn test_snapshot_install
+    test_snapshot_install_crash test_snapshot_install_crash_unreliable test_snapshot_install_unreliable
+    test_snapshot_size test_snapshot_speed test_speed test_unreliable_churn
+    """.split(),  # noqa: SIM905 - a table of words
+    2,
+)
+"""The graded tests whose runs have changed since a release. A decision of an earlier run may mean another thing now."""
+
+_Count = Annotated[int, Meta(ge=0)]
+
+
+class _Head(Struct):
+    """What every version of the file has."""
+
+    format: str
+    version: int
+
+    def __post_init__(self) -> None:
+        if self.format != FORMAT:
+            raise ValueError(f'it is no shrunk run: its "format" must be "{FORMAT}"')
+        if self.version != VERSION:
+            raise ValueError(f"its version is {self.version}; this raftlab reads version {VERSION}")
+
+
+class _File(_Head, forbid_unknown_fields=True):
+    test: str
+    seed: _Count
+    decisions: list[tuple[str, _Count, int]]
+    of: _Count | None = None
+    schedule: str = Options.schedule
+    breaches_fail: bool = False
+    revision: int = 1
+
+
+@dataclass(frozen=True)
+class ShrunkRun:
+    """A test, a seed, and the run's decisions that differ from a fault-free run: (stream, number) -> value."""
+
+    test: str
+    seed: int
+    decisions: dict[tuple[str, int], int]
+    of: int | None = None
+    """How many decisions the run had before it was shrunk, if that is known."""
+    schedule: str = Options.schedule
+    breaches_fail: bool = False
+    has_test_changed: bool = False
+    """Whether it was shrunk under another revision of its test."""
+
+    def plan(self, *, recorded: bool = False, longest_s: float = math.inf) -> Plan:
+        """The plan that repeats this run."""
+        return Plan(self.decisions, calm=True, recorded=recorded, longest_s=longest_s)
+
+    def save(self, path: Path) -> None:
+        """Writes the file, and creates its folder if needed."""
+        head: dict[str, object] = {"format": FORMAT, "version": VERSION, "test": self.test, "seed": self.seed}
+        if self.of is not None:
+            head["of"] = self.of
+        if self.schedule != Options.schedule:
+            head["schedule"] = self.schedule
+        if self.breaches_fail:
+            head["breaches_fail"] = True
+        if self.test in _REVISIONS and not self.has_test_changed:
+            head["revision"] = _REVISIONS[self.test]
+        fields = ",\n ".join(f"{json.dumps(key)}: {json.dumps(value)}" for key, value in head.items())
+        rows = ",\n  ".join(json.dumps([stream, number, value]) for (stream, number), value in self.decisions.items())
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f'{{{fields},\n "decisions": [\n  {rows}\n ]}}\n', encoding="utf-8")
+
+    @classmethod
+    def load(cls, path: Path) -> ShrunkRun:
+        """Reads a file that `save` has written.
+
+        Raises:
+            UsageError: the file cannot be read, or does not contain a shrunk run. The message says what is wrong.
+        """
+        remedy = "name a file that tester shrink has written"
+        try:
+            load(path, _Head, remedy=remedy)  # first, since another version may have other fields
+            file = load(path, _File, remedy=remedy)
+        except UsageError as error:
+            raise UsageError(f"--shrunk {error}") from None
+        if file.schedule not in SCHEDULES:
+            raise UsageError(f"--shrunk {path}: schedule is {file.schedule!r}, not one of {', '.join(SCHEDULES)}")
+        decisions = {(stream, number): value for stream, number, value in file.decisions}
+        has_changed = file.revision != _REVISIONS.get(file.test, 1)
+        return cls(file.test, file.seed, decisions, file.of, file.schedule, file.breaches_fail, has_changed)

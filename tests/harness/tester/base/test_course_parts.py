@@ -1,0 +1,227 @@
+"""Parts: those of the table, and those that a course declares. docs/extending.md follows one through all commands."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from tester.base.course_parts import use_course, use_nearest_course
+from tester.clusters.run import Options, Run
+from tester.course.grade.course_rules import Course, load_course
+from tester.course.grade.grading_options import graded_here
+from tester.course.grade.read_submissions import take_folder
+from tester.course.update.update_tree import update_tree
+from tester.engine import code_fingerprint, graded
+from tester.engine.attempt import attempt
+from tester.instructor.release.own_parts import files_of_own_parts
+from tester.instructor.release.write_release import write_release
+from tester.parts import LAB_PACKAGES, LAB_PARTS, PACKAGES, PARTS
+from tests.harness.conftest import ROOT
+from tests.harness.docs.documents import run
+from tests.harness.docs.test_docs_clusters import checkout
+
+CODE, TESTS, HANDOUT = "quorum/__init__.py", "tests/labs/test_7a_register.py", "docs/handouts/7a.md"
+
+
+@pytest.fixture
+def course(tmp_path, pytestconfig) -> Iterator[Path]:
+    """A copy of the worked example. A command has one course, so the caches of tests are emptied around it."""
+    pytestconfig.addinivalue_line("markers", "7A: of the example, whose tests this process imports")
+    caches = graded.graded_test, graded._tests_of, graded_here, code_fingerprint.without_tests
+    for cached in caches:
+        cached.cache_clear()
+    yield shutil.copytree(ROOT / "docs" / "examples" / "own_part", tmp_path / "course")
+    use_course(None)
+    for cached in caches:
+        cached.cache_clear()
+
+
+def change(file: Path, before: str, after: str) -> None:
+    assert before in file.read_text()
+    file.write_text(file.read_text().replace(before, after))
+
+
+def error_of(solution: Path | None) -> Exception | None:
+    with attempt(graded.graded_test("test_write_survives_crashes"), Run(1, Options(solution=solution))) as made:
+        return made.error
+
+
+# ------------------------------------------------------------------ the declaration
+
+
+def test_a_declared_part_is_graded_beside_the_labs_until_another_course_is_loaded(course):
+    rules = load_course(course / "course.toml")
+    assert (rules.parts[0], rules.parts[-1], rules.points_of("7A")) == ("2A", "7A", 30)
+    assert (PARTS["7A"], PACKAGES[-1]) == ("a register on quorums", "quorum")
+
+    with pytest.raises(UsageError, match="a course's own part needs --course"):
+        load_course(None, parts=["7A"])
+    assert (list(PARTS), tuple(PACKAGES)) == ([part.name for part in LAB_PARTS], LAB_PACKAGES)
+    assert Course("", ()).with_parts_of(rules.as_json()).parts == rules.parts, "a gradebook needs no course"
+
+
+@pytest.mark.parametrize(
+    ("file", "before", "after", "complaint"),
+    [
+        ("course.toml", "7A", "2A", "part.2A is a part of the lab; remove title and packages"),
+        ("course.toml", "7A", "quorum", "a digit and a capital letter"),
+        ("course.toml", "7A", "7B", r"has no tests; write them in .*tests/labs/test_7b_NAME\.py"),
+        ("course.toml", "title =", "titel =", "needs a title"),
+        ("course.toml", '["quorum"]', '"quorum"', "needs a list of the folders"),
+        ("course.toml", '["quorum"]', '["../quorum"]', "write a folder's name"),
+        ("course.toml", '["quorum"]', '["queue"]', "a name that Python or the lab uses"),
+        ("course.toml", '["quorum"]', '["tester"]', "a name that Python or the lab uses"),
+        ("course.toml", '["quorum"]', '["quorum"]\npoints = 3', "part.7A.points is not a key"),
+        ("course.toml", "runs = 5", "[part.8A]", "a part of your own needs title and packages"),
+        (TESTS, "class Register", "from quorum import Client\nclass Register", "imports quorum, but"),
+        (TESTS, "class Register", "import helpers\nclass Register", "cannot be imported: No module named 'helpers'"),
+        (TESTS, "solution_cluster", "own_cluster", "takes own_cluster, but a grading has no fixtures"),
+        (TESTS, "test_write_survives_crashes", "test_re_election", "both have a test_re_election"),
+        (TESTS, '"7A"', '"7B"', "part 7B is not one of"),
+        (TESTS, "@part", "# @part", "there are no graded tests of part 7A in .*course"),
+        (TESTS, "points=10", 'points="10"', "give a whole number"),
+    ],
+    ids=range(17),
+)
+def test_a_mistake_in_a_declared_part_is_told_with_its_remedy(course, file, before, after, complaint):
+    change(course / file, before, after)
+    with pytest.raises(UsageError, match=complaint):
+        load_course(course / "course.toml")
+
+
+def test_pytest_finds_the_course_above_it_only_if_that_has_tests(course):
+    use_nearest_course([course / "quorum"])
+    assert "7A" in PARTS
+    shutil.rmtree(course / "tests")
+    use_nearest_course([course / "quorum"])
+    assert "7A" not in PARTS
+
+
+# ------------------------------------------------------------------ grading
+
+
+def test_only_the_packages_of_a_submission_are_taken_whatever_it_declares(course, tmp_path):
+    handed_in = shutil.copytree(course, tmp_path / "ann")
+    change(handed_in / "course.toml", '["quorum"]', '["quorum", "extra"]')
+    shutil.copytree(handed_in / "quorum", handed_in / "extra")
+    load_course(course / "course.toml")
+    assert list(take_folder(handed_in, parts=["7A"]).files) == [CODE]
+
+
+def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
+    def fingerprint() -> str:
+        return code_fingerprint.with_tests.__wrapped__("tester.course.grade.worker")
+
+    use_course(course / "course.toml")
+    first = fingerprint()
+    change(course / CODE, "timeout=0.1", "timeout=0.2")
+    assert fingerprint() == first
+    change(course / TESTS, "range(1, 7)", "range(1, 8)")
+    assert fingerprint() != first
+
+
+def test_a_courses_reference_stands_on_the_labs_but_a_submission_stands_alone(course, tmp_path, monkeypatch):
+    change(course / CODE, "import threading", "import threading\nimport raft")
+    monkeypatch.syspath_prepend(course)
+    use_course(course / "course.toml")
+    assert (error_of(None), error_of(course)) == (None, None)
+    for name, package in ("without raft", course / "quorum"), ("without quorum", ROOT / "raft"):
+        shutil.copytree(package, tmp_path / name / package.name)
+        assert isinstance(error_of(tmp_path / name), AssertionError), name
+
+
+def test_a_timeout_that_the_test_does_not_catch_is_the_solutions_failure(course):
+    change(course / CODE, "return newest[2]", "raise TimeoutError")
+    use_course(course / "course.toml")
+    error = error_of(course)
+    assert isinstance(error, AssertionError)
+    assert isinstance(error, TimeoutError)
+
+
+def test_a_class_outside_the_packages_is_the_tests_mistake(course):
+    change(course / TESTS, "quorum:Client", "qourum:Client")
+    use_course(course / "course.toml")
+    assert isinstance(error_of(course), UsageError)
+
+
+# ------------------------------------------------------------------ release
+
+
+def test_students_get_the_skeleton_the_tests_and_the_handout(course):
+    (course / "docs" / "handouts" / "7a-figure.png").write_bytes(b"\x89PNG")
+    for private in ("docs/handouts/7a.md~", "docs/handouts/answers.md", "quorum/notes.txt", "tests/labs/test_exam.py"):
+        (course / private).write_text("private")
+    use_course(course / "course.toml")
+    files = files_of_own_parts()
+    assert files.keys() == {CODE, TESTS, HANDOUT, "docs/handouts/7a-figure.png"}
+    skeleton = files[CODE].decode()
+    assert skeleton.count('raise NotImplementedError("7A: ') == 3
+    assert [word for word in ("_ask_majority", "SOLUTION", "disk.save") if word in skeleton] == []
+
+
+@pytest.mark.parametrize(
+    ("file", "before", "after", "complaint"),
+    [
+        (CODE, " SOLUTION", "", "students would get all of"),
+        (CODE, "# BEGIN SOLUTION 7A: keep", "# begin solution 7A: keep", r":19: the next mark must be # BEGIN"),
+        (CODE, "return self.entry\n        # END SOLUTION", "return self.entry", "the next mark must be # END"),
+        (CODE, "values())\n\n    # END SOLUTION", "values())", "this solution has no end"),
+        (CODE, " 7A: return the newest value, once a majority has it", "", "is not Python without its solution"),
+        (HANDOUT, "Complete", "return max(replies.values())", r"7a\.md:3 contains a line of the solution"),
+        (HANDOUT, "", None, "part 7A has no handout"),
+        (CODE, "", None, "put the reference solution there"),
+    ],
+    ids=range(8),
+)
+def test_a_part_that_cannot_be_released_safely_is_an_error(course, file, before, after, complaint):
+    if after is None:
+        (course / file).unlink()
+    else:
+        change(course / file, before, after)
+    use_course(course / "course.toml")
+    with pytest.raises(UsageError, match=complaint):
+        files_of_own_parts()
+
+
+@pytest.mark.slow
+def test_an_update_renews_the_courses_part_or_leaves_it_alone(course):
+    quiet, lab = Console(quiet=True), course / "lab"
+    write_release(quiet, out=lab, force=False, git=False, course=course / "course.toml")
+    before = {
+        file: (lab / file).read_bytes() for file in (CODE, TESTS, HANDOUT, "Makefile", "README.md", "release.json")
+    }
+    change(course / TESTS, "range(1, 7)", "range(1, 8)")
+
+    update_tree(quiet, folder=lab, dry_run=False, restore=False)
+    assert {file: (lab / file).read_bytes() for file in before} == before
+
+    update_tree(quiet, folder=lab, dry_run=False, restore=False, course=course / "course.toml")
+    assert (lab / TESTS).read_text() == (course / TESTS).read_text()
+    assert (lab / CODE).read_bytes() == before[CODE]
+
+
+# ------------------------------------------------------------------ a part of the lab itself
+
+
+@pytest.mark.slow
+def test_a_part_of_the_lab_is_one_entry_and_its_own_files(course, tmp_path):
+    tree = checkout(tmp_path / "project", "tester", "tests")
+    for name in ("LICENSE", "constraints.txt"):
+        shutil.copy(ROOT / name, tree)
+    change(tree / "tester" / "parts.py", "LAB_PARTS = (\n", 'LAB_PARTS = (\nPart("7A", "quorums", ("quorum",)),\n')
+    shutil.copytree(course / "quorum", tree / "quorum")
+    shutil.copy(course / TESTS, tree / TESTS)
+    (tree / "rules.toml").write_text("runs = 1")
+    (tree / "secret").write_text("0123456789abcdef")
+    for command, expected in {
+        f"pytest -m 7a --seed 1 {TESTS}": "part 7A, quorums: 30 of 30 points",
+        "python -m tester check --parts 7A --runs 1 -n 1": "part 7A, quorums: 30 of 30 points",
+        "python -m tester gradescope --parts 7A --course rules.toml --hidden-seed-file secret": "autograder.zip",
+    }.items():
+        printed, code = run(tree, command)
+        assert (code, expected in printed) == (0, True), printed

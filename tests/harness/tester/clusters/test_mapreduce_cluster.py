@@ -1,0 +1,87 @@
+"""Part 1: every planted mistake is caught, and a wrong output is described."""
+
+from __future__ import annotations
+
+import pytest
+
+from tester.clusters.mapreduce_cluster import MapReduceCluster
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test, graded_tests
+from tester.instructor import mutants
+from tester.instructor.planted_changes import Change, ChangedSolution
+from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, ExpectedOutput
+from tester.judge.trace.journal_reader import read
+from tester.report.failures.evidence import Evidence
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import plant_mutant
+
+
+def first_failure(solution, tests) -> str:
+    """The verdict and the clues of the first run that fails within 20 seeds; "" if none does."""
+    for seed in range(1, 21):
+        for test in tests:
+            with attempt(test, Run(seed, Options(solution=solution))) as made:
+                if made.error is not None:
+                    assert isinstance(made.error, AssertionError), made.error
+                    evidence = Evidence(made.run, made.error, test.name)
+                    return "; ".join([str(evidence.verdict), *(clue.text for clue in evidence.clues)])
+    return ""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [each.name for each in mutants.load_all(ROOT / mutants.FOLDER) if each.part == "1A"])
+def test_a_mistake_is_caught(tmp_path, name):
+    assert first_failure(plant_mutant(name, tmp_path), graded_tests("1A"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "clue"),
+    [("map-files-written-in-place", "had written half of it"), ("one-draft-for-a-task", "had used the same name")],
+)
+def test_a_clue_names_the_other_worker(tmp_path, name, clue):
+    assert clue in first_failure(plant_mutant(name, tmp_path), [graded_test("test_worker_comes_back")])
+
+
+@pytest.mark.parametrize(
+    ("outputs", "rule"),
+    [
+        ({"out-0": "", "out-1": "b 1\na 2"}, None),
+        ({"out-1": "b 1\na 2"}, OUTPUT_FILES),
+        ({"out-0": "a 2\n"}, ALL_KEYS),
+        ({"out-0": "a 1\nb 1\n"}, RIGHT_LINES),
+        ({"out-0": "a 1\n", "out-1": "a 1\nb 1\n"}, KEY_ONCE),
+        ({"out-0": "a\t2\n"}, RIGHT_LINES),
+        ({"out-2": "a 2\nb 1\n"}, OUTPUT_FILES),
+    ],
+)
+def test_what_is_wrong_with_an_output(outputs, rule):
+    found = ExpectedOutput("count", {"in": "a b a"}, 2).fault_in({name: (text, "") for name, text in outputs.items()})
+    assert (found and found.rule) == (rule and rule.name)
+
+
+@pytest.mark.parametrize(
+    ("file", "before", "after", "verdict"),
+    [
+        (
+            "worker",
+            "        while True:",
+            "        raise TimeoutError\n        while True:",
+            "TimeoutError at mapreduce/",
+        ),
+        ("coordinator", "reduces: int) -> None:", "n_reduce: int) -> None:\n        reduces = n_reduce", "None"),
+    ],
+)
+def test_the_conventions_of_other_projects_do_not_apply(tmp_path, file, before, after, verdict):
+    ChangedSolution("changed", ROOT, "", [Change(f"mapreduce/{file}.py", before, after)]).write(tmp_path)
+    with attempt(graded_test("test_index"), Run(1, Options(solution=tmp_path))) as made:
+        assert verdict in str(made.error)
+
+
+def test_each_task_is_a_bar_on_its_workers_lane():
+    with MapReduceCluster(Run(1), {"in": "a b a"}, reduces=1) as cluster:
+        cluster.worker(map_takes=2, reduce_takes=1)
+        cluster.finish()
+    bars = [(bar.lane, bar.topic, round((bar.end - bar.start) / 1e9)) for bar in read(cluster.journal).intervals]
+    assert bars == [("w0", "map()", 2), ("w0", "reduce()", 1)]

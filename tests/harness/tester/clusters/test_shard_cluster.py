@@ -1,0 +1,139 @@
+"""Part 5: each rule of the judge names its mistake, and timelines show where the shards are."""
+
+from __future__ import annotations
+
+import json
+import shutil
+
+import pytest
+
+from labrpc.base.verdict import ASSERTION, Verdict
+from tester.clusters.run import Options, Run
+from tester.clusters.shard_cluster import ShardCluster
+from tester.clusters.shard_traffic import Keys
+from tester.course.grade.course_rules import load_course
+from tester.engine.sandboxed import sandboxed_run
+from tester.instructor.planted_changes import Change, ChangedSolution
+from tester.judge.clerk_rules import CERTAIN_VERSION
+from tester.judge.graded_rules import NOT_LEFT_FROZEN
+from tester.judge.shard_rules import (
+    DELETE_AFTER_INSTALL,
+    FROZEN_REFUSES,
+    INSTALLS_WHAT_FROZE,
+    NO_LOST_PUT,
+    OLD_IS_REFUSED,
+    ONE_OWNER,
+    ONLY_OLD_IS_OLD,
+)
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import report_of
+from tester.report.timeline import perfetto
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import attempt, plant_mutant
+from tests.harness.verdicts import assert_breaks, golden
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("mutant", "test", "rule"),
+    [
+        ("frozen-shard-answers-gets", "test_requests_come_again", FROZEN_REFUSES),
+        ("refused-freeze-installed", "test_controller_dies_at_each_request", INSTALLS_WHAT_FROZE),
+        ("install-again-overwrites", "test_requests_come_again", NO_LOST_PUT),
+        ("deleted-before-installed", "test_group_joins", DELETE_AFTER_INSTALL),
+        ("number-deleted-with-its-shard", "test_requests_come_again", OLD_IS_REFUSED),
+        ("install-again-is-old", "test_requests_come_again", ONLY_OLD_IS_OLD),
+        ("current-read-before-next", "test_controller_returns_at_each_request", ONE_OWNER),
+        ("published-before-deleted", "test_controller_dies_at_each_request", NOT_LEFT_FROZEN),
+        ("maybe-forgotten-between-groups", "test_put_across_a_move", CERTAIN_VERSION),
+        ("deleted-shard-keeps-its-keys", "test_moved_shards_are_freed", ASSERTION),
+        ("whole-group-frozen", "test_shards_answer_while_others_move", ASSERTION),
+        ("clerk-never-pauses", "test_waiting_clerk_is_patient", ASSERTION),
+        ("same-number-taken-for-won", "test_rival_controllers", ASSERTION),
+    ],
+    ids=lambda value: getattr(value, "name", value),
+)
+def test_a_mistake_is_named(tmp_path, mutant, test, rule):
+    error = attempt(test, 1, solution=plant_mutant(mutant, tmp_path))
+    assert_breaks(Verdict.of(error), rule)
+    golden(str(error))
+
+
+@pytest.mark.slow
+def test_the_raft_of_a_group_is_judged(tmp_path):
+    solution = plant_mutant("shard-shares-its-dictionary-with-messages", tmp_path)
+    error = attempt("test_server_misses_changes", 1, solution=solution)
+    assert (Verdict.of(error).hosts[0], Verdict.of(error).facts["group"]) == ("2.1", "2")
+    golden(str(error))
+
+
+@pytest.mark.slow
+def test_a_clerk_may_wait_for_a_new_configuration_after_wrong_group(tmp_path):
+    before = "                return reply.value, reply.version, reply.err\n"
+    waits = (
+        "            while reply is not None and self.directory.current().configuration == self.known:\n"
+        "                time.sleep(RETRY_INTERVAL)\n"
+    )
+    ChangedSolution("waiting", ROOT, "", [Change("shardkv/clerk.py", before, before + waits)]).write(tmp_path)
+    assert attempt("test_requests_come_again", 1, solution=tmp_path) is None
+
+
+def test_a_clerk_may_have_missed_a_wrong_group_that_was_delivered(tmp_path):
+    change = Change("shardkv/clerk.py", "in_doubt or has_failed", "in_doubt or has_failed or err is Err.WRONG_GROUP")
+    ChangedSolution("impatient", ROOT, "", [change]).write(tmp_path)
+    assert attempt("test_shards_move_to_and_fro", 1, solution=tmp_path) is None
+
+
+def test_the_disks_of_a_group_are_probed(tmp_path):
+    shutil.copytree(ROOT / "shardkv", plant_mutant("vote-not-saved", tmp_path) / "shardkv")
+    golden(str(attempt("test_one_group", 1, solution=tmp_path)))
+
+
+def test_an_older_file_of_messages_is_told_what_it_lacks(tmp_path):
+    for folder in ("raft", "shardkv", "tests/correct/store/kvraft"):
+        shutil.copytree(ROOT / folder, tmp_path / folder.rpartition("/")[2])
+    messages = tmp_path / "kvraft" / "rpc.py"
+    messages.write_text(messages.read_text().replace('OLD = "OLD"', ""))
+    assert "part 5 needs two more members of Err" in str(attempt("test_one_group", 1, solution=tmp_path))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("test", ["test_old_controller_returns", "test_worker_comes_back"])
+def test_it_passes_in_the_sandbox(test):
+    assert sandboxed_run(ROOT, test, 1, allow_unsandboxed=True).text == ""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("servers", ["threads", "processes"])
+def test_it_passes_on_the_real_clock(run_pytest, servers):
+    tests = "test_groups_answer_while_others_are_down or test_word_count"
+    result = run_pytest("--clock", "real", "--servers", servers, "-k", tests, tests=str(ROOT / "tests" / "labs"))
+    result.assert_outcomes(passed=2)
+
+
+@pytest.mark.slow
+def test_a_solution_of_parts_2_to_4_is_not_asked_for_more(run_pytest, tmp_path):
+    solution = plant_mutant("double-vote", tmp_path)
+    result = run_pytest("-m", "1A or 5B", "--solution", str(solution), tests=str(ROOT / "tests" / "labs"))
+    result.assert_outcomes(skipped=15)
+    assert list(load_course(None).parts) == ["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"]
+    assert list(load_course(None, parts=["5A", "1A"]).parts) == ["1A", "5A"]
+
+
+@pytest.mark.slow
+def test_timelines_show_which_group_has_a_shard(tmp_path, open_in_browser):
+    with ShardCluster(Run(1, Options())) as cluster:
+        cluster.start_group(2)
+        Keys(cluster, [7])
+        cluster.change_to(cluster.moved([7], 2))
+    evidence = Evidence(cluster.run, NOT_LEFT_FROZEN.failed("look", shard=7), "test")
+    served, frozen, moved = (each for each in evidence.reading.holdings if each.shard == 7)
+    assert [(each.group, each.is_frozen) for each in (served, frozen, moved)] == [("1", 0), ("1", 1), ("2", 0)]
+    assert served.end == frozen.start < moved.start < frozen.end < moved.end
+    marked = [line for line in report_of(evidence, place="").splitlines() if line.startswith("*") and "k0's" in line]
+    assert [line.partition("k0's ")[2] for line in marked] == [
+        f"{kind}(shard 7, number 2): OK" for kind in ("freeze", "install", "delete")
+    ]
+    assert "shard 7, frozen" in json.dumps(perfetto.trace_events(evidence.reading))
+    evidence.keep(tmp_path)
+    assert "2.1" in open_in_browser(tmp_path / "timeline.html").locator("html[data-ready] #states").inner_text()

@@ -1,0 +1,130 @@
+"""Clues: what a failed run tells beyond its verdict. The runs of correct solutions have nothing of the kind."""
+
+from __future__ import annotations
+
+import pytest
+
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
+from tester.instructor import correct_designs, mutants
+from tester.judge.clerk_rules import ONE_HOLDER
+from tester.judge.progress import LEADER_IN_TIME
+from tester.report.clues.find_clues import find_clues
+from tester.report.failures.evidence import Evidence
+from tests.harness.conftest import ROOT
+
+TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
+    "leader-silent-at-first": ("test_initial_election", 1, "had the votes of a majority for term 1"),
+    "one-heartbeat-clock-for-all": ("test_initial_election", 1, "because leader 2 was silent"),
+    "one-waiting-thread-woken": ("test_many_elections", 1, "asked only 1 of the 6 others"),
+    "vote-outlives-its-term": ("test_re_election", 1, "gave its vote to nobody in that term"),
+    "same-timeout-for-all": ("test_many_elections", 1, "does each draw a new random timeout"),
+    "wait-without-a-second-look": ("test_re_election", 1, "never asked for a vote in it"),
+    "loop-variable-shared-by-threads": ("test_initial_election", 1, "has sent nothing to server 1"),
+    "leader-is-no-copy": ("test_follower_failure", 1, "with its own copy 2 of 3, and does not commit it"),
+    "entry-larger-than-a-batch-never-sent": ("test_any_command", 1, "has sent nobody that entry"),
+    "acknowledgements-added-up": ("test_rpc_bytes", 1, "an answer confirms what its own request held"),
+    "entries-of-older-terms-started-again": (
+        "test_fail_no_agree",
+        20,
+        "no call of start had returned",
+    ),
+    "leader-begins-with-what-is-committed": ("test_backup", 2, "then sent a new entry at index 102"),
+    "says-yes-to-every-heartbeat": ("test_fail_agree", 1, "a heartbeat needs the same check as entries do"),
+    "term-falls-back-to-that-of-the-log": ("test_rejoin", 1, "current_term fell from 4 to 1"),
+    "entry-without-a-command-is-not-applied": (
+        "test_any_command",
+        1,
+        "and has applied index 2 last",
+    ),
+    "whole-log-each-time": ("test_rpc_bytes", 1, "sent again what server 0 had acknowledged"),
+    "started-entry-not-saved": (
+        "test_persist_partitioned_leader",
+        1,
+        "had applied index 2 itself before",
+    ),
+    "saved-is-committed": ("test_figure8", 1, "before any leader had told it that this index is committed"),
+    "reply-before-durable": ("test_persist_basic", 1, "did not wait until that was durable"),
+    "vote-not-saved": ("test_initial_election", 1, "either the bytes lack something"),
+    "append-not-saved": ("test_persist_basic", 1, "saved nothing between"),
+    "leads-again-after-a-restart": ("test_figure8", 2, "a server starts as a follower"),
+    "applied-entries-not-given-again": (
+        "test_persist_basic",
+        1,
+        "needs all commands again",
+    ),
+    "late-answers-counted": (
+        "test_late_acknowledgements",
+        1,
+        "of term 1; it was in term 3",
+    ),
+    "snapshot-not-read-back": ("test_snapshot_init", 1, "with 0 bytes"),
+    "followers-keep-no-snapshot": ("test_snapshot_install", 1, "the last one that it had saved has 810 bytes"),
+    "snapshot-sent-once": ("test_snapshot_install", 1, "a lost snapshot must be sent again"),
+    "snapshot-sent-for-ever": ("test_snapshot_basic", 1, "the snapshot of index 19 again and again"),
+    "snapshot-of-the-senders-term": ("test_snapshot_install", 1, "index 89 is of term 6"),
+    "old-append-shifted": ("test_snapshot_late", 1, "are the entries of a message put in their own places"),
+    "installed-snapshot-not-saved": ("test_snapshot_init", 1, "is not there any more: is it saved"),
+    "snapshot-not-handed-on": ("test_snapshot_basic", 1, "its service has not got it through apply_ch"),
+    "snapshot-put-by-its-handler": ("test_snapshot_install", 1, "which the snapshot holds already"),
+    "applies-again-after-a-snapshot": ("test_snapshot_basic", 1, "what the thread had read before that is old"),
+    "handed-over-counted-after-the-put": ("test_snapshot_basic", 1, "has last_applied moved by then"),
+    "append-behind-the-snapshot-refused": (
+        "test_snapshot_all_crash",
+        7,
+        "that its snapshot has replaced",
+    ),
+    "restart-applies-from-index-1": (
+        "test_snapshot_install_crash",
+        1,
+        "do all fields fit",
+    ),
+    "empty-value-is-removed": ("test_lock_many_clients_unreliable", 2, "the version of a key never goes back"),
+    "lock-not-tested-after-maybe": (
+        "test_lock_many_clients_unreliable",
+        1,
+        "answer that it had got was VERSION",
+    ),
+    "lock-taken-at-the-newest-version": ("test_lock_many_clients", 1, "the mark of somebody else"),
+    "lock-freed-until-ok": ("test_lock_many_clients_unreliable", 1, "at version 7, and then at version 9"),
+    "lock-holder-from-few-numbers": ("test_lock_many_clients", 3, "clerks 0 and 6 both write '89'"),
+    "empty-value-is-no-key": ("test_lock_one_client", 1, "answered NO_KEY"),
+    "slow-submit": ("test_speed", 1, "46.6 ms until it answers"),
+    "slow-entry-started-again": ("test_rsm_restart_replay", 1, "are the same request"),
+    "result-in-a-shared-place": ("test_rsm_concurrent", 1, "where does the result of one wait"),
+    "submit-waits-for-ever": ("test_rsm_leader_partition", 1, "a submit returns when its server stops leading"),
+    "waiter-registered-too-late": ("test_rsm_leader_partition", 1, "who takes them out, and tells the submit"),
+    "leadership-asked-before-the-start": ("test_rsm_leader_partition", 3, "what did start return"),
+    "get-from-own-state": ("test_old_leader", 1, "with OK at 2.383 s"),  # of many such gets the one of the verdict
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mistake", TOLD)
+def test_a_clue_tells_what_the_mistake_does(mistake, tmp_path):
+    test, seed, told = TOLD[mistake]
+    planted = mutants.find(ROOT / mutants.FOLDER, mistake).plant(ROOT, tmp_path)
+    with attempt(graded_test(test), Run(seed, Options(solution=planted))) as made:
+        assert made.error is not None
+        clues = [clue.text for clue in Evidence(made.run, made.error, test).clues]
+    assert any(told in clue for clue in clues), clues
+
+
+@pytest.mark.slow
+def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
+    """No graded test fails for that alone."""
+    planted = mutants.find(ROOT / mutants.FOLDER, "steps-down-after-one-silence").plant(ROOT, tmp_path)
+    with attempt(graded_test("test_deaf_leader"), Run(9, Options(solution=planted))) as made:
+        clues = find_clues(Evidence(made.run, None, made.test.name).reading, LEADER_IN_TIME.broken(""), "raft")
+    assert any("times a leader stopped sending" in clue.text for clue in clues), clues
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("test", ["test_backup", "test_figure8_unreliable", "test_lock_many_clients_unreliable"])
+@pytest.mark.parametrize("design", ["actor-partial", "pre-vote", "store-that-polls"])
+def test_runs_of_correct_solutions_have_no_clue(design, test, tmp_path):
+    found = next(each for each in correct_designs.load_all(ROOT) if each.name == design)
+    with attempt(graded_test(test), Run(1, Options(solution=found.plant(ROOT, tmp_path)))) as made:
+        assert made.error is None
+        assert find_clues(Evidence(made.run, None, test).reading, ONE_HOLDER.broken(""), "raft") == []

@@ -1,0 +1,143 @@
+"""What reports and pages show of the code under test: the lines behind a verdict, fields, and logs."""
+
+from __future__ import annotations
+
+import contextlib
+import shlex
+import shutil
+
+import pytest
+from typer.testing import CliRunner
+
+from labrpc.errors import UsageError
+from tester.base.shell_words import folded
+from tester.cli import app
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
+from tester.report.failures import folder
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import report_of
+from tester.report.failures.second_run import second_run
+from tests.harness.conftest import ROOT
+from tests.harness.pages import settle
+from tests.harness.solutions import plant_mutant
+
+
+@pytest.fixture
+def failed(tmp_path):
+    """The evidence of the first of a few seeds under which a test fails on a solution, or on a mutant of that name."""
+    with contextlib.ExitStack() as stack:
+
+        def evidence(solution, test, seeds=(1, 2), **options):
+            solution = plant_mutant(solution, tmp_path / "planted") if isinstance(solution, str) else solution
+            for seed in seeds:
+                made = stack.enter_context(attempt(graded_test(test), Run(seed, Options(solution=solution, **options))))
+                if made.error is not None:
+                    return Evidence(made.run, made.error, test, f"pytest {test}", recorder=second_run(made).recorder)
+            pytest.fail(f"{test} passes")
+
+        yield evidence
+
+
+def functions(evidence):
+    return {line.statement.function for deed in evidence.deeds for line in (*deed.earlier, *deed.way)}
+
+
+@pytest.mark.parametrize(
+    ("mutant", "test", "function"),
+    [
+        ("double-vote", "test_many_elections", "Raft._grant_vote_locked"),
+        ("log-not-restored", "test_persist_basic", "Raft._restore"),
+        ("reduce-before-maps-end", "test_index", "Coordinator.ask"),
+    ],
+)
+def test_a_report_ends_with_a_few_lines_and_the_faulty_function_is_among_them(failed, mutant, test, function):
+    evidence = failed(mutant, test)
+    assert function in functions(evidence)
+    section = report_of(evidence, place="").partition("the code behind it")[2]
+    assert function.rpartition(".")[2] in section
+    assert 5 < len(section.splitlines()) < 45
+
+
+@pytest.mark.slow
+def test_a_stale_value_is_followed_back_through_the_freeze_to_its_put(failed, tmp_path):
+    solution = tmp_path / "solution"
+    for package in ("raft", "kvraft", "shardkv"):
+        shutil.copytree(ROOT / package, solution / package)
+    file, put = solution / "shardkv" / "shards.py", "    shard.entries[args.key] = "
+    text = file.read_text().replace(put, f"    shard.stale = dict(shard.entries)\n{put}")
+    file.write_text(text.replace("FreezeReply(dict(shard.entries)", "FreezeReply(getattr(shard, 'stale', {})"))
+    evidence = failed(solution, "test_shard_storm", range(1, 9))
+    assert {"_freeze", "_put"} <= functions(evidence), report_of(evidence, place="")[-3000:]
+
+
+def test_a_verdict_about_logs_has_them_side_by_side(failed):
+    evidence = failed("log-not-restored", "test_persist_basic")
+    rows = report_of(evidence, place="").partition("\nthe logs ")[2].splitlines()[1:5]
+    assert rows[0].split() == ["index", "1*"]
+    assert ["server", evidence.verdict.hosts[0], "1"] in [row.split() for row in rows]
+
+
+def test_code_in_another_process_is_not_run_in_this_one(failed):
+    evidence = failed("double-vote", "test_many_elections", [2], servers="processes")
+    assert evidence.recorder is None
+    assert "the code behind it" not in report_of(evidence, place="")
+
+
+def test_a_narrow_terminal_gets_whole_words_and_a_command_that_still_works(failed):
+    evidence = failed("log-not-restored", "test_persist_basic")
+    head = report_of(evidence, place="", columns=80).partition("\n\n")[0]
+    assert max(map(len, head.splitlines())) <= 80
+    assert evidence.verdict.text in " ".join(head.split())
+    command = "pytest tests/labs/test_2a_election.py::test_many_elections --seed 2 --solution 'a folder/with blanks'"
+    lines = folded(command, 80, indent=14, is_windows=False)
+    assert max(map(len, (" " * 14 + lines).splitlines())) <= 80
+    assert shlex.split(lines.replace("\\\n", "")) == shlex.split(command)
+    assert folded(command, 80, indent=14, is_windows=True) == f"\n{command}"
+
+
+def test_watch_lists_the_changes_of_a_field_with_their_lines(failed, tmp_path):
+    folder.keep(tmp_path, failed("double-vote", "test_many_elections", [2]), "")
+    command = ["timeline", "--root", str(tmp_path), "--server", "2", "--watch"]
+    rows = CliRunner().invoke(app, [*command, "voted_for"]).output.splitlines()
+    assert [row.split()[5] for row in rows] == ["None", "0", "None", "1"]
+    assert "in Raft._become_follower_locked, thread Raft.request_vote" in rows[2]
+    with pytest.raises(UsageError, match=r"no host has a field vote; there are .*Raft\.voted_for"):
+        CliRunner().invoke(app, [*command, "vote"], catch_exceptions=False)
+
+
+@pytest.mark.slow
+def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_path, open_in_browser):
+    failed("log-not-restored", "test_persist_basic").keep(tmp_path)
+    page = open_in_browser(tmp_path / "timeline.html")
+    page.locator("#code li.here").wait_for()
+    assert page.locator("#clues p").is_visible()
+    assert page.locator("[data-filter=save]").get_attribute("aria-pressed") == "true"
+    assert page.locator("#axis").get_attribute("aria-pressed") == "true"
+    assert "1" in page.locator("#logs td.entry").all_inner_texts()
+    assert page.locator("#fields .changed").count()
+
+    page.locator("#fields button", has_text="LEADER").click()
+    settle(page)
+    assert "self.role = Role.LEADER" in page.locator("#code li.here").inner_text()
+    page.get_by_text("change before").click()
+    settle(page)
+    assert "self.role = Role.CANDIDATE" in page.locator("#code li.here").inner_text()
+    assert "thread election timer" in page.locator("#code-of").inner_text()
+
+    page.locator("#events li", has_text="saves").first.click()
+    settle(page)
+    assert "self.persister.save" in page.locator("#code li.here").inner_text()
+
+    page.set_viewport_size({"width": 390, "height": 800})
+    assert page.locator("#chart").bounding_box()["y"] < 800 / 3
+
+
+def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(failed, tmp_path):
+    shutil.copytree(ROOT / "tests/correct/async/raft", tmp_path / "raft")
+    file = tmp_path / "raft" / "raft.py"
+    file.write_text(file.read_text().replace("self.voted_for in (None, args.candidate_id) and ", ""))
+    ways = [[line.statement.function for line in deed.way] for deed in failed(tmp_path, "test_many_elections").deeds]
+    assert {"Raft.request_vote", "Raft.become_candidate"} <= {way[-1] for way in ways}
+    assert not any("Raft.watch_leader" in way for way in ways if way[-1] == "Raft.request_vote")

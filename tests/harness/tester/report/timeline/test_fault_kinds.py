@@ -1,0 +1,165 @@
+"""The table of faults: what ends each kind, and how kinds that it lacks are drawn."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from labrpc.base.decision_ledger import Ledger
+from labrpc.base.random_streams import Events, Streams
+from labrpc.simulation.network import Network
+from labrpc.wire.journal import Booted, Faulted
+from tester.judge.trace.faults import FAULTS, fault_of
+from tester.judge.trace.journal_reader import read
+from tester.judge.trace.run_elements import Reading
+from tester.report.timeline.decisions_in_words import tell
+from tester.report.timeline.page_data import data_of
+from tester.report.timeline.perfetto import trace_events
+from tester.report.timeline.terminal import lines
+from tester.report.timeline.terminal_rows import rows_of
+
+ROOT = Path(__file__).parents[5]
+
+Act = Callable[[Network], object]
+
+
+def setting(name: str, value: bool) -> Act:
+    return lambda network: setattr(network, name, value)
+
+
+def lasting(text: str) -> list[str]:
+    return [text, f"ended: {text}"]
+
+
+ACTS: dict[str, tuple[Act, Act | None, list[str]]] = {  # kind -> begins it, ends it, its rows
+    "disconnect": (lambda n: n.disconnect(0), lambda n: n.connect(0), ["disconnected 0", "connected 0"]),
+    "cut": (lambda n: n.cut(0, 1), lambda n: n.mend(0, 1), lasting("no message gets from server 0 to server 1")),
+    "partition": (lambda n: n.partition([0], [1]), Network.heal, ["partition 0 | 1", "end of partition 0 | 1"]),
+    "unreliable": (
+        setting("reliable", False),
+        setting("reliable", True),
+        lasting("the network is unreliable: it loses and delays messages"),
+    ),
+    **{
+        kind: (setting(name, True), setting(name, False), lasting(fault_of(kind).shown))
+        for kind in ("long reordering", "late requests", "long delays")
+        for name in [kind.replace(" ", "_")]
+    },
+    "duplication": (
+        lambda n: n.duplicate(5),
+        lambda n: n.duplicate(0),
+        lasting("the network delivers 5 of 1000 messages twice"),
+    ),
+    "pause": (lambda n: n.pause(0), lambda n: n.resume(0), ["paused 0", "resumed 0"]),
+    "clock": (lambda n: n.set_clock(0, offset=2), None, ["the clock of server 0 is set: offset 2 s, drift 0"]),
+    "lag": (
+        lambda n: n.lag(0, 2, to=1),
+        lambda n: n.lag(0, 0, to=1),
+        lasting("messages from server 0 to server 1 are 2 s late"),
+    ),
+}
+
+
+def after(*acts: Act | None) -> Reading:
+    """The reading of a journal in which the n-th event comes at n ns."""
+    network, events = Network(Streams(1)), []
+    network.listeners.append(lambda kind, detail: events.append(Faulted(len(events) + 1, kind, detail)))
+    for act in filter(None, acts):
+        act(network)
+    return read(events)
+
+
+def spans(reading: Reading) -> list[tuple[str, str, int, int | None]]:
+    return [(band.kind, band.detail, band.order, band.end_order) for band in reading.bands]
+
+
+@pytest.mark.parametrize("kind", ACTS)
+def test_a_fault_of_the_network_is_declared_and_drawn_from_its_beginning_to_its_end(kind):
+    begin, end, rows = ACTS[kind]
+    assert kind in [fault.kind for fault in FAULTS]
+    assert [row.phrase for row in rows_of(after(begin, end))] == rows
+
+
+@pytest.mark.parametrize("kind", sorted({each.kind for each in FAULTS} - {"disconnect", "partition", "pause"}))
+def test_a_fault_that_no_legend_explains_has_the_same_sentence_in_every_timeline(kind):
+    reading = read([Booted(0, "0", 1, 0, 0), Booted(0, "1", 1, 0, 0), Faulted(5_000, kind, "0->1 2 s")])
+    sentence = rows_of(reading)[-1].phrase
+    assert sentence == fault_of(kind).describe("0->1 2 s")
+    assert [band["text"] for band in data_of(reading)["bands"]] == [sentence]
+    assert sentence in [each.get("name") for each in trace_events(reading)]
+
+
+def test_an_end_that_names_hosts_ends_only_their_fault_and_healing_leaves_a_pause():
+    reading = after(
+        lambda n: (n.disconnect(0), n.disconnect(1), n.cut(0, 1), n.cut(1, 0), n.pause(0)),
+        lambda n: (n.connect(1), n.mend(1, 0), n.heal()),
+    )
+    assert spans(reading) == [
+        ("disconnected", "0", 1, 8),
+        ("disconnected", "1", 2, 6),
+        ("cut", "0->1", 3, 8),
+        ("cut", "1->0", 4, 7),
+        ("paused", "0", 5, None),
+    ]
+
+
+def test_a_repeated_fault_goes_on_and_a_changed_one_replaces_it():
+    reading = after(lambda n: (n.partition([0], [1]), n.partition([0], [1]), n.partition([0, 1], [2])))
+    assert spans(reading) == [("partition", "0 | 1", 1, 3), ("partition", "0 1 | 2", 3, None)]
+
+
+def test_ends_without_a_fault_and_deleted_servers_are_not_drawn():
+    assert after(lambda n: (n.connect(0), n.heal(), n.duplicate(0), n.delete_server(0), n.add_server(0))).bands == []
+
+
+def test_an_unknown_kind_is_drawn_as_it_is():
+    reading = read([Booted(0, "0", 1, 0, 0), Faulted(5_000, "flood", "rack 7"), Booted(9_000, "1", 1, 0, 0)])
+
+    assert any("flood rack 7" in line.plain for line in lines(reading, width=100))
+    assert [(band["kind"], band["detail"], band["start"], band["end"]) for band in data_of(reading)["bands"]] == [
+        ("flood", "rack 7", 5_000, 5_000)
+    ]
+    assert [each["ts"] for each in trace_events(reading) if each.get("name") == "flood rack 7"] == [5]
+
+
+def test_the_story_of_a_shrunk_run_tells_an_unknown_kind_as_it_is():
+    ledger = Ledger()
+    Events(Streams(1, ledger=ledger)).happens("flood", "rack {7}")
+    (sentence,) = tell(ledger, [])
+    assert sentence.text.endswith("flood rack {7}")
+
+
+_WITH_THE_EXAMPLE = """
+import runpy, sys
+sys.modules["tester.judge.trace.faults"] = faults = type(sys)("faults")
+vars(faults).update(runpy.run_path("tester/judge/trace/faults.py"))
+from labrpc.wire.journal import Faulted
+from labrpc.base.random_streams import Streams
+from tester.report.timeline.terminal_rows import rows_of
+from tester.judge.trace.journal_reader import read
+
+network, events = runpy.run_path("labrpc/simulation/network.py")["Network"](Streams(1)), []
+network.listeners.append(lambda kind, detail: events.append(Faulted(1, kind, detail)))
+network.slow(2, 0.03)
+network.fast(2)
+print(*(row.phrase for row in rows_of(read(events))), faults.fault_of("slow").tell(events[0].detail), sep="\\n")
+"""
+
+
+def test_the_fault_of_the_worked_example_reaches_the_timeline_and_the_story(tmp_path):
+    for name in ("labrpc/simulation/network.py", "tester/judge/trace/faults.py"):
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).write_bytes((ROOT / name).read_bytes())
+    subprocess.run(["git", "apply", ROOT / "docs/examples/slow_links.diff"], cwd=tmp_path, check=True)
+
+    told = subprocess.check_output([sys.executable, "-P", "-c", _WITH_THE_EXAMPLE], cwd=tmp_path, text=True)
+
+    assert told.splitlines() == [
+        "slow 2 by 0.03 s",
+        "end of slow 2 by 0.03 s",
+        "the test slows what server 2 sends by 0.03 s",
+    ]

@@ -1,0 +1,316 @@
+"""`tester hunt` as its users see it, and what it spends its budget on."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import textwrap
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+from labrpc.base.code_rules import FIGURE_2, IS_IMPLEMENTED
+from tester.clusters.run import Options
+from tester.engine.interrupts import TIME_LIMIT
+from tester.tools.hunt.placements import Placements, faults_of
+from tester.tools.hunt.search import LONG_S, Hunt, hunt_graded
+from tester.tools.hunt.seeds import Seeds
+from tester.tools.hunt.trials import Outcome, Target, Trial
+from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import run_in_process, run_tester
+from tests.harness.solutions import changed_reference, plant_mutant
+
+# ------------------------------------------------------------------ which runs are made
+
+STORM, CHEAP, DEAR = Target("test_storm", "2B"), Target("test_cheap", "2B"), Target("test_dear", "2B")
+
+
+def test_storms_get_most_of_the_work_and_cheap_tests_more_runs_than_dear_ones():
+    costs = {CHEAP: 100, DEAR: 1000, STORM: 500}
+    strategy, seeds = Seeds(list(costs), 7), {target: [] for target in costs}
+    for _ in range(500):
+        trial = strategy.next()
+        seeds[trial.target].append(trial.seed)
+        strategy.learn(trial, Outcome(cost=costs[trial.target], is_stormy=trial.target == STORM))
+    work = {target: len(seeds[target]) * cost for target, cost in costs.items()}
+    assert work[STORM] / sum(work.values()) == pytest.approx(0.75, abs=0.02)
+    assert work[CHEAP] == pytest.approx(work[DEAR], abs=1000)
+    assert seeds[DEAR][:3] == [7, 8, 9]
+
+
+def hunted(targets, outcome_of, **options):
+    """A hunt in which a run costs a second, unless it meets its limit."""
+    hunt, now = Hunt(list(targets), Seeds(targets, 1), 60, **options), [0.0]
+
+    def make(trial, limit_s):
+        outcome = outcome_of(trial)
+        now[0] += limit_s if outcome.verdict and outcome.verdict.breaks(TIME_LIMIT) else 1
+        return outcome
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("time.process_time", lambda: now[0])
+        hunt.search(make)
+    return hunt
+
+
+def test_an_endless_run_is_given_up_and_the_hunt_goes_on_without_its_test():
+    endless = Outcome(TIME_LIMIT.broken("too long"))
+    hunt = hunted([STORM, CHEAP], lambda trial: endless if trial.target == STORM else Outcome(cost=1))
+    assert (hunt.finding, hunt.endless, hunt.targets) == (None, [Trial(STORM, 1)], [CHEAP])
+    assert (hunt.cpu_s, hunt.runs) == (60, 1 + 60 - LONG_S)
+
+
+@pytest.mark.parametrize("is_named", [False, True], ids=["all-parts", "named"])
+def test_an_unwritten_part_is_left_out_with_those_that_build_on_it_unless_it_is_named(is_named):
+    targets = [Target(f"test_{part}_storm", part) for part in ("2A", "2B", "2C", "3A")]
+    missing = Outcome(IS_IMPLEMENTED.broken("start is missing"))
+    hunt = hunted(
+        targets, lambda trial: missing if trial.target.part == "2B" else Outcome(), skips_unwritten=not is_named
+    )
+    assert hunt.finding == ((Trial(targets[1], 1), missing) if is_named else None)
+    assert hunt.unwritten == ([] if is_named else ["2B", "2C"])
+
+
+def test_each_set_of_placements_is_tried_once_and_smaller_sets_first():
+    points = [("fault", number) for number in range(5)]
+    strategy, tried = Placements([STORM], 1, 3), []
+    while trial := strategy.next():
+        assert not strategy.is_finished
+        placed = [key for key in trial.plan.overrides if key in points]
+        tried.append(frozenset(placed))
+        strategy.learn(trial, Outcome(placements=tuple(key for key in points if key > max(placed, default=()))))
+    assert [len(each) for each in tried] == [0] + [1] * 5 + [2] * 10 + [3] * 10
+    assert len(set(tried)) == len(tried)
+    assert strategy.is_finished
+    assert strategy.passed[STORM] == Counter({0: 1, 1: 5, 2: 10, 3: 10})
+
+
+# ------------------------------------------------------------------ graded tests
+
+
+def test_the_same_seed_finds_the_same_run(tmp_path):
+    options = Options(solution=plant_mutant("double-vote", tmp_path))
+    first, second = (hunt_graded(["2A"], options, seconds=60, seed=1) for _ in range(2))
+    assert first.finding is not None
+    assert (first.runs, first.finding) == (second.runs, second.finding)
+
+
+def test_one_placed_fault_shows_a_double_vote(tmp_path):
+    options = Options(solution=plant_mutant("double-vote", tmp_path))
+    hunt = hunt_graded(["2A"], options, seconds=60, seed=1, strategy=lambda *given: Placements(*given, 1))
+    trial, outcome = hunt.finding
+    assert (faults_of(trial), outcome.verdict.rule) == (1, "one-vote")
+
+
+def test_without_parts_only_those_are_hunted_that_are_written(tmp_path, monkeypatch):
+    start = "        with self.mu:\n"
+    source = (ROOT / "raft" / "raft.py").read_text()
+    head = source[source.index("    def start(") :].partition(start)[0]
+    changed_reference(tmp_path, head, f'{head}        raise NotImplementedError("2B: start")\n')
+    (tmp_path / "kvraft").rename(tmp_path / "aside")
+    monkeypatch.chdir(tmp_path)
+    code, printed = run_tester("hunt", "--solution", str(tmp_path), "--seed", "1", "--exhaustive", "0")
+    assert code == 0, printed
+    assert "in parts 2A, 2B, 2C and 2D " in printed
+    assert "not implemented yet: parts 2B, 2C and 2D\n" in printed
+
+
+@pytest.mark.parametrize(
+    ("arguments", "said"),
+    [
+        ("9Z", "part 9Z is not one of 1A, 2A"),
+        ("2AB", "2AB is no part, no test and no file"),
+        ("test_log_strom", "is test_log_storm meant?"),
+        ("2A --seconds 0", "--seconds 0 is no time"),
+        ("2A -n 0", "-n 0 is not a number of processes"),
+        ("2A --exhaustive -1", "--exhaustive -1 is not a number of faults"),
+        ("2A --seed x", "--seed x is not a number"),
+        ("2A --solution nowhere", "--solution nowhere is not a folder"),
+        ("test_initial_election --exhaustive 1", "--exhaustive needs a test with a Storm"),
+        ("", "there is no solution here"),
+    ],
+)
+def test_bad_arguments_are_refused(arguments, said, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    code, printed = run_tester("hunt", *arguments.split())
+    assert code == 2
+    assert said in printed
+
+
+# ------------------------------------------------------------------ servers of one's own
+
+SERVERS = """
+from labrpc import ClientEnd, Disk, rpc
+
+class Shelf:
+    def __init__(self, disk: Disk) -> None:
+        self.disk, self.items = disk, disk.load([])
+
+    @rpc
+    def put(self, item: int) -> bool:
+        if item < 0:
+            raise ValueError(item)
+        self.items = [*self.items, item]
+        self.disk.save(self.items)
+        return True
+
+    def count(self) -> int:
+        return len(self.items)
+
+class Porter:
+    def __init__(self, servers: list[ClientEnd]) -> None:
+        self.shelf = servers[0]
+
+    def bring(self) -> None:
+        for _ in range(TRIES):
+            if self.shelf.call("Shelf.put", 1, timeout=0.1):
+                return
+"""
+
+TEST = """
+from shelves import Porter, Shelf
+from tester.clusters.storm import Storm
+
+def test_shelf(own_cluster, lab_run):
+    storm = Storm(lab_run)
+    cluster = own_cluster(Shelf, 1)
+    brought = []
+
+    def bring(random, porter):
+        brought.append(porter.bring())
+
+    storm.rage(cluster, {bring: [cluster.client(Porter)]}, faults=FAULTS)
+    storm.settle()
+    assert cluster.server(0).count() >= len(brought), "an item is lost"
+
+def test_without_a_cluster():
+    raise AssertionError("a hunt does not run this")
+"""
+
+
+@pytest.fixture
+def project(pytester):
+    """Writes a project whose client gives up after `tries`: so many lost requests lose an item."""
+
+    def write(tries: int, faults: tuple[str, ...] = ("lose",)) -> Path:
+        (pytester.path / "shelves.py").write_text(textwrap.dedent(SERVERS).replace("TRIES", str(tries)))
+        (pytester.path / "test_shelves.py").write_text(TEST.replace("FAULTS", repr(faults)))
+        return pytester.path
+
+    return write
+
+
+def replayed(pytester, printed):
+    """What the report's command prints."""
+    command = shlex.split(re.search(r"replay  pytest (.*)", printed)[1])
+    result = run_in_process(pytester, *command)
+    result.assert_outcomes(failed=1)
+    return result.stdout.str()
+
+
+def journal_hash(report):
+    return re.search(r"events, hash (\w+)", report)[1]
+
+
+@pytest.mark.parametrize("more", ["", "--no-shrink", "-n 2"])
+def test_a_finding_is_reported_with_a_command_that_replays_it(project, pytester, more):
+    project(tries=1, faults=("disconnect",))
+    code, printed = run_tester("hunt", "--seed", "1", *more.split())
+    assert code == 1, printed
+    assert re.search(r"found after \d+ runs? and [\d.]+ CPU seconds: test_shelf fails", printed)
+    assert ("--shrunk" in printed) == (more != "--no-shrink")
+    assert journal_hash(replayed(pytester, printed)) == journal_hash(printed)
+
+
+def test_without_a_finding_the_lines_that_never_ran_are_listed(project):
+    project(tries=1000)
+    code, printed = run_tester("hunt", "test_shelves.py", "--seed", "1", "--seconds", "0.5")
+    assert code == 0, printed
+    line = SERVERS.splitlines().index("            raise ValueError(item)") + 1
+    assert re.findall(r"^    (\S+) +in (\S+)$", printed, re.MULTILINE) == [(f"shelves.py:{line}", "Shelf.put")]
+
+
+@pytest.mark.parametrize("more", ["", "--no-shrink"])
+@pytest.mark.parametrize("needed", [1, 2])
+def test_a_mistake_is_found_with_as_many_faults_as_it_needs(project, pytester, needed, more):
+    project(tries=needed)
+    assert run_tester("hunt", "--seed", "1", "--exhaustive", str(needed - 1))[0] == 0
+    code, printed = run_tester("hunt", "--seed", "1", "--exhaustive", "3", *more.split())
+    assert code == 1, printed
+    assert f"test_shelf fails with {needed} fault" in printed
+    again = replayed(pytester, printed)
+    assert journal_hash(again) == journal_hash(printed)
+    if not more:
+        assert printed.count("put to server 0, is lost") == needed
+
+
+@pytest.mark.parametrize(
+    ("faults", "most", "more", "counts"),
+    [
+        # Each try has a request and an answer. If one of them is lost, there is another try.
+        (("lose",), 3, "", "2 with 1, 4 with 2, 8 with 3"),
+        (("lose",), 3, "-n 2", "2 with 1, 4 with 2, 8 with 3"),
+        # Request and answer are lost or late; the server's timers fire; it crashes before its save, or its answer.
+        (("lose", "lag", "echo", "hurry", "crash"), 1, "", "7 with 1"),
+    ],
+)
+def test_the_number_of_runs_is_that_of_the_placements(project, faults, most, more, counts):
+    project(tries=1000, faults=faults)
+    code, printed = run_tester("hunt", "--seed", "1", "--exhaustive", str(most), *more.split())
+    assert code == 0, printed
+    assert f"test_shelf: 1 run without a fault, {counts}\n" in printed
+    assert "\nfinished" in printed
+
+
+def test_a_search_that_the_budget_ends_says_so(project):
+    project(tries=1000)
+    code, printed = run_tester("hunt", "--seed", "1", "--exhaustive", "30", "--seconds", "0.3")
+    assert code == 0, printed
+    assert "NOT finished" in printed
+
+
+# ------------------------------------------------------------------ watched variables
+
+
+@pytest.fixture
+def falling_term(pytester):
+    """A solution whose term falls and rises again within a step, which no other server can see."""
+    before = "    def get_state(self)"
+    source = (ROOT / "raft" / "raft.py").read_text()
+    head = source[source.index(before) :].partition("        with self.mu:\n")
+    head = head[0] + head[1]
+    fall = "            self.current_term -= 1\n            self.current_term += 1\n"
+    return str(changed_reference(pytester.path / "solution", head, head + fall))
+
+
+@pytest.mark.parametrize("more", [["--budget", "5runs"], ["--no-shrink"]], ids=["shrunk", "whole"])
+def test_a_breach_is_a_finding_that_replays(falling_term, pytester, more):
+    code, printed = run_tester("hunt", "test_initial_election", "--solution", falling_term, "--seed", "1", *more)
+    assert code == 1, printed
+    assert "costs no points" in printed
+    again = replayed(pytester, printed)
+    assert f"rule  {FIGURE_2.name}" in again
+    assert journal_hash(again) == journal_hash(printed)
+
+
+def test_a_hunt_can_go_past_a_breach(falling_term):
+    arguments = "--solution", falling_term, "--seed", "1", "--seconds", "0.3", "--no-watch"
+    assert run_tester("hunt", "test_initial_election", *arguments)[0] == 0
+
+
+def test_pytest_warns_once_of_a_line_that_breaches_in_many_runs(falling_term, run_pytest):
+    result = run_pytest("-k", "test_initial_election", "--runs", "3", "--solution", falling_term)
+    result.assert_outcomes(passed=3, warnings=1)
+
+
+def test_an_error_of_the_harness_is_no_finding(project, pytester):
+    project(tries=1)
+    (pytester.path / "test_shelves.py").write_text(
+        "from labrpc.errors import HarnessError\ndef test_shelf(lab_run): raise HarnessError('the disk is full')"
+    )
+    code, printed = run_tester("hunt", "test_shelves.py", "--seed", "7")
+    assert code == 3, printed
+    assert "test_shelf under seed 7: " in printed
+    assert "the disk is full" in printed
+    assert "found after" not in printed
