@@ -55,7 +55,7 @@ nitpick_ignore_regex = [
     (r"py:.*", r"(collections\.abc|os|pathlib|queue|types|typing)\..*"),
     (r"py:.*", r"collections\.abc\.Callable\[\["),
     (r"py:class", r"labrpc\.[a-z_]+\..*|Coordinator|Recorder|StepMachines|True|False"),
-    (r"py:class", r"tester\.(clerks|clues|own|timeline)\..*|Clue|Reading|Model|Operation"),
+    (r"py:class", r"tester\.(clusters\.(clerks|own)|report)\..*|Clue|Printed|Reading|Model|Operation"),
     (r"py:class", r"txnkv\.(rpc\..*|clerk\.Result)"),
 ]
 
