@@ -35,7 +35,7 @@ from tester.plugin.prompt import without_prompts
 from tester.plugin.report import wants_colour
 from tester.report.failures.evidence import Evidence
 from tester.tools.replay.breakpoints import parse_break
-from tester.tools.replay.command import HARNESS_FAULT
+from tester.tools.replay.request import HARNESS_FAULT
 from tester.tools.replay.stopped_run import standstill_text
 
 __all__: list[str] = []

@@ -13,7 +13,7 @@ from tester.base.shell_words import quoted
 from tester.clusters.run import reference_root
 from tester.course.grade import commands, grading_options
 from tester.course.grade.artefacts import replay_command
-from tester.course.grade.check_command import CheckRequest
+from tester.course.grade.check_request import CheckRequest
 from tester.course.grade.commands import say, warn
 from tester.course.grade.course_rules import FILE, Course, load_course
 from tester.course.grade.current_score import score

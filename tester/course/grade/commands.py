@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import inspect
 from collections.abc import Callable, Iterator
-from typing import Protocol
+from typing import TypeVar
 
 import typer
 from rich.console import Console
@@ -23,18 +23,18 @@ WORKERS = typer.Option(
 )
 
 
-class Request(Protocol):
-    """A dataclass that declares a command: its fields are the arguments and options, and its docstring is the help."""
-
-    def run(self, out: Console, err: Console) -> int:
-        """Does the command; returns the exit code."""
+_Request = TypeVar("_Request")
 
 
-def as_command(request: type[Request]) -> Callable[..., None]:
-    """The function that Typer needs for `request`."""
+def as_command(request: type[_Request], run: Callable[[Console, Console, _Request], int]) -> Callable[..., None]:
+    """Returns a command for Typer. It calls `run(out, err, request)`, whose result is the exit code.
+
+    Args:
+        request: a dataclass. Its fields are the command's arguments and options, and its docstring is the help.
+    """
 
     def command(**options: object) -> None:
-        raise typer.Exit(request(**options).run(Console(highlight=False), Console(stderr=True, highlight=False)))
+        raise typer.Exit(run(Console(highlight=False), Console(stderr=True, highlight=False), request(**options)))
 
     command.__doc__ = request.__doc__
     command.__signature__ = inspect.signature(request, eval_str=True)  # type: ignore[attr-defined]

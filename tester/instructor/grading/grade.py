@@ -32,7 +32,7 @@ from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.waiting.run_times import RUN_TIMES, RunTimes
 from tester.engine.worker_count import worker_count
 from tester.instructor.grading.exceptions_list import exceptions_beside, version_of
-from tester.instructor.grading.grade_command import GradeRequest
+from tester.instructor.grading.grade_request import GradeRequest
 from tester.instructor.grading.read_class import in_canvas, read_class
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_code import similar_line

@@ -19,7 +19,7 @@ from tester.course.grade.submission_names import safe_name
 from tester.instructor.grading import lateness
 from tester.instructor.grading.classroom50_names import all_new
 from tester.instructor.grading.exceptions_list import Exceptions, exceptions_beside, read_exceptions
-from tester.instructor.grading.grade_command import GradeRequest
+from tester.instructor.grading.grade_request import GradeRequest
 from tester.instructor.grading.late_list import due_of
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.students_in_list import as_taken, read_names

@@ -28,7 +28,7 @@ from tester.instructor import correct_designs
 from tester.instructor.correct_designs import REFERENCE, Variant
 from tester.instructor.markdown import markdown_table
 from tester.instructor.matrix import passed_runs_file
-from tester.instructor.matrix.false_alarms_command import FalseAlarmsRequest
+from tester.instructor.matrix.false_alarms_request import FalseAlarmsRequest
 from tester.instructor.matrix.kept_results import Known, Results, Trial
 from tester.instructor.matrix.kill_matrix import check_arguments, command_words
 from tester.instructor.matrix.measurement import Measurement

@@ -1,19 +1,14 @@
-"""The command line of `tester false-alarms`."""
+"""The command `tester false-alarms`."""
 
 from __future__ import annotations
-
-from dataclasses import dataclass
-from pathlib import Path
-from typing import Annotated
 
 import typer
 from rich.console import Console
 
-from tester.clusters.run import Options
 from tester.course.grade.commands import as_command
-from tester.instructor.matrix.mutants_command import Fresh, Page, Runs, Schedule, Workers
+from tester.instructor.matrix.false_alarms_request import FalseAlarmsRequest
 
-__all__ = ["FalseAlarmsRequest", "register"]
+__all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
@@ -22,56 +17,10 @@ def register(app: typer.Typer) -> None:
         "false-alarms",
         epilog="Exit codes: 0 no false positive, 1 a test fails a correct solution, 2 a usage error, "
         "3 a harness error, 130 stopped by Ctrl-C.",
-    )(as_command(FalseAlarmsRequest))
+    )(as_command(FalseAlarmsRequest, _run))
 
 
-@dataclass(frozen=True)
-class FalseAlarmsRequest:
-    """Look for false positives: run the graded tests on correct solutions.
+def _run(out: Console, err: Console, request: FalseAlarmsRequest) -> int:
+    from tester.instructor.matrix.false_alarms import false_alarms
 
-    One of them is the reference, the others are in tests/correct. A failing run
-    shows a mistake in that solution, or a test or rule that demands too much.
-
-    Results are kept in .raftlab/false-alarms, and count until the code changes:
-    stop with Ctrl-C, and the same command continues from there. The table and the
-    page show all kept results.
-
-    --record FILE also keeps them in a small file that you can commit, or take to
-    another machine. A change of the simulator or the judge voids all its runs; a
-    change of a solution or of one part's tests voids only theirs. The file is
-    copied to .raftlab/false-alarms before void runs are removed from it.
-
-    For example: tester false-alarms batching --part 2B --runs 100
-    """
-
-    names: Annotated[
-        list[str] | None,
-        typer.Argument(
-            metavar="NAME", help="The designs to test: reference, or folders in tests/correct.", show_default="all"
-        ),
-    ] = None
-    part: Annotated[
-        list[str] | None, typer.Option(help="Only the tests of this part. May be repeated.", show_default=False)
-    ] = None
-    runs: Runs = 20
-    workers: Workers = 2
-    fresh: Fresh = False
-    out: Page = None
-    record: Annotated[
-        Path | None,
-        typer.Option(help="Skip the runs that this file records, and add the new ones.", show_default=False),
-    ] = None
-    schedule: Schedule = Options.schedule
-    carry_over: Annotated[
-        bool,
-        typer.Option(
-            "--carry-over",
-            help="Keep the record's passed runs although the judge has changed. Only for a change that makes "
-            "the judge more lenient and does nothing else. The page says how many runs were kept.",
-        ),
-    ] = False
-
-    def run(self, out: Console, err: Console) -> int:
-        from tester.instructor.matrix.false_alarms import false_alarms
-
-        return false_alarms(out, err, self)
+    return false_alarms(out, err, request)

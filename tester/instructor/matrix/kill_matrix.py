@@ -20,8 +20,8 @@ from tester.instructor import mutants
 from tester.instructor.matrix.kept_results import Known, Results
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.mutant_result import Finding
-from tester.instructor.matrix.mutants_command import MutantsRequest
 from tester.instructor.matrix.mutants_page import SURVIVES, page, rates, table
+from tester.instructor.matrix.mutants_request import MutantsRequest
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tester.instructor.matrix.run_missing import run_missing
 from tester.instructor.matrix.schedule_comparison import Row, compare, comparison_table

@@ -1,26 +1,14 @@
-"""The command line of `tester mutants`."""
+"""The command `tester mutants`."""
 
 from __future__ import annotations
-
-from dataclasses import dataclass
-from pathlib import Path
-from typing import Annotated
 
 import typer
 from rich.console import Console
 
-from labrpc.simulation.disturbance import SCHEDULES
-from tester.clusters.run import Options
 from tester.course.grade.commands import as_command
+from tester.instructor.matrix.mutants_request import MutantsRequest
 
-__all__ = ["Fresh", "MutantsRequest", "Page", "Runs", "Schedule", "Workers", "register"]
-
-# Options that `tester false-alarms` has, too.
-Runs = Annotated[int, typer.Option(min=1, help="Runs of each test, under the seeds 1, 2, 3, …")]
-Workers = Annotated[int, typer.Option("--workers", "-n", min=1, help="Worker processes.")]
-Fresh = Annotated[bool, typer.Option("--fresh", help="Repeat runs whose results are known.")]
-Page = Annotated[Path | None, typer.Option(help="Write a page (Markdown) into this file.", show_default=False)]
-Schedule = Annotated[str, typer.Option(help=f"{', '.join(SCHEDULES)}.")]
+__all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
@@ -29,52 +17,10 @@ def register(app: typer.Typer) -> None:
         "mutants",
         epilog="Exit codes: 0 every mutant is caught, 1 some survive, 2 a usage error, 3 a harness error, "
         "130 stopped by Ctrl-C.",
-    )(as_command(MutantsRequest))
+    )(as_command(MutantsRequest, _run))
 
 
-@dataclass(frozen=True)
-class MutantsRequest:
-    """Show which graded tests catch which mutants: the kill matrix.
+def _run(out: Console, err: Console, request: MutantsRequest) -> int:
+    from tester.instructor.matrix.kill_matrix import kill_matrix
 
-    A mutant is a copy of the reference with one mistake. The tests of its part
-    run on it: all under seed 1, then all under seed 2, and so on, until one
-    fails. A mutant that survives shows a gap in the tests.
-
-    Results are kept in .raftlab/mutants, and count until the mutant or the code
-    changes: stop with Ctrl-C, and the same command continues from there.
-
-    For example: tester mutants double-vote --runs 40 --full
-    shows which tests of part 2A catch a Raft that votes twice in a term, and
-    under how many of 40 seeds.
-    """
-
-    names: Annotated[
-        list[str] | None,
-        typer.Argument(metavar="NAME", help="The mutants to test: files in tests/mutants.", show_default="all"),
-    ] = None
-    part: Annotated[
-        list[str] | None, typer.Option(help="Only the mutants of this part. May be repeated.", show_default=False)
-    ] = None
-    runs: Runs = 20
-    workers: Workers = 2
-    full: Annotated[
-        bool, typer.Option("--full", help="Continue after the first failure, to count failing seeds and tests.")
-    ] = False
-    all_parts: Annotated[bool, typer.Option("--all-parts", help="Also run the tests of the other parts.")] = False
-    fresh: Fresh = False
-    as_json: Annotated[
-        Path | None, typer.Option("--json", help="Write all results into this file.", show_default=False)
-    ] = None
-    out: Page = None
-    folder: Annotated[
-        Path | None, typer.Option(help="The folder that holds the mutants.", show_default="tests/mutants")
-    ] = None
-    schedule: Schedule = Options.schedule
-    schedules: Annotated[
-        bool, typer.Option("--schedules", help="Repeat everything under the other schedules, and compare them.")
-    ] = False
-
-    def run(self, out: Console, err: Console) -> int:
-        from tester.instructor.matrix.kill_matrix import kill_matrix
-
-        return kill_matrix(out, err, self)
+    return kill_matrix(out, err, request)

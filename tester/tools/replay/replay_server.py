@@ -14,7 +14,7 @@ from labrpc.errors import UsageError
 from labrpc.virtual.debugger import DebuggedMachines
 from labrpc.virtual.recorded_inbox import Inbox, Lived, replay_alone, this_python
 from tester.engine.debugged_run import calls_breakpoint, check_lines
-from tester.tools.replay.command import Request
+from tester.tools.replay.request import Request
 from tester.tools.replay.server_trace import both_in_words, tell_life
 
 __all__ = ["replay_server"]

@@ -1,0 +1,71 @@
+"""The run that `tester replay` is asked to repeat."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from rich.console import Console
+
+from labrpc.errors import HarnessError, UsageError
+from tester.clusters.run import Options
+from tester.engine.pytest_command import run_pytest
+
+if TYPE_CHECKING:
+    from labrpc.virtual.debugger import Break
+
+__all__ = ["HARNESS_FAULT", "Request"]
+
+HARNESS_FAULT = 3
+"""pytest's exit code for a fault of the harness."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Request:
+    """The run to repeat, with its options."""
+
+    test: str
+    name: str
+    seed: int
+    folder: Path
+    until_ns: int | None
+    breaks: list[Break]
+    servers: str
+    options: Options
+    shrunk: Path | None
+
+    @property
+    def world(self) -> str:
+        """Describes what the run depends on besides test and seed. A recorded inbox is reused only if this is equal."""
+        solution, schedule = self.options.solution, self.options.schedule
+        parts = [
+            "the repository's code" if solution is None else f"the code in {solution.resolve()}",
+            "" if schedule == Options.schedule else f"schedule {schedule}",
+            f"shrunk as in {self.shrunk.resolve()}" if self.shrunk else "",
+        ]
+        return ", ".join(part for part in parts if part)
+
+    def run(self, console: Console, arguments: Sequence[str]) -> int:
+        """Repeats the whole run under pytest; 0 if it passed, 1 if it failed."""
+        colour = "yes" if console.is_terminal and not console.no_color else "no"
+        command = [
+            self.test, "--seed", str(self.seed), "--servers", self.servers,
+            "--schedule", self.options.schedule, "--replay-folder", str(self.folder), f"--color={colour}",
+            "-p", "raftlab.plain_imports", "-p", "tester.plugin.replay", "-p", "no:xdist",
+            "-qq", "--capture=no", "--no-header", "--no-summary", "-o", "console_output_style=classic",
+            *(["--timeout=0"] if self.breaks else []), *arguments,
+        ]  # fmt: skip
+        if self.options.solution is not None:
+            command += ["--solution", str(self.options.solution)]
+        if self.shrunk is not None:
+            command += ["--shrunk", str(self.shrunk)]
+        code = run_pytest(command)
+        if code == HARNESS_FAULT:
+            raise HarnessError("what pytest says of it is above")
+        if code in (4, 5):
+            raise UsageError(f"there is no run of {self.test} to replay; what pytest says is above")
+        if code not in (0, 1):
+            raise UsageError(f"pytest ended with exit code {code}; what it says is above")
+        return code
