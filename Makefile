@@ -23,6 +23,7 @@ unexport PYTHONDONTWRITEBYTECODE
 help:
 	@grep -E '^# make' Makefile | sed 's/^# //'
 	@echo 'make setup   only what the others need, in .venv'
+	@echo 'make test SHUFFLE=7  the tests in the random order of that seed; also for test-slow and test-all'
 	@echo 'make test-windows  what students do, on Windows Python under Wine'
 	@echo 'make lint    format, style, types and import contracts'
 	@echo 'make demo-cluster  the store as a service: five processes whose leader is killed again and again, and the verdict'
@@ -57,7 +58,8 @@ demo-cluster: $(READY)
 
 # The limit is for tests that hang. The longest take a minute, and six times that on a busy machine.
 # The tests write gigabytes of small files. A test that passes deletes its own: a later run would take minutes.
-PYTEST = $(BIN)/pytest tests --seed 1 -n $(WORKERS) -rs --timeout 900 -o tmp_path_retention_policy=failed
+PYTEST = $(BIN)/pytest tests --seed 1 -n $(WORKERS) -rs --timeout 900 -o tmp_path_retention_policy=failed \
+    -p tests.harness.ordering $(if $(SHUFFLE),--shuffle $(SHUFFLE))
 
 # With worksteal a worker takes neighbouring tests, so it builds the fixtures of few files.
 test: $(READY)

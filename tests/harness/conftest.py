@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import shutil
 import signal
 import textwrap
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +21,7 @@ from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Run
 from tester.plugin.options import SEED_VARIABLE
 from tests.harness.own_pytest import TEMPORARY_ROOT, run_in_process
+from tests.harness.verdicts import golden_file_of
 
 SNIPPET = "tests.harness.programs.snippet"
 ROOT = Path(__file__).parents[2]
@@ -65,12 +67,27 @@ class FixedDisturbance(Disturbance):
         self.longest_async_save_ns = longest_async_save_ns
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    with golden_file_of(item):
+        return (yield)
+
+
 @pytest.fixture(scope="session", autouse=True)
 def own_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """A pytest that a test starts must not delete what earlier runs of these tests have left: that takes minutes."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv(TEMPORARY_ROOT, str(tmp_path_factory.mktemp("pytests")))
         yield
+
+
+@pytest.fixture
+def unused_port() -> Iterator[Callable[[], int]]:
+    """A function that reserves a port until the test ends. Its servers can listen there, and no other test gets it."""
+    from kvraft.service.process.cluster import node_ports  # gRPC takes long to import
+
+    with contextlib.ExitStack() as ports:
+        yield lambda: ports.enter_context(node_ports(1))[0]
 
 
 @pytest.fixture(params=["threads", "processes"])

@@ -30,7 +30,7 @@ def outside_of_pytest(*left_out: str) -> dict[str, str]:
 @contextlib.contextmanager
 def _as_in_a_new_process() -> Iterator[None]:
     """Lets a pytest run in this process, and restores what it changes here."""
-    options._bundle.cache_clear()  # the test may have edited a solution since it last ran
+    options.forget_compiled_code()  # the test may have edited a solution since it last ran
     on_timeout, timer = signal.getsignal(signal.SIGALRM), signal.setitimer(signal.ITIMER_REAL, 0)
     try:
         with mock.patch.object(HostBase, "has_terminal"), mock.patch.dict(os.environ, outside_of_pytest(), clear=True):

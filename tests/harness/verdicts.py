@@ -8,24 +8,39 @@ from __future__ import annotations
 import contextlib
 import os
 import re
-from collections import Counter
-from pathlib import Path
+from collections.abc import Iterator
+from dataclasses import dataclass
 
 import pytest
 
 from labrpc.base.verdict import Verdict
 
-_ROOT = Path(__file__).parents[2]
-_calls: Counter[str] = Counter()
+
+@dataclass
+class _Running:
+    test: pytest.Item
+    calls: int = 0
+
+
+_running: list[_Running] = []
+
+
+@contextlib.contextmanager
+def golden_file_of(test: pytest.Item) -> Iterator[None]:
+    """Makes `golden` use the texts of `test`, from its first one on."""
+    _running.append(_Running(test))
+    try:
+        yield
+    finally:
+        _running.pop()
 
 
 def golden(text: str) -> None:
     """Asserts that `text` is what the running test's golden file has for this call."""
-    test = os.environ["PYTEST_CURRENT_TEST"].removesuffix(" (call)")
-    _calls[test] += 1
-    module, _, name = test.partition("::")
-    key = name.partition("@")[0] + (f" {_calls[test]}" if _calls[test] > 1 else "")
-    file = _ROOT / Path(module).parent / "golden" / f"{Path(module).stem}.txt"
+    running = _running[-1]
+    running.calls += 1
+    key = running.test.name.partition("@")[0] + (f" {running.calls}" if running.calls > 1 else "")
+    file = running.test.path.parent / "golden" / f"{running.test.path.stem}.txt"
     _, *pieces = re.split(r"^## (.*)\n", file.read_text(encoding="utf-8") if file.exists() else "", flags=re.MULTILINE)
     texts = dict(zip(pieces[::2], pieces[1::2], strict=True))
     if os.environ.get("RAFTLAB_REWRITE_GOLDEN"):

@@ -76,16 +76,14 @@ def test_a_client_in_python_does_what_a_page_says(block, nodes, monkeypatch):
 
 
 @pytest.mark.parametrize("block", {block.text: block for block in of_kind("console", "nodes")}.values(), ids=str)
-def test_nodes_that_are_started_as_a_page_says_make_a_cluster(block, tmp_path):
+def test_nodes_that_are_started_as_a_page_says_make_a_cluster(block, tmp_path, unused_port):
     pytest.importorskip("grpc", reason="the service needs gRPC: pip install 'raftlab[service]'")
-    from kvraft.service.process.cluster import free_ports
-
     before = OWN[OWN.index(block) - 1]
     if (before.page, before.mark) == (block.page, "files"):
         check(ROOT, before, folder=tmp_path)
     [command] = commands_of(block)
     count = int(block.said)
-    addresses = [f"127.0.0.1:{port}" for port in free_ports(count)]
+    addresses = [f"127.0.0.1:{unused_port()}" for _ in range(count)]
     named = ",".join(f"{name}:7000" for name in "abc")
     assert f"--peers {named} " in command.text
     started: list[subprocess.Popen[str]] = []
@@ -107,16 +105,14 @@ def test_nodes_that_are_started_as_a_page_says_make_a_cluster(block, tmp_path):
 # ------------------------------------------------------------------ grading on a cluster
 
 
-def test_a_class_is_graded_on_a_cluster_as_a_page_says(tmp_path):
+def test_a_class_is_graded_on_a_cluster_as_a_page_says(tmp_path, unused_port):
     pytest.importorskip("distributed", reason="Dask is not installed: pip install 'raftlab[grade]'")
-    from kvraft.service.process.cluster import free_ports
-
     [services] = of_kind("console", "in the background")
     graded = of_kind("console", "dask")
     assert graded
     scheduler, worker = (command.text.partition("#")[0].strip() for command in commands_of(services))
     assert services.said == "HOST"
-    [port] = free_ports(1)
+    port = unused_port()
     printed, code = run(ROOT, "tester new hand-ins/ada", folder=tmp_path)  # nothing is written yet, so runs are short
     assert code == 0, printed
     (tmp_path / "secret").write_text("0123456789abcdef")

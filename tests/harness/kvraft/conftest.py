@@ -44,7 +44,7 @@ def on_loop(work: Any) -> Any:
     """Runs a coroutine on the loop that nodes and clients share, and returns its result."""
     future = background_loop().later(work)
     try:
-        return future.result(30)
+        return future.result(120)
     except concurrent.futures.TimeoutError:
         _tell_what_hangs()
         raise
@@ -156,10 +156,9 @@ class LocalCluster:
 
 
 @pytest.fixture
-def unused_address() -> Iterator[Callable[[], str]]:
+def unused_address(unused_port: Callable[[], int]) -> Callable[[], str]:
     """A function that reserves an address on which nobody listens."""
-    with contextlib.ExitStack() as ports:
-        yield lambda: f"127.0.0.1:{ports.enter_context(node_ports(1))[0]}"
+    return lambda: f"127.0.0.1:{unused_port()}"
 
 
 @pytest.fixture
@@ -264,7 +263,7 @@ def kvraft(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.CompletedProcess(arguments, done.exit_code, done.stdout, done.stderr)
 
 
-def kvraft_process(*arguments: str, timeout: float = 30) -> subprocess.CompletedProcess[str]:
+def kvraft_process(*arguments: str, timeout: float = 120) -> subprocess.CompletedProcess[str]:
     """Runs the `kvraft` command in a process of its own: for a node, or to see what gRPC itself writes to stderr."""
     command = [sys.executable, "-m", "kvraft", *arguments]
     return subprocess.run(

@@ -27,7 +27,6 @@ from kvraft.rpc import Err
 from kvraft.service import AsyncClient, Client, Refused, Unavailable
 from kvraft.service.client_metrics import CLIENT_FAILURES, ClientMetrics
 from kvraft.service.metrics_endpoint import MetricsEndpoint
-from kvraft.service.process.cluster import free_ports
 from tests.harness.kvraft.conftest import ROOT, Processes, eventually, on_loop
 
 MONITORING = ROOT / "deploy" / "monitoring"
@@ -111,9 +110,8 @@ def test_panels_are_whole_and_do_not_overlap(name):
 class Prometheus:
     """A Prometheus that scrapes `targets` (by job) with this project's rules."""
 
-    def __init__(self, folder: Path, targets: dict[str, list[str]]) -> None:
+    def __init__(self, folder: Path, port: int, targets: dict[str, list[str]]) -> None:
         folder.mkdir()
-        (port,) = free_ports(1)
         shutil.copy(MONITORING / "alerts.yml", folder)
         config = (MONITORING / "prometheus.yml").read_text()
         config = re.sub(r"(scrape|evaluation)_interval: 5s", rf"\1_interval: {int(INTERVAL * 1000)}ms", config)
@@ -138,7 +136,7 @@ class Prometheus:
         """Prometheus's answer at `path` of its API."""
         url = f"{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"
         try:
-            with urllib.request.urlopen(url, timeout=5) as response:
+            with urllib.request.urlopen(url, timeout=PATIENCE) as response:
                 return json.load(response)["data"]
         except urllib.error.HTTPError as error:
             raise AssertionError(f"{parameters}: {error.read().decode()}") from None
@@ -231,7 +229,7 @@ def fail_in_every_way(cluster: Processes, metrics: ClientMetrics, nobody: str) -
         waits = client.get_later("fails")
         client.close()
         with pytest.raises(Unavailable, match="closed"):
-            waits.result(5)
+            waits.result(PATIENCE)
 
     async def cancel() -> None:
         async with AsyncClient([nobody], metrics=metrics) as client:
@@ -247,15 +245,15 @@ def ways_of(metrics: ClientMetrics) -> set[str]:
 
 @pytest.mark.slow
 @needs_prometheus
-def test_every_panel_and_alert_finds_what_it_asks_for(tmp_path, unused_address):
+def test_every_panel_and_alert_finds_what_it_asks_for(tmp_path, unused_port, unused_address):
     registry = CollectorRegistry()
     metrics, endpoint = ClientMetrics(registry), MetricsEndpoint(registry)
-    ports = free_ports(3)
+    ports = [unused_port() for _ in range(3)]
     began = time.time()
     with contextlib.ExitStack() as stack:
         stack.callback(endpoint.close)
         cluster = Processes(tmp_path / "cluster", 0)
-        cluster.peers = [f"127.0.0.1:{port}" for port in free_ports(3)]
+        cluster.peers = [unused_address() for _ in range(3)]
         stack.callback(cluster.close)
 
         def start(number: int) -> None:
@@ -267,7 +265,7 @@ def test_every_panel_and_alert_finds_what_it_asks_for(tmp_path, unused_address):
             "kvraft": [f"127.0.0.1:{port}" for port in ports],
             "kvraft-clients": [f"127.0.0.1:{endpoint.port}"],
         }
-        prometheus = Prometheus(tmp_path / "prometheus", targets)
+        prometheus = Prometheus(tmp_path / "prometheus", unused_port(), targets)
         stack.callback(prometheus.close)
         client = stack.enter_context(Client(cluster.peers, metrics=metrics))
         client.put("ready", "", 0, timeout=PATIENCE)

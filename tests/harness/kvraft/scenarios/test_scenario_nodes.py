@@ -16,7 +16,6 @@ import pytest
 from kvraft.scenarios.clock import SkewedClock
 from kvraft.scenarios.disk import BadDisk, FaultyFiles
 from kvraft.scenarios.nodes import NodeProgram, Nodes
-from kvraft.service.process.cluster import free_ports
 from tests.harness.kvraft.conftest import ROOT, eventually
 
 
@@ -95,10 +94,9 @@ def test_a_node_that_is_told_to_end_must_do_so_in_order(tmp_path, code, is_repor
 
 
 @pytest.mark.slow
-def test_a_node_outlives_the_thread_that_started_it(tmp_path, monkeypatch):
+def test_a_node_outlives_the_thread_that_started_it(tmp_path, monkeypatch, unused_address):
     monkeypatch.setenv("PYTHONPATH", str(ROOT), prepend=os.pathsep)
-    (port,) = free_ports(1)
-    nodes = Nodes(tmp_path, [f"127.0.0.1:{port}"], mock.Mock(dial=[{}]), NodeProgram())
+    nodes = Nodes(tmp_path, [unused_address()], mock.Mock(dial=[{}]), NodeProgram())
 
     def start() -> None:
         nodes.start(0)

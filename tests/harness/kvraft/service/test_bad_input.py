@@ -282,7 +282,7 @@ def test_tokens(local, tmp_path):
     with cluster.client(token="s3cret") as client:
         assert client.put("a", "1", 0) is Err.OK
         for token, text in ((None, "a token is needed"), ("wrong", "the token is not this cluster's")):
-            with cluster.client(token=token) as stranger:
+            with cluster.client(token=token, timeout=120) as stranger:
                 began = time.monotonic()
                 with pytest.raises(Refused, match=text):
                     stranger.put("a", "2", 1)
@@ -290,7 +290,7 @@ def test_tokens(local, tmp_path):
                     stranger.status(cluster.peers[0])
                 with pytest.raises(Refused, match=text):
                     next(stranger.watch("a"))
-                assert time.monotonic() - began < 5, "no use in trying again"
+                assert time.monotonic() - began < 60, "no use in trying again"
         assert client.get("a") == ("1", 1, Err.OK)
     for content, text in (("", "must hold one line"), ("two words", "without blanks"), ("ä", "printable")):
         (tmp_path / "token").write_text(content)

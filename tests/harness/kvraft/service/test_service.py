@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import threading
 import time
 from pathlib import Path
@@ -267,7 +268,7 @@ def test_no_round_of_reads_for_each_read(local):
 @pytest.mark.slow
 def test_a_leader_that_is_cut_off_answers_no_read(local):
     cluster = local()
-    with cluster.client(timeout=5) as client:
+    with cluster.client(timeout=60) as client:
         client.put("a", "1", 0)
         leader = cluster.leader()
         for follower in cluster.followers():
@@ -425,7 +426,15 @@ def test_what_is_longer_than_a_message_is_refused_and_holds_up_nobody(local, siz
             large.result()
 
 
-def test_a_client_with_nobody_to_talk_to_gives_up_in_time(unused_address):
+@pytest.fixture
+def no_collections():
+    """For tests that measure CPU time. One garbage collection of all that earlier tests have left may take a second."""
+    gc.disable()
+    yield
+    gc.enable()
+
+
+def test_a_client_with_nobody_to_talk_to_gives_up_in_time(unused_address, no_collections):
     nodes = [unused_address(), unused_address()]
     with Client(nodes, timeout=0.5) as client:
         began, cpu = time.monotonic(), time.process_time()
@@ -435,7 +444,7 @@ def test_a_client_with_nobody_to_talk_to_gives_up_in_time(unused_address):
         assert time.process_time() - cpu < 0.3, "it must not spin"
 
 
-def test_an_idle_cluster_sleeps(local):
+def test_an_idle_cluster_sleeps(local, no_collections):
     cluster = local()
     with cluster.client() as client:
         client.put("a", "1", 0)

@@ -8,7 +8,6 @@ import pytest
 
 from kvraft.rpc import Err
 from kvraft.service import Client, Tls, Unavailable
-from kvraft.service.process.cluster import free_ports
 from tests.harness.kvraft.service.certificates import make_authority, make_certificate
 
 pytestmark = pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl makes the certificates")
@@ -20,9 +19,9 @@ def authority(tmp_path_factory):
 
 
 @pytest.mark.slow
-def test_mutual_tls_and_a_port_for_clients_without_certificates(local, authority):
+def test_mutual_tls_and_a_port_for_clients_without_certificates(local, authority, unused_address):
     node, own = make_certificate(authority, "node"), make_certificate(authority, "client")
-    cluster = local(1, tls=Tls(*node, authority), client_listen=f"127.0.0.1:{free_ports(1)[0]}")
+    cluster = local(1, tls=Tls(*node, authority), client_listen=unused_address())
     with cluster.client(authority=authority, certificate=own[0], key=own[1]) as client:
         assert client.put("a", "1", 0) is Err.OK
     with cluster.client(authority=authority, timeout=1) as client, pytest.raises(Unavailable):

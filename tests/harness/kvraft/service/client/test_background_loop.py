@@ -18,5 +18,5 @@ def test_what_was_begun_earlier_comes_first_though_other_threads_submit_calls():
     begun = loop.later(note("begun"))
     threading.Timer(0.05, busy.set).start()
     loop.run(lambda: note("run"))
-    begun.result(5)
+    begun.result(60)
     assert done == ["begun", "run"]

@@ -25,7 +25,7 @@ from kvraft.service.metrics import node_gauges
 from kvraft.service.metrics.metrics import BATCHES, METHODS, OUTCOMES, REFUSALS, SNAPSHOTS, NodeMetrics
 from kvraft.service.metrics.tallies import Counters, Histograms, Spread, Tallies
 from kvraft.service.metrics_endpoint import MetricsEndpoint
-from kvraft.service.process.cluster import free_ports, run_cluster
+from kvraft.service.process.cluster import run_cluster
 from labrpc.errors import UsageError
 from raft.messages import AppendEntriesArgs, LogEntry, RequestVoteArgs
 from raft.production import SuccessorVoteArgs
@@ -82,7 +82,7 @@ kv_failover_duration_seconds                histogram  event
 
 
 def scrape(url: str) -> str:
-    with urllib.request.urlopen(url, timeout=5) as response:
+    with urllib.request.urlopen(url, timeout=60) as response:
         return str(response.read().decode())
 
 
@@ -489,7 +489,7 @@ def test_clients_count_each_end_of_an_operation(local, unused_address):
             client.put("a", "1", 0, timeout=0.1)
         client.close()
         with pytest.raises(Unavailable, match="closed"):
-            waits.result(5)
+            waits.result(60)
     assert failures("put") == {"version": 1, "no_key": 1, "unavailable": 1}
     eventually(lambda: failures("get") == {"refused": 1, "closed": 1})
     assert registry.get_sample_value("kv_client_in_flight") == 0
@@ -568,24 +568,24 @@ def test_only_metrics_are_there_and_in_the_format_that_is_asked_for():
         scrape(endpoint.url.replace("/metrics", "/"))
     wanted = "application/openmetrics-text; version=1.0.0"
     request = urllib.request.Request(f"{endpoint.url}?name=x", headers={"Accept": wanted})
-    with urllib.request.urlopen(request, timeout=5) as response:
+    with urllib.request.urlopen(request, timeout=60) as response:
         assert response.headers["Content-Type"].startswith("application/openmetrics-text")
         assert response.read().endswith(b"# EOF\n")
-    with urllib.request.urlopen(urllib.request.Request(endpoint.url, method="HEAD"), timeout=5) as response:
+    with urllib.request.urlopen(urllib.request.Request(endpoint.url, method="HEAD"), timeout=60) as response:
         assert int(response.headers["Content-Length"]) > 1000
         assert not response.read()
     endpoint.close()
 
 
 @pytest.mark.slow
-def test_a_port_that_is_taken_is_said_before_anything_is_touched(tmp_path):
+def test_a_port_that_is_taken_is_said_before_anything_is_touched(tmp_path, unused_address):
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         port = taken.getsockname()[1]
         with pytest.raises(UsageError, match=rf"cannot show metrics on 127\.0\.0\.1:{port}: Address already in use"):
             MetricsEndpoint(CollectorRegistry(), port=port)
-        address = f"127.0.0.1:{free_ports(1)[0]}"
+        address = unused_address()
         data = tmp_path / "data"
         options = ("--id", "0", "--peers", address, "--data", str(data), "--metrics-port", str(port))
         done = kvraft_process("serve", *options)

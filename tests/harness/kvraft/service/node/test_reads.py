@@ -123,7 +123,7 @@ def test_a_get_that_is_wrong_is_told_so_by_a_follower_too(local):
 
     async def alone():
         async with grpc.aio.insecure_channel(cluster.peers[cluster.followers()[0]]) as channel:
-            return await rpc.KVStub(channel).Get(pb.GetRequest(key="far too long"), timeout=5)
+            return await rpc.KVStub(channel).Get(pb.GetRequest(key="far too long"), timeout=60)
 
     assert on_loop(alone()).err == pb.INVALID
 

@@ -20,6 +20,8 @@ pytestmark = pytest.mark.filterwarnings("error")
 @pytest.fixture
 def build(monkeypatch):
     monkeypatch.syspath_prepend(HERE)
+    gc.freeze()  # the collection below need not look at the objects of earlier tests, but must see all of this one's
+    monkeypatch.setattr(gc, "freeze", lambda: None)
     with contextlib.ExitStack() as stack:
 
         def build(classes, servers=None, *, seed=1, mode=None, root=HERE, **options):
@@ -28,7 +30,6 @@ def build(monkeypatch):
             return OwnCluster(run, named, servers, settings=ProjectSettings(root), **options)
 
         yield build
-    gc.unfreeze()
     gc.collect()  # nothing of a dead host may run here
 
 
