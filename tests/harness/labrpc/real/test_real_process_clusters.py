@@ -17,7 +17,7 @@ from labrpc.real.mirrored_disk import LostSave
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tests.harness.conftest import ROOT
-from tests.harness.labrpc.server_processes import damage, is_running, wait_until
+from tests.harness.labrpc.hosts.server_processes import damage, is_running, wait_until
 
 pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="processes are forked")
 

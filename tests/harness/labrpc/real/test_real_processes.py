@@ -25,7 +25,7 @@ from labrpc.storage.persister import Contents, MemoryPersister
 from labrpc.wire import frames
 from labrpc.wire.codec import decode_record, encode
 from tests.harness.conftest import HEADER, PROGRAMS, REACH, SNIPPET
-from tests.harness.labrpc.server_processes import damage, is_running, wait_until
+from tests.harness.labrpc.hosts.server_processes import damage, is_running, wait_until
 
 pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="processes are forked")
 

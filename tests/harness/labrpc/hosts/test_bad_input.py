@@ -18,8 +18,8 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, UsageError
 from tester.clusters.run import Options, parse_seed
 from tests.harness.conftest import REACH, header_line
-from tests.harness.labrpc.long_spin import SPIN
-from tests.harness.labrpc.server_processes import is_running, wait_until_gone
+from tests.harness.labrpc.hosts.long_spin import SPIN
+from tests.harness.labrpc.hosts.server_processes import is_running, wait_until_gone
 from tests.harness.verdicts import assert_breaks, golden
 
 BASE = """
