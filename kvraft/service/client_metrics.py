@@ -19,7 +19,7 @@ from typing import Any
 from prometheus_client import CollectorRegistry
 
 from kvraft.rpc import Err
-from kvraft.service.client import Closed, Unavailable
+from kvraft.service.client.calls import Closed, Unavailable
 from kvraft.service.metrics.tallies import Counters, Gauges, Histograms, Tallies
 
 __all__ = ["CLIENT_FAILURES", "ClientMetrics"]

@@ -17,11 +17,7 @@ from __future__ import annotations
 
 import atexit
 import contextlib
-import ctypes
-import faulthandler
-import gc
 import os
-import shutil
 import signal
 import socket
 import subprocess
@@ -37,19 +33,18 @@ import msgspec
 
 import labrpc
 from labrpc.errors import HarnessError, UsageError
-from labrpc.hosts.code.bundle import CodeBundle
-from labrpc.hosts.code.loader import packed_library, unpack_library, warm
-from labrpc.hosts.sandbox import audit_hook, bubblewrap, modules_in_memory
-from labrpc.hosts.sandbox.confinement import PROTECTIONS, Confinement
+from labrpc.hosts.code.loader import packed_library
+from labrpc.hosts.sandbox import bubblewrap
+from labrpc.hosts.sandbox.confinement import PROTECTIONS
 from labrpc.wire.frames import HostSettings
-from labrpc.wire.socket_messages import Splitter, frame, receive, send
+from labrpc.wire.socket_messages import receive, send
 
-__all__ = ["READY", "ForkServer", "describe_status", "innermost_site", "main", "shared_fork_server"]
+__all__ = ["READY", "ForkServer", "describe_status", "innermost_site", "shared_fork_server"]
 
-_START = "import sys; sys.path.insert(0, {root!r}); from labrpc.hosts.fork_server import main; main({descriptor})"
+_MAIN = "labrpc.fork_server_main"
+_START = "import sys; sys.path.insert(0, {root!r}); from " + _MAIN + " import main; main({descriptor})"
 _START_SANDBOXED = (
-    "import sys; sys.path.append({root!r}); "
-    "from labrpc.hosts.fork_server import main; main({descriptor}, view={view!r})"
+    "import sys; sys.path.append({root!r}); from " + _MAIN + " import main; main({descriptor}, view={view!r})"
 )
 
 READY = b"ready"
@@ -57,10 +52,8 @@ READY = b"ready"
 
 _SIGNAL_NAMES = {each.value: each.name for each in signal.Signals}
 
-_PR_SET_PDEATHSIG = 1
 
 _encode = msgspec.msgpack.Encoder().encode
-_decode_brief = msgspec.msgpack.Decoder(tuple[HostSettings, bytes, list[Any]]).decode
 
 
 class ForkServer:
@@ -297,196 +290,3 @@ def innermost_site(written: str, files: dict[str, str]) -> str:
     if not sites:
         return ""
     return sites[0] if "most recent call first" in written else sites[-1]
-
-
-# ------------------------------------------------------------------ the fork server's own process
-
-
-class _Control:
-    """The fork server's end of the control socket. Messages may carry open files."""
-
-    def __init__(self, connection: socket.socket) -> None:
-        self.connection = connection
-        self._splitter = Splitter()
-        self._messages: list[bytes] = []
-        self._files: list[int] = []
-
-    def next(self) -> tuple[Any, list[int]] | None:
-        while not self._messages:
-            data, files, _, _ = socket.recv_fds(self.connection, 1 << 20, 16)
-            if not data:
-                return None
-            self._messages += self._splitter.feed(data)
-            self._files += files
-        *message, count = msgspec.msgpack.decode(self._messages.pop(0))
-        files, self._files = self._files[:count], self._files[count:]
-        return message, files
-
-    def answer(self, value: Any) -> None:
-        self.connection.sendall(frame(_encode(value)))
-
-
-class _Children:
-    """The running children, and the exit statuses of children that ended unasked, and the folders of their disks."""
-
-    def __init__(self) -> None:
-        self._running: set[int] = set()
-        self._ended: dict[int, int] = {}
-        self._folders: list[str] = []
-
-    def add(self, pid: int) -> None:
-        self._running.add(pid)
-
-    def signal(self, pid: int, number: int) -> None:
-        if pid in self._running:
-            os.kill(pid, number)
-
-    def stop(self, pid: int) -> None:
-        if pid in self._running:
-            os.kill(pid, signal.SIGSTOP)
-            _, status = os.waitpid(pid, os.WUNTRACED)
-            if not os.WIFSTOPPED(status):
-                self._running.discard(pid)
-                self._ended[pid] = os.waitstatus_to_exitcode(status)
-
-    def end(self, pid: int, patience_s: float) -> int | None:
-        """Ends a child. Returns its exit status, or None if it was to end by itself within `patience_s` and did not."""
-        if pid not in self._running:
-            return self._ended.pop(pid, 0)
-        self._running.discard(pid)
-        deadline = time.monotonic() + patience_s
-        while patience_s:
-            ended, status = os.waitpid(pid, os.WNOHANG)
-            if ended:
-                return os.waitstatus_to_exitcode(status)
-            if time.monotonic() > deadline:
-                break
-            time.sleep(0.005)
-        os.kill(pid, signal.SIGKILL)
-        status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
-        return None if patience_s else status
-
-    def set_affinity(self, cpus: list[int]) -> None:
-        os.sched_setaffinity(0, cpus)  # future children inherit it
-
-    def remove_at_end(self, folder: str) -> None:
-        self._folders.append(folder)
-
-    def end_all(self) -> None:
-        for pid in tuple(self._running):
-            self.end(pid, 0.0)
-        for folder in self._folders:
-            shutil.rmtree(folder, ignore_errors=True)
-
-
-def main(descriptor: int, *, view: str | None = None) -> None:
-    """Serves the control socket `descriptor` until it closes.
-
-    Args:
-        view: in a sandbox, the reason why this process sees more files than it should, or "" if it does not. None if
-            there is no sandbox.
-    """
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    control = _Control(socket.socket(fileno=descriptor))
-    confinement = None if view is None else Confinement(view)
-    children = _Children()
-    roles = _import_roles()
-    if confinement is not None and (library := receive(control.connection)):
-        unpack_library(library)
-    warm()
-    if confinement is not None and not confinement.has_files:
-        modules_in_memory.install()
-    gc.disable()
-    gc.freeze()
-    if confinement is not None:
-        control.answer((confinement.missing, confinement.no_namespaces))
-    try:
-        while (received := control.next()) is not None:
-            (method, arguments, wants_answer), files = received
-            if method == "fork":
-                try:
-                    pid = os.fork() if confinement is None else confinement.fork()
-                except OSError as error:
-                    control.answer(str(error))
-                else:
-                    if pid == 0:
-                        _become_child(control, files, roles[arguments[0]], confinement)
-                    children.add(pid)
-                    control.answer(pid)
-                for file in files:
-                    os.close(file)
-            else:
-                result = getattr(children, method)(*arguments)
-                if wants_answer:
-                    control.answer(result)
-    finally:
-        children.end_all()
-        os._exit(0)
-
-
-def _import_roles() -> dict[str, Callable[..., None]]:
-    """The function that runs each kind of host: `serve(connection, settings, bundle, *arguments)`.
-
-    `labrpc.hosts.host_program` is imported for the programs around the code under test. A child may see no files to
-    import it from.
-    """
-    import labrpc.hosts.host_program  # noqa: F401
-    from labrpc.real import child as real
-    from labrpc.virtual import child as virtual
-
-    return {"virtual": virtual.serve, "real": real.serve}
-
-
-def _become_child(
-    control: _Control, files: list[int], serve: Callable[..., None], confinement: Confinement | None
-) -> None:
-    """Runs one host until its socket closes. Never returns: nothing of the fork server may run in the child."""
-    status = 1
-    try:
-        _die_with_parent()
-        control.connection.close()
-        connection = socket.socket(fileno=files[0])
-        null = os.open(os.devnull, os.O_RDWR)
-        os.dup2(null, 0)
-        os.dup2(null, 1)
-        os.dup2(files[1], 2)
-        faulthandler.enable(2)
-        faulthandler.register(signal.SIGUSR1, 2)
-        brief = _read_all(files[2])
-        for file in files[1:]:
-            os.close(file)
-        if confinement is not None:
-            confinement.enter(keep=files[0])
-            send(connection, READY)
-        settings, bundle, arguments = _decode_brief(brief)
-        code = CodeBundle.from_bytes(bundle)
-        if confinement is not None:
-            code.show_sources()
-            audit_hook.watch()
-        serve(connection, settings, code, *arguments)
-        status = 0
-    except MemoryError:
-        if confinement is not None:
-            audit_hook.end("memory")
-    except BaseException:
-        import traceback
-
-        traceback.print_exc()
-    finally:
-        sys.stderr.flush()
-        os._exit(status)
-
-
-def _read_all(descriptor: int) -> bytes:
-    with os.fdopen(descriptor, "rb", closefd=False) as file:
-        file.seek(0)
-        return file.read()
-
-
-def _die_with_parent() -> None:
-    """Has the kernel kill this child when the fork server dies, even if the child is stopped at that moment.
-
-    On systems that cannot do this, a child ends when its socket closes.
-    """
-    with contextlib.suppress(AttributeError, OSError):
-        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)

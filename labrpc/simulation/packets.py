@@ -15,15 +15,13 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from labrpc.simulation.rpcs import Carrier
 from labrpc.simulation.run_state import Node
 from labrpc.wire.codec import encode
 from labrpc.wire.frames import Packet
 from labrpc.wire.journal import Delivered, Dropped, Sent
-
-if TYPE_CHECKING:
-    from labrpc.simulation.coordinator import Coordinator
 
 __all__ = ["Packets"]
 
@@ -55,7 +53,7 @@ class Packets:
         nodes: the last incarnation of each host.
     """
 
-    def __init__(self, coordinator: Coordinator, nodes: Mapping[str, Node[Any]]) -> None:
+    def __init__(self, coordinator: Carrier, nodes: Mapping[str, Node[Any]]) -> None:
         self._coordinator, self._nodes = coordinator, nodes
         self._flows: dict[tuple[Node[Any], str], _Flow] = {}
         self._numbers: dict[str, int] = {}
@@ -118,7 +116,7 @@ class Packets:
                 flow.waiting.appendleft(Packet(0, packet.peer, "data", packet.flow, data=packet.data[cut:]))
                 packet = Packet(0, packet.peer, "data", packet.flow, data=packet.data[:cut])
             flow.sent += 1
-            self._attempt(flow, flow.sent - 1, packet, 0, self._coordinator.now)
+            self._attempt(flow, flow.sent - 1, packet, 0, self._coordinator.clock.now)
 
     def _attempt(self, flow: _Flow, number: int, packet: Packet, attempts: int, since: int) -> None:
         clock = self._coordinator.clock

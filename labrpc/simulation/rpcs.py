@@ -8,16 +8,25 @@ A caller gets at most one `Reply` for each call. If the request or its reply is 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
+from labrpc.simulation.clock import Clock
+from labrpc.simulation.network import Fate, Network
 from labrpc.simulation.run_state import Node, Rpc
 from labrpc.wire import frames
-from labrpc.wire.journal import Delivered, Dropped, Sent
+from labrpc.wire.journal import Delivered, Dropped, Journal, Sent
 
-if TYPE_CHECKING:
-    from labrpc.simulation.coordinator import Coordinator
+__all__ = ["Carrier", "Rpcs"]
 
-__all__ = ["Rpcs"]
+
+class Carrier(Protocol):
+    """The part of the `Coordinator` that RPCs and packets need."""
+
+    clock: Clock
+    journal: Journal
+    network: Network
+    send: Callable[..., Fate]
+    messages: int
 
 
 class Rpcs:
@@ -27,7 +36,7 @@ class Rpcs:
         nodes: the last incarnation of each host.
     """
 
-    def __init__(self, coordinator: Coordinator, nodes: Mapping[str, Node[Any]]) -> None:
+    def __init__(self, coordinator: Carrier, nodes: Mapping[str, Node[Any]]) -> None:
         self._coordinator, self._nodes = coordinator, nodes
         self._clock, self._journal, self._network = coordinator.clock, coordinator.journal, coordinator.network
         self._delivery_count = 0

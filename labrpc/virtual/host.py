@@ -180,7 +180,7 @@ class Host(HostBase, Scheduler):
         self.loader.copies_code = self.spares is not None
         module = self.loader.import_module(name)
         if self.spares is not None or self._boots > 1:
-            self._imported = Imported(self, is_traceless=self._boots == 1 and self._traces() == before)
+            self._imported = Imported(self, self.bundle, is_traceless=self._boots == 1 and self._traces() == before)
         return module
 
     def _traces(self) -> tuple[int, ...]:

@@ -15,13 +15,11 @@ import dis
 import functools
 import inspect
 from types import CodeType
-from typing import TYPE_CHECKING
 
+from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.code.definitions import Definitions
+from labrpc.virtual.kernel import Kernel
 from labrpc.virtual.stdlib import randomness, threading
-
-if TYPE_CHECKING:
-    from labrpc.virtual.host import Host
 
 __all__ = ["Imported"]
 
@@ -41,10 +39,9 @@ class Imported:
         is_traceless: whether the import has left the host as it was, and has read neither its clock nor `hash`.
     """
 
-    def __init__(self, host: Host, *, is_traceless: bool) -> None:
+    def __init__(self, host: Kernel, bundle: CodeBundle, *, is_traceless: bool) -> None:
         self._host = host
         self._modules, self._types = dict(host.loader.modules), dict(host.registry.types)
-        bundle = host.bundle
         own = [name for name in self._modules if name in bundle.modules or name in bundle.packages]
         libraries = self._modules.keys() - own
         self._definitions = Definitions(

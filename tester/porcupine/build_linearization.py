@@ -7,15 +7,22 @@ each of these operations where it first had credit.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import Any, Protocol
 
-from tester.porcupine.model import ANY_STATE
-from tester.porcupine.model_steps import IMPOSSIBLE
-
-if TYPE_CHECKING:
-    from tester.porcupine.stage_search import StageSearch
+from tester.porcupine.model import ANY_STATE, Foresight, Traits
+from tester.porcupine.model_steps import IMPOSSIBLE, Stepper
+from tester.porcupine.operation_timeline import Timeline
 
 __all__ = ["Placement"]
+
+
+class _Search(Protocol):
+    stepper: Stepper
+    timeline: Timeline
+    traits: list[Traits]
+    foresight: Foresight | None
+
+    def merged(self, stage: int, state: Any) -> Any: ...
 
 
 class Placement:
@@ -25,7 +32,7 @@ class Placement:
         steps: (stage, operation) of each step on the search's longest path.
     """
 
-    def __init__(self, search: StageSearch, steps: list[tuple[int, int]]) -> None:
+    def __init__(self, search: _Search, steps: list[tuple[int, int]]) -> None:
         self._search = search
         self._steps = steps
         self._placed: list[int] = []

@@ -12,10 +12,9 @@ from __future__ import annotations
 import enum
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, Protocol, TypeAlias
+from typing import Any, Final, Protocol
 
-if TYPE_CHECKING:
-    from tester.porcupine.operation_timeline import Timeline
+from tester.porcupine.operation_timeline import Operation, Time, Timeline
 
 __all__ = [
     "ANY_STATE",
@@ -33,9 +32,6 @@ __all__ = [
     "Traits",
 ]
 
-Time: TypeAlias = int | float
-"""A time of any clock, in any unit. All times of a history are of the same clock, and none is NaN."""
-
 
 class CheckResult(enum.Enum):
     """A verdict."""
@@ -44,26 +40,6 @@ class CheckResult(enum.Enum):
     ILLEGAL = "illegal"
     UNKNOWN = "unknown"
     """The check gave up at its timeout."""
-
-
-@dataclass(frozen=True, slots=True)
-class Operation:
-    """One call on the system under test, with its result.
-
-    Attributes:
-        client_id: the client that called. It has at most one operation at a time.
-        input: the request, as the model defines it.
-        call_time: when the client called.
-        output: the result; None if there was none.
-        return_time: when the call returned. None: never, so the operation may have taken effect at any time since the
-            call, or not at all.
-    """
-
-    client_id: Hashable
-    input: Any
-    call_time: Time
-    output: Any = None
-    return_time: Time | None = None
 
 
 class EventKind(enum.Enum):

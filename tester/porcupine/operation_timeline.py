@@ -1,4 +1,4 @@
-"""The stages of a partition: which operations are open just before each return.
+"""Operations, and the stages of a partition: which operations are open just before each return.
 
     time       ---a----------->          stage 0: b is about to return; open: a, b
                -----b--->                stage 1: c is about to return; open: a, c
@@ -12,12 +12,35 @@ of the history.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass
 from operator import attrgetter
+from typing import Any, TypeAlias
 
-from tester.porcupine.model import Operation
+__all__ = ["Operation", "Time", "Timeline"]
 
-__all__ = ["Timeline"]
+Time: TypeAlias = int | float
+"""A time of any clock, in any unit. All times of a history are of the same clock, and none is NaN."""
+
+
+@dataclass(frozen=True, slots=True)
+class Operation:
+    """One call on the system under test, with its result.
+
+    Attributes:
+        client_id: the client that called. It has at most one operation at a time.
+        input: the request, as the model defines it.
+        call_time: when the client called.
+        output: the result; None if there was none.
+        return_time: when the call returned. None: never, so the operation may have taken effect at any time since the
+            call, or not at all.
+    """
+
+    client_id: Hashable
+    input: Any
+    call_time: Time
+    output: Any = None
+    return_time: Time | None = None
 
 
 class Timeline:

@@ -6,17 +6,15 @@ import asyncio
 import logging
 import time
 from collections.abc import AsyncGenerator
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 import grpc.aio
 
+from kvraft.rpc import Err
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.client.calls import Refused, Unavailable, Watched
-from kvraft.service.client.connections import is_over_limit, raise_if_final
+from kvraft.service.client.connections import Connections, is_over_limit, raise_if_final
 from kvraft.service.client.route import PAUSE_SECONDS, Route
-
-if TYPE_CHECKING:
-    from kvraft.service.client.async_client import AsyncClient
 
 __all__ = ["watch"]
 
@@ -26,8 +24,19 @@ QUIET_SECONDS = 1.0
 """A watch looks for a node for so long before it warns."""
 
 
+class _Client(Protocol):
+    """What a watch needs of its `AsyncClient`."""
+
+    connections: Connections
+    metadata: Any
+
+    @property
+    def is_closed(self) -> bool: ...
+    async def get(self, key: str) -> tuple[str, int, Err]: ...
+
+
 async def watch(
-    request: Any, client: AsyncClient, route: Route, timeout: float | None
+    request: Any, client: _Client, route: Route, timeout: float | None
 ) -> AsyncGenerator[list[Watched], None]:
     """Yields the new values in each message. See `AsyncClient.watch`."""
     seen = _Seen()
@@ -107,7 +116,7 @@ class _Seen:
                     news.append(Watched(key, value, version, event.is_change))
         return news
 
-    async def explain_missing(self, client: AsyncClient) -> str:
+    async def explain_missing(self, client: _Client) -> str:
         """Asks the leader why keys are missing. If the store itself has gone back, forgets what was told of them.
 
         Raises:

@@ -5,7 +5,7 @@ progress.py       its part for each peer: what is in flight, and how much more m
 elections.py      its parts for elections: the timer, and who leads
 read_rounds.py    its part for reads that a round of messages or the lease confirms
 timing.py         how long nodes wait for each other
-transport.py      Transport: what carries its requests
+transport.py      Sender: what carries its requests
 entry_kinds.py    log entries that hold no operations of clients
 memory_log.py     the log in memory, which knows which entries are not on the disk yet
 log_store.py      the disk: one fsync for many changes; snapshot files

@@ -43,7 +43,7 @@ from kvraft.service.consensus.memory_log import RecordedLog
 from kvraft.service.consensus.progress import Flight, Progress, State
 from kvraft.service.consensus.read_rounds import Callback, ReadRounds
 from kvraft.service.consensus.timing import Timing
-from kvraft.service.consensus.transport import Transport
+from kvraft.service.consensus.transport import Sender
 from labrpc import decode, encode
 from raft.messages import AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, LogEntry
 from raft.production import Options, ProductionRaft
@@ -101,7 +101,7 @@ class EventRaft(ProductionRaft):
         servers: int,
         me: int,
         store: LogStore,
-        transport: Transport,
+        transport: Sender,
         service: Service,
         options: Options,
         timing: Timing | None = None,
@@ -113,7 +113,14 @@ class EventRaft(ProductionRaft):
         self.election_timeout = self.timing.election
         self.election_timer = ElectionTimer(self._on_election_timeout, self.timing.heartbeat)
         self.leadership = Leadership(self.listeners)
-        self.reads = ReadRounds(self, self._may_read_locked, self._quorum_heard_at_locked, self._send_now_locked)
+        self.reads = ReadRounds(
+            self,
+            transport,
+            self._may_read_locked,
+            self._quorum_heard_at_locked,
+            self._send_now_locked,
+            lambda instant: [peer for peer in self.others if self.progress_of[peer].asked_at < instant],
+        )
         ends: list[Any] = [None] * max(servers, me + 1)
         super().__init__(ends, me, store, None, options, founders=servers)  # type: ignore[arg-type]
 

@@ -11,13 +11,12 @@ import asyncio
 import sys
 import time
 from collections.abc import Callable
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
+from kvraft.service.consensus.transport import Sender
+from raft.production import ProductionRaft
 from raft.raft import Role
 from raft.rules import majority
-
-if TYPE_CHECKING:
-    from kvraft.service.consensus.event_raft import EventRaft
 
 __all__ = ["Callback", "ReadRounds"]
 
@@ -41,15 +40,18 @@ class Round(NamedTuple):
 
 
 class ReadRounds:
-    """The reads of `raft`. It looks at its fields, and acts only through the three `_locked` rules that it is given."""
+    """The reads of `raft`. It reads its fields, and acts only through the `_locked` methods that it is given."""
 
     def __init__(
         self,
-        raft: EventRaft,
+        raft: ProductionRaft,
+        sender: Sender,
         may_read: Callable[[], bool],
         quorum_heard_at: Callable[[], float],
         send_now: Callable[[int], None],
+        asked_before: Callable[[float], list[int]],
     ) -> None:
+        self._loop, self._sender, self._asked_before = asyncio.get_running_loop(), sender, asked_before
         self._raft, self._may_read, self._quorum_heard_at, self._send_now = raft, may_read, quorum_heard_at, send_now
         # Reads that wait for the next round, and the round under way.
         self.waiting: list[Callback] = []
@@ -70,14 +72,14 @@ class ReadRounds:
         if self.round is not None or not self.waiting:
             return
         if raft.role is not Role.LEADER or raft.killed or raft.transfer_target is not None:
-            raft.loop.call_soon(self.fail)
+            self._loop.call_soon(self.fail)
         elif self._may_read():
-            timer = raft.loop.call_later(ROUND_PATIENCE, self._widen)
+            timer = self._loop.call_later(ROUND_PATIENCE, self._widen)
             self.round = Round(time.monotonic(), raft.current_term, raft.commit_index, self.waiting, timer)
             self.waiting = []
             # Only as many servers as are needed are asked at first: those that answered last.
             voters = raft.membership.voters
-            connected = [peer for peer in voters if peer != raft.me and raft.transport.is_connected(peer)]
+            connected = [peer for peer in voters if peer != raft.me and self._sender.is_connected(peer)]
             connected.sort(key=raft.heard_at.__getitem__, reverse=True)
             for peer in connected[: majority(len(voters)) - (raft.me in voters)]:
                 self._send_now(peer)
@@ -93,7 +95,7 @@ class ReadRounds:
             self.round = None
             timer.cancel()
             for callback in reads:
-                raft.loop.call_soon(callback, index)
+                self._loop.call_soon(callback, index)
             self.begin_locked()
 
     def fail(self) -> None:
@@ -110,8 +112,8 @@ class ReadRounds:
         """Asks all servers that have not been asked since the round began: it takes long."""
         raft = self._raft
         with raft.mu:
-            for peer in filter(raft.transport.is_connected, raft.others):
-                if self.round and raft.role is Role.LEADER and raft.progress_of[peer].asked_at < self.round.asked_at:
+            if self.round and raft.role is Role.LEADER:
+                for peer in filter(self._sender.is_connected, self._asked_before(self.round.asked_at)):
                     self._send_now(peer)
 
 

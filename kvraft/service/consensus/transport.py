@@ -2,27 +2,20 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
 from kvraft.service.consensus.log_store import SnapshotFile
 from raft.messages import InstallSnapshotArgs
 
-if TYPE_CHECKING:
-    from kvraft.service.node.node import Node
-
-__all__ = ["Transport"]
+__all__ = ["Sender"]
 
 
-class Transport(Protocol):
-    """Carries Raft's requests to the node's peers, and brings back their replies.
+class Sender(Protocol):
+    """The part of a `Transport` that Raft uses: it carries requests to the peers, and brings back their replies.
 
     All methods are called on the node's event loop, and the transport calls `node.raft` there. The node's listeners
     hear of every message, whatever the transport is: `EventRaft` tells them as it hands a request over or gets a reply.
-    To reach nodes that are added later, a transport listens for `members_changed`.
     """
-
-    def start(self, node: Node) -> None:
-        """Connects to all peers, and reconnects until `close`; calls `node.raft.on_connected` and `on_disconnected`."""
 
     def is_connected(self, peer: int) -> bool:
         """Whether a request that is sent to `peer` now may arrive."""
@@ -35,6 +28,3 @@ class Transport(Protocol):
 
     def reset(self, peer: int) -> None:
         """Closes the connection to `peer`, so that `on_disconnected` is called, and opens a new one."""
-
-    async def close(self) -> None:
-        """Closes all connections."""

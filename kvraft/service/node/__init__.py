@@ -12,11 +12,9 @@ identity.py            the file that says whose a data directory is
 seen.py                the file by which a lost log, an emptied directory or a copy shows
 stopped_node.py        the store in the directory of a node that does not run
 members.py             the members' addresses, and the changes that operators ask for
-status.py              the answer to a client's Status call
 """
 
-from kvraft.service.consensus.transport import Transport
-from kvraft.service.node.node import Node
+from kvraft.service.node.node import Node, Transport
 from kvraft.service.node.operations import Operation
 
 __all__ = ["Node", "Operation", "Transport"]

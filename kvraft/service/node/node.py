@@ -19,7 +19,7 @@ import logging
 import time
 from collections.abc import Callable, Coroutine, Iterable
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from kvraft.rpc import GetArgs, PutArgs
 from kvraft.service import kvraft_pb2 as pb
@@ -27,7 +27,7 @@ from kvraft.service.consensus.entry_kinds import RESTORE, is_administrative
 from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.consensus.events import Listeners, SaveTimes
 from kvraft.service.consensus.log_store import LogStore, SnapshotFile
-from kvraft.service.consensus.transport import Transport
+from kvraft.service.consensus.transport import Sender
 from kvraft.service.node.admission_control import Intake
 from kvraft.service.node.batch_delay import WAIT_SECONDS, Company
 from kvraft.service.node.identity import FORMAT, check_identity, claim, mark_format_2
@@ -38,14 +38,14 @@ from kvraft.service.node.seen import Seen
 from kvraft.service.node.service_store import RESTORING, ServiceStore
 from kvraft.service.node.settings import Settings
 from kvraft.service.node.snapshots import Snapshots
-from kvraft.service.node.status import status_of
+from labrpc.base.lab_version import lab_version
 from labrpc.errors import UsageError
 from labrpc.storage.files import Files, RealFiles
 from raft.messages import InstallSnapshotArgs
 from raft.production import Options
 from raft.raft import Role
 
-__all__ = ["Node"]
+__all__ = ["Node", "Transport"]
 
 log = logging.getLogger("kvraft")
 
@@ -55,7 +55,18 @@ MOST_BATCH_BYTES = 512 << 10
 OPERATIONS_A_SLICE = 500
 """After applying so many operations, the applier lets others run on the event loop."""
 
+_VERSION = lab_version()
 _NUMBERS = dict(pb.Err.items())
+
+
+class Transport(Sender, Protocol):
+    """A node's connections to its peers. To reach nodes that are added later, it listens for `members_changed`."""
+
+    def start(self, node: Node) -> None:
+        """Connects to all peers, and reconnects until `close`; calls `node.raft.on_connected` and `on_disconnected`."""
+
+    async def close(self) -> None:
+        """Closes all connections."""
 
 
 class Waiting(NamedTuple):
@@ -576,7 +587,38 @@ class Node:
 
     def status(self) -> Any:
         """The node's state as a `StatusResponse`."""
-        return status_of(self)
+        raft, now = self.raft, time.monotonic()
+        is_leader = raft.role is Role.LEADER
+        peers = [
+            pb.PeerStatus(
+                id=peer,
+                address=self.members.address_of(peer),
+                is_connected=peer == self.settings.id or self.transport.is_connected(peer),
+                match_index=raft.match_index[peer] if is_leader and peer != self.settings.id else 0,
+                silent_seconds=now - raft.answered_at[peer] if is_leader and peer != self.settings.id else 0,
+            )
+            for peer in raft.membership.members
+        ]
+        return pb.StatusResponse(
+            id=self.settings.id,
+            cluster=self.settings.cluster,
+            role=raft.role.value,
+            term=raft.current_term,
+            leader=self.leader_address,
+            commit_index=raft.commit_index,
+            applied_index=self.store.index,
+            last_index=raft.log.last_index,
+            snapshot_index=raft.log.last_included_index,
+            log_bytes=raft.log.size,
+            keys=len(self.store),
+            writes=self.writes,
+            reads=self.reads,
+            saves=self.saves,
+            uptime_seconds=now - self.started_at,
+            version=_VERSION,
+            peers=peers,
+            members=self.members.as_message(),
+        )
 
 
 def _deliver(loop: asyncio.AbstractEventLoop, function: Callable[[], object]) -> None:

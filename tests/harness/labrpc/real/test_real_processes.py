@@ -203,7 +203,7 @@ def test_a_persister_that_forgets_a_save_is_caught_at_the_next_crash(tmp_path, m
     """The store is broken only in the servers' processes."""
     start = "import sys; sys.path.insert(0, {root!r})\n" + FORGETFUL
     monkeypatch.setattr(
-        fork_server_module, "_START", start + "from labrpc.hosts.fork_server import main; main({descriptor})"
+        fork_server_module, "_START", start + "from labrpc.fork_server_main import main; main({descriptor})"
     )
     fork_server = ForkServer()
     (tmp_path / "raft").mkdir()

@@ -1,0 +1,33 @@
+"""The contract `no_cycles` for import-linter, which `make lint` runs.
+
+import-linter's own `acyclic_siblings` misses a cycle between a package's `__init__.py` and one of its modules.
+"""
+
+from __future__ import annotations
+
+import graphlib
+
+from grimp import ImportGraph
+from importlinter import Contract, ContractCheck, fields, output
+
+
+class NoCycles(Contract):
+    """No module imports itself through others. Every import statement counts, wherever it stands."""
+
+    ignore_imports = fields.ListField(subfield=fields.StringField(), required=False)
+
+    def check(self, graph: ImportGraph, verbose: bool) -> ContractCheck:
+        for line in self.contract_options.get("ignore_imports", ()):
+            importer, imported = line.split(" -> ")
+            if {importer, imported} <= graph.modules:
+                graph.remove_import(importer=importer, imported=imported)
+        importers = {name: sorted(graph.find_modules_that_directly_import(name)) for name in sorted(graph.modules)}
+        try:
+            graphlib.TopologicalSorter(importers).prepare()
+        except graphlib.CycleError as error:
+            return ContractCheck(kept=False, metadata={"cycle": error.args[1]})
+        return ContractCheck(kept=True)
+
+    def render_broken_contract(self, check: ContractCheck) -> None:
+        output.print_error(" -> ".join(check.metadata["cycle"]))
+        output.print_error("Move what these modules share into a module below them.")
