@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import ctypes
 import faulthandler
 import gc
 import os
@@ -18,6 +16,7 @@ from typing import Any
 import msgspec
 
 import labrpc.hosts.host_program  # noqa: F401  (a child in a sandbox may see no file to import it from)
+from labrpc.base.child_processes import die_with_parent
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.code.loader import unpack_library, warm
 from labrpc.hosts.fork_server import READY
@@ -32,8 +31,6 @@ __all__ = ["main"]
 
 _ROLES: dict[str, Callable[..., None]] = {"virtual": virtual.serve, "real": real.serve}
 """The function that runs each kind of host: `serve(connection, settings, bundle, *arguments)`."""
-
-_PR_SET_PDEATHSIG = 1
 
 
 _decode_brief = msgspec.msgpack.Decoder(tuple[HostSettings, bytes, list[Any]]).decode
@@ -166,7 +163,7 @@ def _become_child(
     """Runs one host until its socket closes. Never returns: nothing of the fork server may run in the child."""
     status = 1
     try:
-        _die_with_parent()
+        die_with_parent()  # outside Linux, a child ends when its socket closes
         control.connection.close()
         connection = socket.socket(fileno=files[0])
         null = os.open(os.devnull, os.O_RDWR)
@@ -204,12 +201,3 @@ def _read_all(descriptor: int) -> bytes:
     with os.fdopen(descriptor, "rb", closefd=False) as file:
         file.seek(0)
         return file.read()
-
-
-def _die_with_parent() -> None:
-    """Has the kernel kill this child when the fork server dies, even if the child is stopped at that moment.
-
-    On systems that cannot do this, a child ends when its socket closes.
-    """
-    with contextlib.suppress(AttributeError, OSError):
-        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)

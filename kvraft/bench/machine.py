@@ -12,6 +12,8 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any
 
+import psutil
+
 from kvraft.load import Histogram
 
 __all__ = ["cpu_seconds", "fsync_times", "load_average", "machine_facts", "memory_bytes"]
@@ -58,17 +60,17 @@ def fsync_times(folder: Path) -> dict[str, float]:
 
 
 def cpu_seconds(process: int) -> float | None:
-    """CPU seconds that a process has used so far; None if the system does not tell."""
-    with contextlib.suppress(OSError, ValueError, IndexError):
-        fields = Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    """CPU seconds that a process has used so far; None if it is gone or may not be inspected."""
+    with contextlib.suppress(psutil.Error):
+        times = psutil.Process(process).cpu_times()
+        return float(times.user + times.system)
     return None
 
 
 def memory_bytes(process: int) -> int | None:
-    """Bytes of memory that a process uses; None if the system does not tell."""
-    with contextlib.suppress(OSError, ValueError, IndexError):
-        return int(Path(f"/proc/{process}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+    """Bytes of memory that a process uses; None if it is gone or may not be inspected."""
+    with contextlib.suppress(psutil.Error):
+        return int(psutil.Process(process).memory_info().rss)
     return None
 
 

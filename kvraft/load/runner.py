@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import queue
 import subprocess
-import sys
 import threading
 import time
 from collections import Counter
@@ -19,6 +18,7 @@ from kvraft.load.histogram import merged
 from kvraft.load.load import Load
 from kvraft.load.result import Kind, Recorded, Result, Second
 from kvraft.service.process.signals import wait_or_kill
+from labrpc.base.child_processes import start_python
 from labrpc.errors import HarnessError, UsageError
 from labrpc.wire import socket_messages
 
@@ -80,8 +80,9 @@ class _Worker:
     """One process of clients, and the thread that reads its messages."""
 
     def __init__(self, number: int, frames: queue.Queue[tuple[int, Any]]) -> None:
-        self.process = subprocess.Popen(
-            [sys.executable, "-m", "kvraft.load.worker"],
+        self.process = start_python(
+            "kvraft.load.worker",
+            sees_folder=True,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             env=grpc_environment(),

@@ -10,10 +10,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import ctypes
 import json
 import os
-import signal
 import sys
 import threading
 import time
@@ -29,13 +27,12 @@ from kvraft.service.node.settings import Settings
 from kvraft.service.process.event_loop import run
 from kvraft.service.process.joining import join
 from kvraft.service.process.serve import log_to_stderr, serve
+from labrpc.base.child_processes import die_with_parent
 
 __all__ = ["Surroundings", "main"]
 
 REPORT_SECONDS = 0.25
 STUTTER_SECONDS = 0.02
-
-_PR_SET_PDEATHSIG = 1
 
 
 class Surroundings:
@@ -95,8 +92,7 @@ def main(text: str) -> int:
     surroundings = Surroundings()
     surroundings.clock.install()
     surroundings.change(**told.pop("surroundings", {}))
-    with contextlib.suppress(AttributeError, OSError):
-        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)  # this works even while the node is stopped
+    die_with_parent()
     threading.Thread(target=_listen, args=(surroundings,), name="driver", daemon=True).start()
     timing = Timing(heartbeat=told.pop("heartbeat"), election=tuple(told.pop("election")))
     dial = {int(peer) if peer.isdigit() else peer: address for peer, address in told.pop("dial").items()}

@@ -15,8 +15,9 @@ import sys
 import time
 from typing import Any
 
-__all__ = ["start_python"]
+__all__ = ["die_with_parent", "start_python"]
 
+_PR_SET_PDEATHSIG, _SIGKILL = 1, 9
 _LOOK_EVERY_S = 0.5
 _GRACE_S = 2.0
 """How long an orphan has to notice by itself, and to remove its files."""
@@ -30,6 +31,17 @@ def start_python(module: str, *arguments: str, sees_folder: bool = False, **opti
     """
     command = [sys.executable, "-P", __file__, str(os.getpid()), str(int(sees_folder)), module, *arguments]
     return subprocess.Popen(command, **options)
+
+
+def die_with_parent() -> None:
+    """On Linux, makes the kernel kill this process when the thread that started it ends.
+
+    It is for children that cannot watch their parent: those that SIGSTOP may pause, and those in a sandbox.
+    """
+    if sys.platform == "linux":
+        import ctypes
+
+        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, _SIGKILL, 0, 0, 0)
 
 
 def _end_after(parent: int) -> None:
