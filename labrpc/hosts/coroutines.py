@@ -12,12 +12,11 @@ import builtins
 import contextlib
 import functools
 import inspect
-import warnings
 from collections.abc import Callable, Coroutine
 from types import FrameType, FunctionType, MethodType, TracebackType
 from typing import Any, NamedTuple
 
-from labrpc.base import context
+from labrpc.base import context, python_internals
 
 __all__ = [
     "BLOCKED_LOOP", "BlockedLoop", "blocked_loop", "call_on_thread", "end_tasks", "host_loop", "next_site",
@@ -83,18 +82,18 @@ def _report_failures(host: Any, loop: Any, base: Any) -> None:
         """The future that `run_coroutine_threadsafe` has returned for this task."""
 
         def add_done_callback(self, callback: Any, **options: Any) -> None:
-            if getattr(callback, "__qualname__", "").startswith("_chain_future."):
-                self.copy = inspect.getclosurevars(callback).nonlocals["destination"]
+            self.copy = python_internals.chained_future(callback) or self.copy
             super().add_done_callback(callback, **options)
 
     def on_done(task: Any) -> None:
-        if task._exception is not None:
-            loop.call_later(_UNSEEN_S, report_if_unseen, task, task._exception.__traceback__)
+        if (error := python_internals.peek_exception(task)) is not None:
+            loop.call_later(_UNSEEN_S, report_if_unseen, task, error.__traceback__)
 
     def report_if_unseen(task: Any, traceback: TracebackType) -> None:
-        is_unseen = task._log_traceback
+        is_unseen = python_internals.is_exception_unretrieved(task)
         if task.copy is not None:  # copying counts as a look. Only `copy.result()` makes the traceback longer
-            is_unseen = task.copy._exception is None or task.copy._exception.__traceback__ in (None, traceback)
+            error = python_internals.peek_exception(task.copy)
+            is_unseen = error is None or error.__traceback__ in (None, traceback)
         if is_unseen:
             host.report_death(_name_of(task), task.exception())
 
@@ -185,7 +184,7 @@ def _suspended_frames(host: Any, task: Any) -> list[FrameType]:
 
 def next_site(host: Any, handle: Any) -> str:
     """The line under test at which a loop's `handle` resumes its task, or begins its callback; "" if there is none."""
-    callback = handle._callback
+    callback = python_internals.callback_of(handle)
     if type(callback) is MethodType and hasattr(type(callback.__self__), "get_coro"):
         frames = _suspended_frames(host, callback.__self__)
         return f"{host.short_path(frames[-1].f_code.co_filename)}:{frames[-1].f_lineno}" if frames else ""
@@ -221,7 +220,7 @@ class BlockedLoop(NamedTuple):
 def blocked_loop(host: Any, frame: FrameType | None) -> BlockedLoop | None:
     """Describes a wait in `frame`; None unless an event loop has called the code under test that waits there."""
     stack = []
-    while frame is not None and frame.f_code.co_qualname != "Handle._run":
+    while frame is not None and not python_internals.runs_callback(frame):
         if host.is_server_file(frame.f_code.co_filename):
             stack.append(frame)
         frame = frame.f_back
@@ -235,9 +234,9 @@ def blocked_loop(host: Any, frame: FrameType | None) -> BlockedLoop | None:
 
 
 def _tasks(modules: dict[str, Any]) -> list[Any]:
-    names = vars(modules["asyncio.tasks"]) if "asyncio.tasks" in modules else {}
-    tasks = names.get("_all_tasks", names.get("_scheduled_tasks"))
-    references = list(getattr(tasks and tasks.data, "_order", ()))  # in one step: a real loop adds tasks meanwhile
+    tasks = modules.get("asyncio.tasks")
+    ordered = getattr(tasks and python_internals.task_references(tasks), "_order", ())
+    references = list(ordered)  # in one step: a real loop adds tasks meanwhile
     return [task for each in references if (task := each()) is not None]
 
 
@@ -251,16 +250,16 @@ def watch_for_missing_awaits() -> None:
 
     Python would also warn of each coroutine that had not begun when its host crashed.
     """
-    warn_as_python = warnings._warn_unawaited_coroutine  # type: ignore[attr-defined]
 
-    def warn(coroutine: Any) -> None:
+    def warn(coroutine: Any) -> bool:
         host: Any = context.here()
         frame = coroutine.cr_frame
         module = frame.f_globals.get("__name__", "")
         is_of_lab = module in (__name__, "labrpc.hosts.host_base")
         if frame.f_builtins is vars(builtins) and not is_of_lab:
-            warn_as_python(coroutine)
-        elif host is not None and not host.ended and module and (site := host.running_site()):
+            return False
+        if host is not None and not host.ended and module and (site := host.running_site()):
             host.report("never-awaited", f"{coroutine.__qualname__}() is never awaited, so it does not run", site)
+        return True
 
-    warnings._warn_unawaited_coroutine = warn  # type: ignore[attr-defined]
+    python_internals.on_never_awaited(warn)

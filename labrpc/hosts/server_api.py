@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterator
 from types import CellType, FunctionType
 from typing import Any, NamedTuple, TypeVar
 
-from labrpc.base import context
+from labrpc.base import context, python_internals
 from labrpc.errors import UsageError
 from labrpc.hosts.client_end import AsyncClientEnd, ClientEnd
 
@@ -184,5 +184,5 @@ def _named_classes(function: Any) -> dict[str, Any]:
 
 def _checkable(hint: Any) -> type | None:
     is_class = isinstance(hint, type) and typing.get_origin(hint) is None
-    is_structural = typing.is_typeddict(hint) or getattr(hint, "_is_protocol", False)
+    is_structural = typing.is_typeddict(hint) or python_internals.is_protocol(hint)
     return hint if is_class and not is_structural and hint not in (Any, object) else None

@@ -6,6 +6,7 @@ import threading
 from types import ModuleType
 from typing import Any
 
+from labrpc.base import python_internals
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.code.loader import Loader
 from labrpc.real import stdlib
@@ -33,12 +34,9 @@ class RealLoader(Loader):
             return super().import_module(name)
 
     def release_pools(self) -> None:
-        """Ends the idle threads of all thread pools, as `_python_exit` in concurrent/futures/thread.py does."""
-        module: Any = self.modules.get("concurrent.futures.thread")
-        if module is not None:
-            module._shutdown = True
-            for work in list(module._threads_queues.values()):
-                work.put(None)
+        """Ends the idle threads of all thread pools."""
+        if module := self.modules.get("concurrent.futures.thread"):
+            python_internals.end_pool_threads(module)
 
     def _import(self, name: str, globals: Any, fromlist: Any, level: int, *, trusted: bool) -> ModuleType:
         with self._mu:

@@ -7,16 +7,15 @@ process. The limit is set relative to that depth, so the same recursion fails at
 from __future__ import annotations
 
 import contextlib
-import re
 import sys
 from collections.abc import Iterator
+
+from labrpc.base.python_internals import recursion_depth
 
 __all__ = ["ALLOWANCE", "allow", "deeper"]
 
 ALLOWANCE = 1000
 """How many calls a thread of a host may nest. This is Python's own default limit."""
-
-_DEPTH = re.compile(r"recursion depth (\d+)")
 
 
 def allow(levels_above: int) -> int:
@@ -25,7 +24,7 @@ def allow(levels_above: int) -> int:
     Code that runs `levels_above` calls above the caller may then nest `ALLOWANCE` calls.
     """
     before = sys.getrecursionlimit()
-    sys.setrecursionlimit(_depth() - 2 + levels_above + ALLOWANCE)  # without `_depth` and this function
+    sys.setrecursionlimit(recursion_depth() - 2 + levels_above + ALLOWANCE)  # without that call and this one
     return before
 
 
@@ -41,17 +40,3 @@ def deeper(levels: int) -> Iterator[None]:
         yield
     finally:
         sys.setrecursionlimit(before)
-
-
-def _depth() -> int:
-    """The current recursion depth as the interpreter counts it.
-
-    The interpreter tells it only in the error with which it refuses a limit that is too low.
-    """
-    try:
-        sys.setrecursionlimit(1)
-    except RecursionError as error:
-        match = _DEPTH.search(str(error))
-        if match is not None:
-            return int(match.group(1))
-    raise RuntimeError("this interpreter does not tell its recursion depth")

@@ -11,11 +11,11 @@ No code can tell such a host from a new one. A host is kept only if the import h
 
 from __future__ import annotations
 
-import dis
 import functools
 import inspect
 from types import CodeType
 
+from labrpc.base import python_internals
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.code.definitions import Definitions
 from labrpc.virtual.kernel import Kernel
@@ -81,6 +81,6 @@ def _may_outlive(code: object) -> bool:
     """Whether `code` has a finalizer, or a generator with a handler, which runs when the generator is collected."""
     if not isinstance(code, CodeType) or not _OUTLIVES.isdisjoint(code.co_names):
         return True
-    if code.co_flags & _SUSPENDS and dis.opmap["PUSH_EXC_INFO"] in code.co_code[::2]:
+    if code.co_flags & _SUSPENDS and python_internals.may_handle_exceptions(code):
         return True
     return any(_may_outlive(each) for each in code.co_consts if isinstance(each, CodeType))

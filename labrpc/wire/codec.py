@@ -26,7 +26,7 @@ from typing import Any, TypeVar
 import msgspec
 from msgspec.msgpack import Decoder, Encoder, Ext
 
-from labrpc.base import context
+from labrpc.base import context, python_internals
 from labrpc.errors import UsageError
 from labrpc.wire.encoded_lists import SHORTEST, EncodedLists
 from labrpc.wire.objects import EVERYWHERE, CannotTravel, name_of, put_together, taken_apart
@@ -329,8 +329,8 @@ def _fields_of(cls: type) -> tuple[str, ...] | None:
     declared = vars(cls).get("__dataclass_fields__")
     if declared is None:
         return None
-    fields = [each for each in declared.values() if each._field_type.name != "_FIELD_CLASSVAR"]
-    are_arguments = all(each.init and each._field_type.name == "_FIELD" for each in fields)
+    fields = [each for each in declared.values() if python_internals.field_kind(each) != "CLASSVAR"]
+    are_arguments = all(each.init and python_internals.field_kind(each) == "FIELD" for each in fields)
     return tuple(each.name for each in fields) if are_arguments else None
 
 

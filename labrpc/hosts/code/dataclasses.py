@@ -16,7 +16,7 @@ from collections.abc import Callable
 from types import CellType, CodeType, FunctionType, GetSetDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
-from labrpc.base import context
+from labrpc.base import context, python_internals
 
 __all__ = ["shared_module"]
 
@@ -39,7 +39,8 @@ def shared_module() -> ModuleType:
     _take_pythons_markers(module)
     own_sys = ModuleType("sys")
     own_sys.__dict__.update(vars(sys), modules=_HOST_MODULES)
-    module.__dict__.update(exec=_cached_exec(), sys=own_sys, _process_class=_once(module._process_class))
+    module.__dict__.update(exec=_cached_exec(), sys=own_sys)
+    python_internals.wrap_class_processing(module, _once)
     return module
 
 

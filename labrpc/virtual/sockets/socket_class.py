@@ -9,7 +9,7 @@ import struct
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar, cast
 
-from labrpc.base import context
+from labrpc.base import context, python_internals
 from labrpc.errors import UsageError
 from labrpc.virtual.sockets.endpoints import BUFFER, Address, Channel, Endpoint, Listener, Mailbox
 from labrpc.virtual.sockets.stack import error, stack_of
@@ -46,7 +46,7 @@ class socket:
 
     _descriptor = -1
     makefile = real.socket.makefile
-    _decref_socketios = real.socket._decref_socketios  # type: ignore[attr-defined]
+    _decref_socketios = python_internals.socket_file_closer(real.socket)
 
     def __init__(self, family: int = -1, type: int = -1, proto: int = -1, fileno: int | None = None) -> None:
         host: Any = stack_of().host

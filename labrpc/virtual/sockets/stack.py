@@ -14,6 +14,7 @@ import socket as real
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
+from labrpc.base import python_internals
 from labrpc.base.host_names import is_clerk
 from labrpc.virtual.kernel import Kernel, current_host
 from labrpc.virtual.sockets.endpoints import Address, Channel, Endpoint, Listener, Mailbox
@@ -150,7 +151,7 @@ class Stack:
             return False
         host: Any = self.host
         events = host.loader.modules.get("asyncio.events")
-        return events is None or events._get_running_loop() is None
+        return events is None or python_internals.running_loop(events) is None
 
     # -------------------------------------------------------------- packets
 

@@ -17,9 +17,10 @@ import os
 import sys
 import threading
 import weakref
-from types import ModuleType, SimpleNamespace
+from types import ModuleType
 from typing import Any
 
+from labrpc.base import python_internals
 from labrpc.hosts.code.stdlib import files
 from labrpc.storage.file_system import constants
 from labrpc.storage.file_system.folder import SYSTEM_CALLS, DirEntry
@@ -85,12 +86,8 @@ def io_namespace() -> dict[str, Any]:
 
 def tempfile_namespace(module: ModuleType) -> dict[str, Any]:
     """Executes `tempfile` in a host's `module`, since it has state. Its names are numbered, and so need no seed."""
-    contents = vars(_execute("tempfile", module))
-    names = map("{:08x}".format, itertools.count())
-    contents.update(_get_candidate_names=lambda: names, tempdir="/tmp")
-    contents.update(_get_default_tempdir=lambda: "/tmp", _weakref=SimpleNamespace(finalize=_finalize))
-    contents.update(_warnings=SimpleNamespace(warn=lambda *args, **options: None))
-    return contents
+    python_internals.isolate_tempfile(_execute("tempfile", module), map("{:08x}".format, itertools.count()), _finalize)
+    return vars(module)
 
 
 def dbm_namespace() -> dict[str, Any]:

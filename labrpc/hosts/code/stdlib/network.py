@@ -7,6 +7,7 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any, NoReturn
 
+from labrpc.base import python_internals
 from labrpc.errors import UsageError
 from labrpc.hosts.code.deterministic_builtins import OrderedSet
 from labrpc.hosts.code.host_interface import CodeHost
@@ -51,41 +52,17 @@ def _adapt_tasks(host: Any, module: ModuleType) -> None:
     for value in vars(module).values():
         if isinstance(value, weakref.WeakSet):
             value.data = OrderedSet()  # type: ignore[attr-defined]
-    enter_task = module._enter_task
-
-    def entering(loop: Any, task: Any) -> None:
-        host.begin_task_step(task)
-        enter_task(loop, task)
-
-    vars(module).update(_enter_task=entering, _py_enter_task=entering)  # Python 3.14 calls the second
+    python_internals.before_task_step(module, host.begin_task_step)
 
 
 def _note_loops(host: CodeHost, module: ModuleType) -> None:
     """Keeps the loops that have run in `host.stdlib`, for `labrpc.hosts.coroutines`."""
-    set_running_loop = module._set_running_loop
-
-    def noting(loop: Any) -> None:
-        if loop is not None:
-            host.stdlib.setdefault("loops", {})[loop] = None
-        set_running_loop(loop)
-
-    vars(module)["_set_running_loop"] = noting
+    python_internals.before_loop_start(module, lambda loop: host.stdlib.setdefault("loops", {}).setdefault(loop))
 
 
-def _note_turns(host: Any, module: ModuleType) -> None:
-    """The host learns of each iteration of a loop."""
-    run_once = module.BaseEventLoop._run_once
-
-    def noting(loop: Any) -> None:
-        host.begin_loop_turn(loop._ready)
-        run_once(loop)
-
-    module.BaseEventLoop._run_once = noting
-
-
-AFTER_IMPORT: dict[str, Callable[[CodeHost, ModuleType], None]] = {
+AFTER_IMPORT: dict[str, Callable[[Any, ModuleType], None]] = {
     "asyncio": lambda host, module: watch_for_missing_awaits(),
-    "asyncio.base_events": _note_turns,
+    "asyncio.base_events": lambda host, module: python_internals.before_loop_turn(module, host.begin_loop_turn),
     "asyncio.events": _note_loops,
     "asyncio.tasks": _adapt_tasks,
     "urllib.request": lambda host, module: vars(module).update(getproxies=dict),  # not those of this machine

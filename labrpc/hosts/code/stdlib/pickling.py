@@ -10,6 +10,7 @@ import pickle
 from types import FunctionType
 from typing import Any
 
+from labrpc.base import python_internals
 from labrpc.hosts.code.host_interface import CodeHost, current_host
 
 __all__ = ["namespace"]
@@ -76,7 +77,7 @@ def namespace(host: CodeHost) -> dict[str, Any]:
     host.registry.intern_keys()
     public = {name: getattr(pickle, name) for name in pickle.__all__}
     own = {each.__name__: each for each in (Pickler, Unpickler, dump, dumps, load, loads)}
-    in_python: Any = vars(pickle)["_Unpickler"]  # programs change its table to read old pickles
+    in_python = python_internals.python_unpickler()  # programs change its table to read old pickles
     changeable = type("_Unpickler", (in_python,), {"dispatch": dict(in_python.dispatch), "find_class": _find_class})
     private = {
         "_Unpickler": changeable,

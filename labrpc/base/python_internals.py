@@ -1,0 +1,192 @@
+"""The private interfaces of CPython that the simulator uses. Look here first when a new Python breaks it.
+
+If an interface is gone, its function falls back as its docstring says, or raises a `HarnessError` that names the
+version of Python. A module that is passed as an argument is a host's own copy.
+"""
+
+from __future__ import annotations
+
+import dis
+import inspect
+import pickle
+import platform
+import re
+import sys
+import typing
+import warnings
+from collections.abc import Callable, Iterator
+from types import CodeType, FrameType, ModuleType, SimpleNamespace
+from typing import Any
+
+from labrpc.errors import HarnessError
+
+__all__ = [
+    "before_loop_start",
+    "before_loop_turn",
+    "before_task_step",
+    "callback_of",
+    "chained_future",
+    "end_pool_threads",
+    "field_kind",
+    "is_exception_unretrieved",
+    "is_protocol",
+    "isolate_tempfile",
+    "may_handle_exceptions",
+    "on_never_awaited",
+    "peek_exception",
+    "python_unpickler",
+    "recursion_depth",
+    "running_loop",
+    "runs_callback",
+    "socket_file_closer",
+    "task_references",
+    "wrap_class_processing",
+]
+
+_DEPTH = re.compile(r"recursion depth (\d+)")
+
+
+def _unsupported(what: str) -> HarnessError:
+    python = f"{platform.python_implementation()} {platform.python_version()}"
+    return HarnessError(f"the simulator needs {what}, which {python} lacks; update raftlab, or use an older Python")
+
+
+def _private(owner: Any, name: str) -> Any:
+    try:
+        return getattr(owner, name)
+    except AttributeError:
+        raise _unsupported(f"{getattr(owner, '__name__', type(owner).__name__)}.{name}") from None
+
+
+def _call_before(owner: Any, name: str, listener: Callable[..., object]) -> Callable[..., None]:
+    """Replaces a function of `owner` with one that first calls `listener` with the same arguments."""
+    original = _private(owner, name)
+
+    def replacement(*args: Any) -> None:
+        listener(*args)
+        original(*args)
+
+    setattr(owner, name, replacement)
+    return replacement
+
+
+def recursion_depth() -> int:
+    """Returns the depth of this call. Python reveals it only in the error for a recursion limit that is too low."""
+    try:
+        sys.setrecursionlimit(1)
+    except RecursionError as error:
+        if match := _DEPTH.search(str(error)):
+            return int(match[1])
+    raise _unsupported("the recursion depth in the text of a RecursionError")
+
+
+def may_handle_exceptions(code: CodeType) -> bool:
+    """Whether `code` has a `try` or a `with`. Fallback: True."""
+    opcode = dis.opmap.get("PUSH_EXC_INFO")
+    return opcode is None or opcode in code.co_code[::2]
+
+
+def is_protocol(hint: object) -> bool:
+    """Whether `hint` is a `typing.Protocol`. From Python 3.13 on there is a public function for this."""
+    if sys.version_info >= (3, 13):
+        return typing.is_protocol(hint)
+    return getattr(hint, "_is_protocol", False)
+
+
+def wrap_class_processing(dataclasses: ModuleType, wrap: Callable[[Any], Any]) -> None:
+    """Wraps the function that turns a class into a dataclass. Fallback: it stays as it is."""
+    if process := vars(dataclasses).get("_process_class"):
+        vars(dataclasses)["_process_class"] = wrap(process)
+
+
+def field_kind(field: object) -> str:
+    """Returns "CLASSVAR" or "INITVAR" for such an entry of `__dataclass_fields__`, and "FIELD" for a real field."""
+    return str(_private(field, "_field_type").name).rpartition("_")[2]
+
+
+def python_unpickler() -> Any:
+    """Returns the `Unpickler` class that is written in Python."""
+    return _private(pickle, "_Unpickler")
+
+
+def isolate_tempfile(tempfile: ModuleType, names: Iterator[str], finalize: Callable[..., Any]) -> None:
+    """Makes `tempfile` use /tmp, these `names`, and `finalize` for `weakref.finalize`. It gives no warnings."""
+    replacements = {
+        "_get_candidate_names": lambda: names,
+        "_get_default_tempdir": lambda: "/tmp",
+        "_weakref": SimpleNamespace(finalize=finalize),
+        "_warnings": SimpleNamespace(warn=lambda *args, **options: None),
+    }
+    for name in replacements:
+        _private(tempfile, name)
+    vars(tempfile).update(replacements, tempdir="/tmp")
+
+
+def socket_file_closer(socket_class: type) -> Any:
+    """Returns the method of a socket that a file from its `makefile` calls when it is closed."""
+    return _private(socket_class, "_decref_socketios")
+
+
+def end_pool_threads(module: Any) -> None:
+    """Ends the idle threads of all pools of `concurrent.futures.thread`, as Python does when it exits."""
+    module._shutdown = True
+    for work in list(_private(module, "_threads_queues").values()):
+        work.put(None)
+
+
+def on_never_awaited(handle: Callable[[Any], bool]) -> None:
+    """Passes each coroutine that is dropped unawaited to `handle`. Python warns only if that returns False."""
+    warn = _private(warnings, "_warn_unawaited_coroutine")
+    vars(warnings)["_warn_unawaited_coroutine"] = lambda coroutine: handle(coroutine) or warn(coroutine)
+
+
+def before_task_step(tasks: Any, listener: Callable[[Any], object]) -> None:
+    """Makes `asyncio.tasks` call `listener(task)` whenever a task starts or resumes."""
+    tasks._py_enter_task = _call_before(tasks, "_enter_task", lambda loop, task: listener(task))  # 3.14 calls this one
+
+
+def before_loop_start(events: ModuleType, listener: Callable[[Any], object]) -> None:
+    """Makes `asyncio.events` call `listener(loop)` whenever a loop starts to run."""
+    _call_before(events, "_set_running_loop", lambda loop: loop is None or listener(loop))
+
+
+def before_loop_turn(base_events: ModuleType, listener: Callable[[Any], object]) -> None:
+    """Makes `asyncio.base_events` call `listener(ready handles)` before each iteration of a loop."""
+    _call_before(base_events.BaseEventLoop, "_run_once", lambda loop: listener(_private(loop, "_ready")))
+
+
+def running_loop(events: ModuleType) -> Any:
+    """Returns the loop of `asyncio.events` that runs on this thread, or None."""
+    return _private(events, "_get_running_loop")()
+
+
+def task_references(tasks: ModuleType) -> Any:
+    """Returns the set in which `asyncio.tasks` keeps weak references to the tasks of all loops. Fallback: ()."""
+    return getattr(vars(tasks).get("_all_tasks", vars(tasks).get("_scheduled_tasks")), "data", ())
+
+
+def callback_of(handle: object) -> Any:
+    """Returns the function that an `asyncio.Handle` will call."""
+    return _private(handle, "_callback")
+
+
+def runs_callback(frame: FrameType) -> bool:
+    """Whether `frame` is where an event loop calls a callback or a task. Fallback: False."""
+    return frame.f_code.co_qualname == "Handle._run"
+
+
+def peek_exception(future: object) -> Any:
+    """Returns the exception of a task or a future, or None. This does not count as retrieving it."""
+    return _private(future, "_exception")
+
+
+def is_exception_unretrieved(task: object) -> bool:
+    """Whether `task` has ended with an exception that nobody has asked for."""
+    return bool(_private(task, "_log_traceback"))
+
+
+def chained_future(callback: Any) -> Any:
+    """Returns the future of `run_coroutine_threadsafe` if a task's done-`callback` completes one. Fallback: None."""
+    if getattr(callback, "__qualname__", "").startswith("_chain_future."):
+        return inspect.getclosurevars(callback).nonlocals.get("destination")
+    return None
