@@ -127,7 +127,7 @@ def main(descriptor: int, *, view: str | None = None) -> None:
     if confinement is not None and (library := receive(control.connection)):
         unpack_library(library)
     warm()
-    if confinement is not None and not confinement.has_files:
+    if confinement is not None and not confinement.can_import_files:
         modules_in_memory.install()
     gc.disable()
     gc.freeze()

@@ -61,7 +61,9 @@ class Confinement:
         self.no_namespaces = view or namespaces.unavailable()
         """Why children have no namespaces of their own, or "" if they have."""
         self.has_files = not self.no_namespaces or bool(seccomp.unavailable())
-        """Whether children may open files, and so import modules as usual."""
+        """Whether children may open files."""
+        self.can_import_files = self.has_files and not Path(os.__file__).is_relative_to("/tmp")
+        """Whether children can import modules as usual. A child's own /tmp hides a Python that is installed there."""
         self._changes_user = not self.has_files and own_user.is_available()
         self.missing = self._try_steps()
         """Protection -> why this machine cannot enforce it, or "" if it can."""
