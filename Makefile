@@ -10,7 +10,6 @@ BIN := $(VENV)/bin
 READY := $(VENV)/ready
 # uv takes seconds where pip takes a minute or two; but only pip reads its own settings, which may name the index.
 PIP := $(BIN)/python -m pip install -q --disable-pip-version-check -c constraints.txt
-OTHER_PYTHONS := 3.12 3.13 3.14 3.15
 
 # Many of the tests wait for processes and clocks as long as they work.
 WORKERS = $(shell $(PYTHON) -c 'import os; print(os.cpu_count() * 3 // 2)')
@@ -41,7 +40,7 @@ help:
 	@echo 'make stories the runs that the handouts tell, as they are today'
 	@echo 'make dashboards  the dashboards of deploy/monitoring, from dashboards.toml'
 	@echo 'make proto   the code that is generated from kvraft/service/kvraft.proto'
-	@echo 'make pythons environments for the other supported Pythons that are found here; make test-all then uses them'
+	@echo 'make pythons the graded tests on every supported Python, with equal journal hashes (VERSIONS=…)'
 	@echo 'make clean   remove what was installed and generated here'
 
 setup: $(READY)
@@ -64,7 +63,7 @@ PYTEST = $(BIN)/pytest tests --seed 1 -n $(WORKERS) -rs --timeout 900 -o tmp_pat
 # With worksteal a worker takes neighbouring tests, so it builds the fixtures of few files.
 test: $(READY)
 	@$(MAKE) --no-print-directory -j2 lint compile-tests
-	$(PYTEST) --dist worksteal -m 'not slow'
+	$(PYTEST) --dist worksteal -m 'not slow' --junitxml $(VENV)/test-results.xml
 
 # In a fresh clone each worker would compile all tests, and all that they import. Errors are left to the real run.
 compile-tests: $(READY)
@@ -139,20 +138,10 @@ bench: $(READY)
 	$(BIN)/python -m benchmarks.feedback --commit $(COMMIT)
 	$(BIN)/python -m benchmarks.scaling
 
-# One environment a Python, as .venv-3.12, with what the graded tests need: the tests compare the runs there with the
-# runs here.
+# Right after make test, RESULTS=.venv/test-results.xml saves the run on the Python of .venv.
+VERSIONS := 3.11 3.12 3.13 3.14 3.15
 pythons: $(READY)
-	@for version in $(OTHER_PYTHONS); do \
-	    python=$$(command -v python$$version || true); \
-	    if ! $${python:-false} -c '' 2>/dev/null; then \
-	        python=$$(ls -d "$$(pyenv root 2>/dev/null)"/versions/$$version.*/bin/python 2>/dev/null | tail -n 1); fi; \
-	    if [ -z "$$python" ]; then echo "python$$version is not installed here"; continue; fi; \
-	    echo "setting up .venv-$$version with $$python"; \
-	    { $(BIN)/uv venv -q --clear --python "$$python" .venv-$$version && \
-	      $(BIN)/uv pip install -q --python .venv-$$version -c constraints.txt -e .; } || \
-	    { "$$python" -m venv --clear .venv-$$version && \
-	      .venv-$$version/bin/python -m pip install -q --disable-pip-version-check -c constraints.txt -e .; } || exit 1; \
-	done
+	$(BIN)/python -P tests/harness/pythons.py $(VERSIONS) $(if $(RESULTS),--results $(RESULTS))
 
 $(READY): pyproject.toml constraints.txt
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
