@@ -6,6 +6,7 @@ After a rewording, `RAFTLAB_REWRITE_GOLDEN=1 pytest FILE` (without -n) rewrites 
 from __future__ import annotations
 
 import contextlib
+import difflib
 import os
 import re
 from collections.abc import Iterator
@@ -47,7 +48,10 @@ def golden(text: str) -> None:
         texts[key] = f"{text}\n"
         file.parent.mkdir(exist_ok=True)
         file.write_text("".join(f"## {each}\n{texts[each]}" for each in sorted(texts)), encoding="utf-8")
-    assert f"{text}\n" == texts.get(key), f"if the new words are right, set RAFTLAB_REWRITE_GOLDEN=1 to rewrite {file}"
+    assert f"{text}\n" == texts.get(key), (
+        f"if the new words are right, set RAFTLAB_REWRITE_GOLDEN=1 to rewrite {file}\n"
+        + "\n".join(difflib.ndiff(texts.get(key, "").splitlines(), text.splitlines()))
+    )
 
 
 def assert_breaks(verdict, rule, *hosts, **fields) -> None:

@@ -25,7 +25,7 @@ from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 pytestmark = pytest.mark.slow
 
 EXAMPLES = DOCS / "examples"
-PROJECT = ("raft", "kvraft", "labrpc", "tester", "tests", "docs", "pyproject.toml")
+PROJECT = ("raft", "kvraft", "labrpc", "raftlab", "tester", "tests", "docs", "pyproject.toml")
 
 NOT_COPIED = shutil.ignore_patterns("_build", "*-pytest-*.pyc", "*.pyc.*")
 """Bytecode is copied, except pytest's, which keeps the path of its source, and what is just being written."""

@@ -215,6 +215,7 @@ def test_a_picture_is_printed_in_its_light_colours(printing):
     assert "var(" not in printed
     assert "@media" not in printed
     assert "#ffffff" in printed
+    assert "#0d1117" in picture
     assert "#0d1117" not in printed
 
 

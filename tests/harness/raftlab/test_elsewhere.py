@@ -87,6 +87,7 @@ def test_who_wants_to_test_a_part_without_a_lab_learns_how_to_make_one(run, pyte
     assert result.ret == pytest.ExitCode.USAGE_ERROR
     assert f"there is no lab in {pytester.path}; make one with: tester new DIR" in result.stderr.str()
     assert "no tests ran" not in result.stdout.str()
+    assert "no tests ran" in run({}).stdout.str(), "without a part, pytest answers"
 
 
 @pytest.mark.slow

@@ -210,7 +210,7 @@ def test_an_update_renews_the_courses_part_or_leaves_it_alone(course):
 
 @pytest.mark.slow
 def test_a_part_of_the_lab_is_one_entry_and_its_own_files(course, tmp_path):
-    tree = checkout(tmp_path / "project", "tester", "tests")
+    tree = checkout(tmp_path / "project", "raftlab", "tester", "tests")
     for name in ("LICENSE", "constraints.txt"):
         shutil.copy(ROOT / name, tree)
     change(tree / "tester" / "parts.py", "LAB_PARTS = (\n", 'LAB_PARTS = (\nPart("7A", "quorums", ("quorum",)),\n')

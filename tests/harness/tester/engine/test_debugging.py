@@ -209,8 +209,7 @@ def test_after_a_failure_pdb_opens_in_the_test(session):
     assert code == pytest.ExitCode.INTERRUPTED
     _, _, prompt = text.partition("entering PDB")
     assert re.search(r"^> \S+/test_own.py\(9\)wait_for_ever\(\)\n-> assert cluster.now > 100$", prompt, re.MULTILINE)
-    assert "/tester/" not in prompt
-    assert "/_pytest/" not in prompt
+    assert set(re.findall(r"(\w+\.py)\(\d+\)", prompt)) == {"test_own.py"}, "no frame of the lab or of pytest"
     assert re.search(r"> \S+/test_own.py\(6\)test_own\(\)\n-> wait_for_ever\(cluster\)\n\(Pdb\) 3\n", prompt)
     assert session.kept == ["test_own-seed-2"]
 

@@ -328,7 +328,7 @@ def test_runs_that_fail_before_there_is_a_cluster_are_counted_too(run_pytest, tm
 def test_a_single_failing_run_is_reported_as_pytest_does(run_pytest, double_vote):
     result = run_pytest("-k", "many_elections", "--seed", "2", "--solution", str(double_vote))
     assert "FAILED" in result.stdout.str()
-    assert "told above" not in result.stdout.str()
+    assert "the first run of each kind" not in result.stdout.str(), "as it is after several failures"
 
 
 def test_a_part_may_be_named_in_lower_case(run_pytest):

@@ -84,6 +84,11 @@ def test_a_terminal_has_one_line_for_all_runs(command, tmp_path, workers):
 
 
 @pytest.mark.slow
+def test_a_few_runs_get_pytests_dots(piped):
+    assert "...." in piped("-n0", "--runs=2")
+
+
+@pytest.mark.slow
 def test_a_long_run_is_announced_once_earlier_runs_are_known(piped, tmp_path):
     assert "will take" not in piped("-n0")
     file = tmp_path / RUN_TIMES

@@ -89,7 +89,7 @@ def test_a_class_gets_its_points_and_one_and_two_workers_find_the_same(folder, t
     assert points["student-000"] == 25
     assert points["student-002"] <= 20, "no leader at first: test_initial_election fails under any seed"
     assert points["student-001"] == points["student-003"] < 25, "one mistake, as zip and as repository"
-    assert "[4/4]" not in result.stderr
+    assert set(re.findall(r"\[\d/(\d)\] ", result.stderr)) == {"3"}, "equal submissions are graded once"
     assert "student-001, student-003: 3 runs," in result.stderr
     assert "/3] student-000: 3 runs, all passed" in result.stderr, "whichever worker ends first"
     assert grade(students, out="alone", workers=1).exit_code == 0

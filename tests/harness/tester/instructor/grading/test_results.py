@@ -8,6 +8,7 @@ import functools
 import html
 import json
 import os
+import re
 import unicodedata
 from collections.abc import Callable
 from dataclasses import replace
@@ -132,8 +133,7 @@ def test_a_refused_submission_says_why_and_has_no_total(graded: Path) -> None:
     assert result["extra_data"]["raftlab"]["final"] is False
     assert "This submission was not graded: submission.zip is no archive" in result["output"]
     assert {value for key, value in row.items() if key not in WHO} == {""}
-    assert "not graded" in page
-    assert ">0 " not in page
+    assert re.findall(r'class="score">(.*?)</p>', page) == ["not graded"]
 
 
 def test_nobody_is_told_of_parts_that_are_not_graded(tmp_path: Path) -> None:

@@ -140,4 +140,5 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
     file.write_text(file.read_text().replace("self.voted_for in (None, args.candidate_id) and ", ""))
     ways = [[line.statement.function for line in deed.way] for deed in failed(tmp_path, "test_many_elections").deeds]
     assert {"Raft.request_vote", "Raft.become_candidate"} <= {way[-1] for way in ways}
+    assert any("Raft.watch_leader" in way for way in ways)
     assert not any("Raft.watch_leader" in way for way in ways if way[-1] == "Raft.request_vote")

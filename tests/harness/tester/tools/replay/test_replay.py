@@ -18,6 +18,7 @@ from labrpc.wire.journal import Journal
 from tester.cli import app
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
+from tester.judge.elections import ONE_VOTE
 from tester.tools.replay.breakpoints import parse_break
 from tester.tools.replay.server_trace import both_in_words
 from tests.harness.conftest import ROOT
@@ -259,7 +260,7 @@ def test_the_prompt_is_in_the_code_under_test_at_that_instant(replay):
     assert f"\n-> {source}\n" in text
     assert re.search(rf"(?m)^{line}\s*->\t.*{re.escape(source)}$", text), "l shows it"
     assert re.search(r"\(Pdb\) \(0, '\w+'\)", text)
-    assert "labrpc/virtual" not in text
+    assert set(re.findall(r"(\S+\.py)\(\d+\)", text)) == {str(RAFT)}, "w shows no frame of the simulator"
 
 
 @pytest.mark.slow
@@ -317,7 +318,7 @@ def test_a_failing_run_stops_once_at_each_break_and_fails_as_it_does(replay, tmp
     assert code == 1
     assert text.count("server 2 at 0.4") == text.count("server 2 at 0.8") == 1
     assert "server 2 voted for 1 and for 6 in term 2" in text
-    assert "5 s of its own time" not in text
+    assert re.findall(r"(?m)^ *rule  (\S+)", text) == [ONE_VOTE.name]
 
 
 @pytest.mark.parametrize(
