@@ -261,9 +261,9 @@ class HostBase:
     # -------------------------------------------------------------- reports
 
     def report(self, kind: str, text: str, site: str = "", detail: str = "", *, thread: str = "", **facts: Any) -> None:
-        """Sends a diagnosis; the arguments are the fields of `frames.Report`."""
+        """Sends a diagnosis; the arguments are the fields of `frames.Diagnosis`."""
         texts = map(_sendable, (text, site, detail, thread))
-        self.emit(frames.Report(self.instant(), kind, *texts, **facts))  # type: ignore[arg-type]
+        self.emit(frames.Diagnosis(self.instant(), kind, *texts, **facts))  # type: ignore[arg-type]
 
     def warn(self, kind: str, text: Callable[[], str], site: str = "") -> None:
         """Reports `text()` once for each line of the code under test: `site`, or that of the running thread."""

@@ -8,13 +8,13 @@ from collections.abc import Iterable, Sequence
 from types import FrameType
 from typing import NamedTuple
 
-__all__ = ["Line", "ThreadState", "described"]
+__all__ = ["StackLine", "ThreadState", "described"]
 
 _NUMBERED = re.compile(r"\bThread-\d+")
 """Python's own name for a thread that was given none."""
 
 
-class Line(NamedTuple):
+class StackLine(NamedTuple):
     """A line on a thread's stack. `site` is file:line."""
 
     site: str
@@ -22,7 +22,7 @@ class Line(NamedTuple):
     source: str
 
     @classmethod
-    def of(cls, frame: FrameType, site: str) -> Line:
+    def of(cls, frame: FrameType, site: str) -> StackLine:
         code = frame.f_code
         return cls(site, code.co_name, linecache.getline(code.co_filename, frame.f_lineno).strip())
 
@@ -40,7 +40,7 @@ class ThreadState(NamedTuple):
 
     name: str
     state: str
-    stack: Sequence[Line]
+    stack: Sequence[StackLine]
 
 
 def described(threads: Iterable[ThreadState]) -> str:

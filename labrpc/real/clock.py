@@ -17,7 +17,7 @@ from typing import Any, NoReturn
 
 from labrpc.errors import RunLimitExceeded, UsageError
 from labrpc.real.machine_watch import MachineWatch
-from labrpc.real.thread_machines import Arrival, RealMachine, RealMachines
+from labrpc.real.thread_machines import ArrivingEffect, RealMachine, RealMachines
 from labrpc.simulation.clock import Stall
 from labrpc.simulation.run_state import Node
 from labrpc.storage.persister import MemoryPersister
@@ -78,7 +78,7 @@ class RealClock:
                 self.events += 1
                 action(*args)
 
-    def _wait_for_arrival(self, due: int) -> Arrival | None:
+    def _wait_for_arrival(self, due: int) -> ArrivingEffect | None:
         """Returns the next effect, or None if there is none until `due` or `interrupt` is called."""
         wait = due - (time.monotonic_ns() - self._origin)
         try:
@@ -86,7 +86,7 @@ class RealClock:
         except queue.Empty:
             return None
 
-    def _arrived(self, arrival: Arrival) -> None:
+    def _arrived(self, arrival: ArrivingEffect) -> None:
         self.events += 1
         self._note_stall(arrival.effect.at - self._origin)
         node = self._nodes.get((arrival.name, arrival.incarnation))

@@ -9,7 +9,7 @@ import os
 from types import FrameType
 
 from labrpc.hosts.coroutines import waiting_tasks
-from labrpc.hosts.thread_states import Line, ThreadState
+from labrpc.hosts.thread_states import StackLine, ThreadState
 from labrpc.real.threads import ThreadedHost
 
 __all__ = ["innermost_site", "thread_states"]
@@ -20,10 +20,12 @@ def thread_states(host: ThreadedHost) -> list[ThreadState]:
     states = []
     for name, innermost in host.roster.frames():
         stack = _stack(innermost)
-        lines = [Line.of(frame, _site(host, frame)) for frame in stack if host.is_server_file(frame.f_code.co_filename)]
+        lines = [
+            StackLine.of(frame, _site(host, frame)) for frame in stack if host.is_server_file(frame.f_code.co_filename)
+        ]
         states.append(ThreadState(name, _state(host, stack), lines))
     for name, frames in waiting_tasks(host):
-        states.append(ThreadState(name, "waits", [Line.of(frame, _site(host, frame)) for frame in frames]))
+        states.append(ThreadState(name, "waits", [StackLine.of(frame, _site(host, frame)) for frame in frames]))
     return states
 
 

@@ -179,7 +179,7 @@ class RealHost(HostBase):
 
     def _run_control(self, item: frames.Control) -> None:
         payload = self.run_control(item)
-        self.emit(frames.Result(self.instant(), item.control, payload))
+        self.emit(frames.ControlResult(self.instant(), item.control, payload))
 
     def _set_clock(self, item: frames.SetClock) -> None:
         raise UsageError("the clock of a real server cannot be set; run with --clock virtual")

@@ -36,7 +36,7 @@ from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.fork_server import ForkServer, describe_status, innermost_site
 from labrpc.real.mirrored_disk import advice, recovered
-from labrpc.real.thread_machines import Arrival, Mailbox
+from labrpc.real.thread_machines import ArrivingEffect, Mailbox
 from labrpc.storage.persister import Contents, MemoryPersister
 from labrpc.wire import frames
 from labrpc.wire.socket_messages import Splitter, frame
@@ -91,7 +91,7 @@ class RealProcessMachines:
         self.longest_unread_s = longest_unread_s
         self._bundle = bundle.to_bytes()
         self._machines: set[RealProcess] = set()
-        self._disks: dict[str, Disk] = {}
+        self._disks: dict[str, DiskFolder] = {}
         self.folder = _make_folder(fork_server)
         """The run's folder. It has a folder for each server's disk, and one for each restart after a shutdown."""
         self._made = 0
@@ -119,13 +119,13 @@ class RealProcessMachines:
         self._made += 1
         return self.folder / f"{what}-{self._made}"
 
-    def disk_of(self, name: str) -> Disk | None:
+    def disk_of(self, name: str) -> DiskFolder | None:
         """The disk that host `name` starts from next. A clerk has no disk."""
         if is_clerk(name):
             return None
-        return self._disks.setdefault(name, Disk(self.folder / f"server-{name}", Contents(b"", b"")))
+        return self._disks.setdefault(name, DiskFolder(self.folder / f"server-{name}", Contents(b"", b"")))
 
-    def set_disk(self, name: str, disk: Disk) -> None:
+    def set_disk(self, name: str, disk: DiskFolder) -> None:
         """Has host `name` start from `disk` from now on."""
         self._disks[name] = disk
 
@@ -141,7 +141,7 @@ class RealProcessMachines:
         shutil.rmtree(self.folder, ignore_errors=True)
 
 
-class Disk(NamedTuple):
+class DiskFolder(NamedTuple):
     """A server's disk while the server is down: its folder, and the contents."""
 
     folder: Path
@@ -244,7 +244,7 @@ class RealProcess:
         else:
             folder, survivors = self._copy_disk(folder)
         contents = recovered(folder, survivors, self._title)
-        self._machines.set_disk(self._name, Disk(folder, contents))
+        self._machines.set_disk(self._name, DiskFolder(folder, contents))
         return MemoryPersister(*contents)
 
     def _copy_disk(self, folder: Path) -> tuple[Path, list[Contents]]:
@@ -307,7 +307,7 @@ class RealProcess:
         self._emit(effect)
 
     def _emit(self, effect: frames.Effect) -> None:
-        self._machines.mailbox.put(Arrival(self._name, self._incarnation, effect))
+        self._machines.mailbox.put(ArrivingEffect(self._name, self._incarnation, effect))
 
     def write_on(self) -> None:
         """Writes as much as the child takes now."""
@@ -372,11 +372,13 @@ class RealProcess:
         except OSError:
             written = ""
         site = innermost_site(written, self._machines.files)
-        self._emit(frames.Report(time.monotonic_ns(), kind, text, site, written))
+        self._emit(frames.Diagnosis(time.monotonic_ns(), kind, text, site, written))
 
     def report_bug(self, detail: str) -> None:
         """Reports a fault of the lab itself, so that the run ends at once instead of hanging."""
-        self._emit(frames.Report(time.monotonic_ns(), "lab", "the lab's own fault while it was read from", "", detail))
+        self._emit(
+            frames.Diagnosis(time.monotonic_ns(), "lab", "the lab's own fault while it was read from", "", detail)
+        )
 
 
 class _ReaderThread:

@@ -17,13 +17,13 @@ from labrpc.real.thread_reaper import Reaper
 from labrpc.storage.persister import MemoryPersister
 from labrpc.wire import frames
 
-__all__ = ["Arrival", "Mailbox", "RealMachine", "RealMachines", "ThreadMachine", "ThreadMachines"]
+__all__ = ["ArrivingEffect", "Mailbox", "RealMachine", "RealMachines", "ThreadMachine", "ThreadMachines"]
 
 _PATIENCE_S = 2.0
 """Seconds that the threads of all servers have to end after the run."""
 
 
-class Arrival(NamedTuple):
+class ArrivingEffect(NamedTuple):
     """An effect on its way to the coordinator, and the incarnation that it comes from."""
 
     name: str
@@ -31,7 +31,7 @@ class Arrival(NamedTuple):
     effect: frames.Effect
 
 
-Mailbox = queue.SimpleQueue[Arrival | None]
+Mailbox = queue.SimpleQueue[ArrivingEffect | None]
 """All threads put their effects here, and the clock takes them out. None only wakes the clock."""
 
 
@@ -85,7 +85,7 @@ class ThreadMachines:
 
     def create(self, settings: frames.HostSettings) -> ThreadMachine:
         def emit(effect: frames.Effect) -> None:
-            self.mailbox.put(Arrival(settings.name, settings.incarnation, effect))
+            self.mailbox.put(ArrivingEffect(settings.name, settings.incarnation, effect))
 
         return ThreadMachine(RealHost(settings, self._bundle, MemoryDisk, emit), self._reaper)
 

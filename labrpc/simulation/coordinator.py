@@ -67,7 +67,7 @@ _BROKEN = {
 }
 """Kind of report -> the rule that it says is broken. Any other kind comes from a process that does not work."""
 
-_NOTES = (frames.Output, frames.FileChange, frames.Annotation, frames.AnnotationEnd, frames.Report)
+_NOTES = (frames.Output, frames.FileChange, frames.Annotation, frames.AnnotationEnd, frames.Diagnosis)
 
 
 class Coordinator(EventLoop):
@@ -129,7 +129,7 @@ class Coordinator(EventLoop):
         """How many messages have been sent."""
         self._control_count = 0
         self._controls: dict[int, _PendingControl] = {}
-        self._dumps: dict[int, Callable[[frames.Report], None]] = {}
+        self._dumps: dict[int, Callable[[frames.Diagnosis], None]] = {}
         self._clocks: dict[str, tuple[int, int]] = {}
         """Offset (ns) and drift (parts per million) of each host whose clock the test has set."""
         self.rpcs = Rpcs(self, self._nodes)
@@ -141,13 +141,13 @@ class Coordinator(EventLoop):
             frames.Save: self._on_save,
             frames.Saved: self._on_saved,
             frames.Apply: self._on_apply,
-            frames.Result: self._on_result,
+            frames.ControlResult: self._on_result,
             frames.Output: self._on_output,
             frames.FileChange: self._on_file_change,
             frames.DiskChange: self._on_disk_change,
             frames.Annotation: self._on_annotation,
             frames.AnnotationEnd: self._on_annotation_end,
-            frames.Report: self._on_report,
+            frames.Diagnosis: self._on_report,
         }
         self.network.listeners.append(lambda kind, detail: self.journal.append(Faulted(self.clock.now, kind, detail)))
         self.network.pause_listeners.append(self._set_paused)
@@ -297,7 +297,7 @@ class Coordinator(EventLoop):
         return handle
 
     def _finish_shutdown(self, node: Node[Any], handle: Shutdown) -> None:
-        def finish(report: frames.Report) -> None:
+        def finish(report: frames.Diagnosis) -> None:
             handle.finish(report.text.split("\n") if report.text else [], report.detail)
             node.alive = False
             node.machine.end()
@@ -305,7 +305,7 @@ class Coordinator(EventLoop):
 
         self._ask_for_threads(node, finish)
 
-    def _ask_for_threads(self, node: Node[Any], then: Callable[[frames.Report], None], call: str = "") -> None:
+    def _ask_for_threads(self, node: Node[Any], then: Callable[[frames.Diagnosis], None], call: str = "") -> None:
         self._dumps[id(node)] = then
         self.clock.dump(node, call)
 
@@ -390,7 +390,7 @@ class Coordinator(EventLoop):
             return
         host, call = pending.node.name, pending.name
 
-        def fail(report: frames.Report) -> None:
+        def fail(report: frames.Diagnosis) -> None:
             text = f"{host_title(host)} did not answer {call}() within {pending.limit_ns / 1e9:g} s: {report.text}"
             verdict = code_rules.CALLS_RETURN.broken(
                 text, host, place=report.site, call=call, in_constructor=report.in_constructor
@@ -411,7 +411,7 @@ class Coordinator(EventLoop):
         """Ends the run because of the first of `unanswered(messages)`, after the test has `waited` seconds."""
         rpc = self.unanswered(messages)[0]
 
-        def fail(report: frames.Report) -> None:
+        def fail(report: frames.Diagnosis) -> None:
             text = (
                 f"{host_title(rpc.target)} has not answered {rpc.method} of {host_title(rpc.source.name)} after "
                 f"{waited:g} s without any fault: {report.text}"
@@ -459,7 +459,7 @@ class Coordinator(EventLoop):
             return
         self.journal.append(Applied(self.clock.now, node.name, effect.payload))
 
-    def _on_result(self, node: Node[Any], effect: frames.Result) -> None:
+    def _on_result(self, node: Node[Any], effect: frames.ControlResult) -> None:
         pending = self._controls.get(effect.control)
         if pending is None or pending.node is not node:
             return
@@ -490,7 +490,7 @@ class Coordinator(EventLoop):
         if not node.detached:
             self.journal.append(AnnotationEnded(self.clock.now, node.name, effect.number))
 
-    def _on_report(self, node: Node[Any], effect: frames.Report) -> None:
+    def _on_report(self, node: Node[Any], effect: frames.Diagnosis) -> None:
         if effect.kind == "threads":
             then = self._dumps.pop(id(node), None)
             if then is not None:
@@ -511,7 +511,7 @@ class Coordinator(EventLoop):
         if effect.kind == "exit" and not node.detached:
             self._crash(node)
 
-    def _breach(self, host: str, report: frames.Report) -> str:
+    def _breach(self, host: str, report: frames.Diagnosis) -> str:
         """Keeps the breach that the journal's last event tells of, and returns its warning."""
         now = self.clock.now
         text = f"{host_title(host)} at {now / 1e9:.3f} s: {report.text} at {report.site}, which Figure 2 does not allow"
@@ -550,7 +550,7 @@ class _PendingControl:
         self.task, self.wait, self.node, self.name, self.limit_ns = task, wait, node, name, limit_ns
 
 
-def _fault(report: frames.Report, host: str, text: str) -> Exception:
+def _fault(report: frames.Diagnosis, host: str, text: str) -> Exception:
     """The error that ends the run because of `report` by `host`. `text` describes the report."""
     if report.kind in _NOT_ITS_FAULT:
         return HarnessError(f"{text}\n{report.detail}".rstrip())

@@ -183,7 +183,7 @@ class VirtualClock:
         machine = node.machine
         cast(Any, machine).interrupted = True  # so that no thread of a host in this process goes on
         effects = machine.step(self.now + node.ahead_ns, QUANTUM_NS, [frames.Dump()]).effects
-        reports = (each for each in effects if isinstance(each, frames.Report) and each.kind == "threads")
+        reports = (each for each in effects if isinstance(each, frames.Diagnosis) and each.kind == "threads")
         return next((report.detail for report in reports), "")
 
     def close(self) -> list[str]:

@@ -15,7 +15,7 @@ from greenlet import getcurrent
 
 from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet
 from labrpc.hosts.coroutines import waiting_tasks
-from labrpc.hosts.thread_states import Line, ThreadState, described
+from labrpc.hosts.thread_states import StackLine, ThreadState, described
 from labrpc.virtual.kernel import Kernel
 
 if TYPE_CHECKING:
@@ -134,11 +134,11 @@ def thread_states(host: Kernel) -> list[ThreadState]:
     """The threads that are alive, in the order of their start, and then the tasks of `asyncio`."""
     states = []
     for thread in host.threads.values():
-        stack = [Line.of(frame, _site(host, frame)) for frame in server_frames(host, thread)]
+        stack = [StackLine.of(frame, _site(host, frame)) for frame in server_frames(host, thread)]
         held = held_locks(host, thread)
         states.append(ThreadState(thread_name(thread), state(host, thread) + (held and f"; it holds {held}"), stack))
     for name, frames in waiting_tasks(host):
-        states.append(ThreadState(name, "waits", [Line.of(frame, _site(host, frame)) for frame in frames]))
+        states.append(ThreadState(name, "waits", [StackLine.of(frame, _site(host, frame)) for frame in frames]))
     return states
 
 

@@ -241,7 +241,7 @@ class Host(HostBase, Scheduler):
 
     def _run_control(self, item: frames.Control) -> None:
         payload = self.run_control(item)
-        self.emit(frames.Result(self.clock(), item.control, payload))
+        self.emit(frames.ControlResult(self.clock(), item.control, payload))
 
     def _set_clock(self, item: frames.SetClock) -> None:
         # The clock keeps what it has gained by drifting so far: it must not jump back when the drift ends.

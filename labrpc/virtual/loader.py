@@ -17,7 +17,7 @@ from labrpc.hosts.code.deterministic_builtins import (
 from labrpc.hosts.code.loader import Loader
 from labrpc.virtual import stdlib
 from labrpc.virtual.kernel import Kernel
-from labrpc.virtual.watch import Watch, WatchedHost
+from labrpc.virtual.watch import VariableWatch, WatchedHost
 
 __all__ = ["VirtualLoader"]
 
@@ -36,7 +36,7 @@ class VirtualLoader(Loader):
 
     def __init__(self, host: WatchedHost, bundle: CodeBundle, private: Sequence[str] = ()) -> None:
         self._kernel = host
-        self.watch = Watch(host)
+        self.watch = VariableWatch(host)
         super().__init__(
             host,
             bundle,

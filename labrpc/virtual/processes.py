@@ -26,7 +26,7 @@ from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.fork_server import READY, ForkServer, describe_status, innermost_site
 from labrpc.hosts.sandbox import audit_hook
 from labrpc.virtual.step_machine import Step, StepFrame
-from labrpc.virtual.untrusted_child import Bounds, BrokenClaim, Budget, Claims, harmless
+from labrpc.virtual.untrusted_child import Bounds, BrokenClaim, Claims, RunBudget, harmless
 from labrpc.wire import frames
 from labrpc.wire.socket_messages import receive, send
 
@@ -62,7 +62,7 @@ class ProcessMachines:
         self.is_a_project = bundle.project is not None
         self.fork_server = fork_server
         self.bounds = bounds or Bounds()
-        self.budget = Budget(self.bounds)
+        self.budget = RunBudget(self.bounds)
         self.running: list[ProcessMachine] = []
         self._pins = cpu is not None and hasattr(os, "sched_setaffinity")
         if cpu is not None and self._pins:

@@ -55,7 +55,7 @@ _DEEDS = (
     frames.Saved,
     frames.DiskChange,
     frames.Apply,
-    frames.Result,
+    frames.ControlResult,
     frames.Packet,
 )
 """The effects that are compared."""

@@ -20,7 +20,7 @@ from labrpc.errors import CodeFault
 from labrpc.wire import frames
 from labrpc.wire.codec import CodecError, decode_record
 
-__all__ = ["Bounds", "BrokenClaim", "Budget", "Claims", "harmless"]
+__all__ = ["Bounds", "BrokenClaim", "Claims", "RunBudget", "harmless"]
 
 _SLACK_NS = 1_000_000_000
 """How far a step may exceed its quantum. Reading one long message can take that much."""
@@ -64,7 +64,7 @@ class BrokenClaim(Exception):
     """A host sent something impossible, or too much. The text continues a sentence that begins with the host's name."""
 
 
-class Budget:
+class RunBudget:
     """The bytes and the wall time that all hosts of a run may use together.
 
     Args:
@@ -210,7 +210,7 @@ class Claims:
     def _apply(self, effect: frames.Apply) -> None:
         self._check_size(effect.payload, "an applied message")
 
-    def _result(self, effect: frames.Result) -> None:
+    def _result(self, effect: frames.ControlResult) -> None:
         asked = self._controls.get(effect.control, 0)
         if not asked:
             raise BrokenClaim("answered a control call that it was not sent")
@@ -245,7 +245,7 @@ class Claims:
         if not 0 < effect.number <= self._annotations:
             raise BrokenClaim("ended an annotation that it did not make")
 
-    def _report(self, effect: frames.Report) -> None:
+    def _report(self, effect: frames.Diagnosis) -> None:
         self._reports += 1
         is_known = effect.kind in _REPORTS or (self._is_a_project and effect.kind in ("error", "exit"))
         if not is_known or self._reports > self._bounds.reports:
@@ -282,13 +282,13 @@ _CHECKS: dict[type, Callable[[Claims, Any], None]] = {
     frames.Save: Claims._save,
     frames.Saved: Claims._saved,
     frames.Apply: Claims._apply,
-    frames.Result: Claims._result,
+    frames.ControlResult: Claims._result,
     frames.Output: Claims._output,
     frames.FileChange: Claims._file_change,
     frames.DiskChange: Claims._disk_change,
     frames.Annotation: Claims._annotation,
     frames.AnnotationEnd: Claims._annotation_end,
-    frames.Report: Claims._report,
+    frames.Diagnosis: Claims._report,
     frames.Packet: Claims._packet,
 }
 

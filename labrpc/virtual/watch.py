@@ -1,6 +1,6 @@
 """Checks the invariants of Figure 2's variables where the code under test assigns them.
 
-    assignment --labrpc.hosts.code.watched_names--> Watch --at the end of the host's step--> Report of kind "breach"
+    assignment --watched_names--> VariableWatch --at the end of the host's step--> Diagnosis of kind "breach"
 
 `current_term`, `commit_index` and `last_applied` never fall, and a vote that was cast stays until the term changes.
 The watch changes no run: it takes no virtual time, and calls none of the code under test.
@@ -21,7 +21,7 @@ from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.kernel import Kernel
 from labrpc.wire import frames
 
-__all__ = ["Watch", "WatchedHost"]
+__all__ = ["VariableWatch", "WatchedHost"]
 
 T = TypeVar("T")
 
@@ -51,13 +51,13 @@ class _Vote(NamedTuple):
 
 
 class _Suspicion(NamedTuple):
-    report: frames.Report
+    report: frames.Diagnosis
     thread: GreenThread
     undone: _Vote | None
     """The vote that the assignment has replaced. That is no breach if the thread goes on to change the term."""
 
 
-class Watch:
+class VariableWatch:
     """The watch of one incarnation. It reports each line of the code under test once."""
 
     def __init__(self, host: WatchedHost) -> None:
@@ -122,7 +122,9 @@ class Watch:
             return
         site = diagnosis.where(host, thread)
         if site not in self._reported and _CONSTRUCTORS.isdisjoint(diagnosis.functions(host, thread)):
-            report = frames.Report(host.clock(), "breach", text, site, "", variable=VARIABLES[name], old=old, new=new)
+            report = frames.Diagnosis(
+                host.clock(), "breach", text, site, "", variable=VARIABLES[name], old=old, new=new
+            )
             self.suspicions.append(_Suspicion(report, thread, undone))
 
     def _is_state(self, owner: object, variable: str) -> bool:

@@ -21,6 +21,8 @@ __all__ = [
     "Boot",
     "Call",
     "Control",
+    "ControlResult",
+    "Diagnosis",
     "DiskChange",
     "Disturb",
     "Dump",
@@ -31,9 +33,7 @@ __all__ = [
     "Output",
     "Packet",
     "Reply",
-    "Report",
     "Request",
-    "Result",
     "Save",
     "Saved",
     "SetClock",
@@ -129,7 +129,7 @@ class Disturb(_Frame):
 
 
 class Dump(_Frame, omit_defaults=True):
-    """Answer with a `Report` of kind `threads`: every thread, its stack, what it waits for and who holds it.
+    """Answer with a `Diagnosis` of kind `threads`: every thread, its stack, what it waits for and who holds it.
 
     `overdue` is the name of a call from the test that has not returned, if that is why the host is asked.
     """
@@ -201,7 +201,7 @@ class Apply(_Frame):
     payload: bytes
 
 
-class Result(_Frame):
+class ControlResult(_Frame, tag="Result"):  # stored recordings have this tag
     """The test's call number `control` returned `payload`."""
 
     at: int
@@ -267,7 +267,7 @@ class AnnotationEnd(_Frame):
     number: int
 
 
-class Report(_Frame, omit_defaults=True):
+class Diagnosis(_Frame, tag="Report", omit_defaults=True):  # stored recordings have this tag
     """The host's diagnosis of the code it runs.
 
     These kinds fail the test: `boot`, `died`, `deadlock`, `spin`, `misuse` and `missing`. On real time there
@@ -293,6 +293,6 @@ class Report(_Frame, omit_defaults=True):
 
 
 Effect = (
-    Call | Answer | Save | Saved | Apply | Result | Output | FileChange | DiskChange
-    | Annotation | AnnotationEnd | Report | Packet
+    Call | Answer | Save | Saved | Apply | ControlResult | Output | FileChange | DiskChange
+    | Annotation | AnnotationEnd | Diagnosis | Packet
 )  # fmt: skip

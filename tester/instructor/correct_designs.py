@@ -13,7 +13,7 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.stored_files import load
-from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution, Planted
+from tester.instructor.planted_changes import CORRECT, ChangedSolution, Planted, Replacement
 from tester.parts import ELECTIVE, PARTS, packages_of
 
 __all__ = ["REFERENCE", "Variant", "load_all"]
@@ -36,7 +36,7 @@ class Variant(Planted, frozen=True):
     title: str
     lacks: tuple[str, ...]
     of: str = ""
-    changes: tuple[Change, ...] = ()
+    changes: tuple[Replacement, ...] = ()
 
     @property
     def parts(self) -> list[str]:

@@ -16,7 +16,7 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.base import stored_files
 from tester.clusters.run import reference_root
-from tester.instructor.planted_changes import Change, ChangedSolution, Planted
+from tester.instructor.planted_changes import ChangedSolution, Planted, Replacement
 from tester.parts import PARTS
 
 __all__ = ["FOLDER", "Mutant", "checkout", "find", "load", "load_all"]
@@ -54,7 +54,7 @@ class Mutant(Planted, frozen=True):
     batch: int = 0
     caught_at_first: bool = False
     survives: str = ""
-    also: tuple[Change, ...] = ()
+    also: tuple[Replacement, ...] = ()
     of: str = ""
 
     def difference(self, root: Path) -> str:
@@ -66,7 +66,7 @@ class Mutant(Planted, frozen=True):
         return self.solution(root).difference()
 
     def solution(self, root: Path) -> ChangedSolution:
-        changes = Change(self.file, self.before, self.after), *self.also
+        changes = Replacement(self.file, self.before, self.after), *self.also
         return ChangedSolution(f"mutant {self.name}", root, self.of, changes)
 
 

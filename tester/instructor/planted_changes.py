@@ -18,13 +18,13 @@ from tester.base.material import place_of
 from tester.engine import code_fingerprint
 from tester.parts import ELECTIVE, PACKAGES, packages_of
 
-__all__ = ["CORRECT", "Change", "ChangedSolution", "Planted"]
+__all__ = ["CORRECT", "ChangedSolution", "Planted", "Replacement"]
 
 CORRECT = Path("tests") / "correct"
 """The folder of the correct designs. An installed package has those that mutants are made from."""
 
 
-class Change(Struct, frozen=True, forbid_unknown_fields=True):
+class Replacement(Struct, frozen=True, forbid_unknown_fields=True):
     """In `file`, the text `before`, which occurs once, is replaced by `after`."""
 
     file: str
@@ -45,7 +45,7 @@ class ChangedSolution:
     name: str
     root: Path
     design: str
-    changes: Sequence[Change] = ()
+    changes: Sequence[Replacement] = ()
 
     def write(self, destination: Path) -> Path:
         """Writes its packages into `destination`, in place of what is there, and returns it.

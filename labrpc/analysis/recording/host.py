@@ -247,7 +247,7 @@ class _RecordingHost(Host):
 
     def run_control(self, item: frames.Control) -> bytes:
         payload = super().run_control(item)
-        self._will_carry(None, frames.Result, item.control)
+        self._will_carry(None, frames.ControlResult, item.control)
         return payload
 
     def apply(self, message: Any) -> None:
@@ -255,7 +255,7 @@ class _RecordingHost(Host):
         self._will_carry(message, frames.Apply, id(self._effects[-1]))
 
     def emit(self, effect: frames.Effect) -> None:
-        if type(effect) in (frames.Save, frames.Report):
+        if type(effect) in (frames.Save, frames.Diagnosis):
             self._will_carry(None, type(effect), id(effect))
         super().emit(effect)
 

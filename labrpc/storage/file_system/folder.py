@@ -11,7 +11,7 @@ from types import GenericAlias, SimpleNamespace
 from typing import Any
 
 from labrpc.storage.file_system.constants import O_CREAT, O_DIRECTORY, O_EXCL, O_TRUNC, O_WRONLY, X_OK
-from labrpc.storage.file_system.open_files import FileHost, OpenFile, OpenFiles, failure
+from labrpc.storage.file_system.open_files import FileDescription, FileHost, OpenFiles, failure
 from labrpc.storage.file_system.tree import DIRECTORY, Inode
 
 __all__ = ["SYSTEM_CALLS", "DirEntry", "Folder"]
@@ -48,7 +48,7 @@ class Folder(OpenFiles):
             if text.endswith("/"):
                 raise failure(errno.EISDIR, path)
             inode = inode or self._create(directory, name, stat.S_IFREG | mode & 0o7777 & ~self._umask)
-        file = OpenFile(inode or self._find(path, dir_fd), flags)
+        file = FileDescription(inode or self._find(path, dir_fd), flags)
         if file.inode.is_directory and (file.is_writable or flags & (O_CREAT | O_TRUNC)):
             raise failure(errno.EISDIR, path)
         if flags & O_DIRECTORY and not file.inode.is_directory:

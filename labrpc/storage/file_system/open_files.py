@@ -14,7 +14,7 @@ from labrpc.storage.file_system.constants import O_ACCMODE, O_APPEND, O_DSYNC, O
 from labrpc.storage.file_system.tree import Inode, Tree
 from labrpc.wire.frames import DiskChange, Effect
 
-__all__ = ["DESCRIPTORS", "FileHost", "Mapping", "OpenFile", "OpenFiles", "failure"]
+__all__ = ["DESCRIPTORS", "FileDescription", "FileHost", "MemoryMap", "OpenFiles", "failure"]
 
 DESCRIPTORS = range(3, 512)
 """The descriptors that files may have."""
@@ -44,7 +44,7 @@ class FileHost(Protocol):
     def wait_for_sync(self) -> None: ...
 
 
-class Mapping(Protocol):
+class MemoryMap(Protocol):
     """A part of a file in memory; see `labrpc.hosts.code.stdlib.mmap`."""
 
     def _store(self) -> None:
@@ -54,7 +54,7 @@ class Mapping(Protocol):
         """Reads these bytes anew, if it maps them."""
 
 
-class OpenFile:
+class FileDescription:
     """What `os.open` makes, and `os.dup` shares."""
 
     __slots__ = ("flags", "inode", "is_readable", "is_writable", "lock", "place")
@@ -87,15 +87,15 @@ class OpenFiles:
         self.tree = Tree.decode(stored) if stored else Tree(1 << 62)
         self.mu = threading.RLock()
         """For real hosts. A virtual host is never preempted in a system call."""
-        self.mappings: dict[int, weakref.ref[Mapping]] = {}
-        self._open: dict[int, OpenFile] = {}
+        self.mappings: dict[int, weakref.ref[MemoryMap]] = {}
+        self._open: dict[int, FileDescription] = {}
         self._null = Inode(0, 0o020666)
         """/dev/null."""
         self._used = sum(len(inode.data) for inode in self.tree.inodes.values())
         """Bytes of all files that have a name or are open."""
         self._syncs = 0
 
-    def file(self, fd: Any) -> OpenFile:
+    def file(self, fd: Any) -> FileDescription:
         """The open file behind a descriptor, or behind an object with `fileno`."""
         found = self._open.get(
             fd if isinstance(fd, int) else fd.fileno() if hasattr(fd, "fileno") else operator.index(fd)
@@ -182,7 +182,7 @@ class OpenFiles:
         self.sync_inode(*self.tree.inodes.values())
 
     def flock(self, fd: Any, kind: str, *, waits: bool) -> None:
-        """Takes a lock of this kind, or releases it; see `OpenFile.lock`."""
+        """Takes a lock of this kind, or releases it; see `FileDescription.lock`."""
         file = self.file(fd)
         file.lock = ""
         while kind and any(
@@ -234,10 +234,10 @@ class OpenFiles:
             for mapping in self._mapped():
                 mapping._store()
 
-    def _mapped(self) -> list[Mapping]:
+    def _mapped(self) -> list[MemoryMap]:
         return [mapping for each in list(self.mappings.values()) if (mapping := each()) is not None]
 
-    def _write(self, file: OpenFile, buffer: Any, offset: int | None = None) -> int:
+    def _write(self, file: FileDescription, buffer: Any, offset: int | None = None) -> int:
         """Writes as much as there is room for, at `offset` or else at the file's place."""
         data, inode = memoryview(buffer).tobytes(), file.inode
         if not file.is_writable:

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.kernel import Kernel
 
-__all__ = ["BUFFER", "Address", "Channel", "Endpoint", "Listener", "Mailbox"]
+__all__ = ["BUFFER", "Address", "Channel", "Endpoint", "ListeningPort", "Mailbox"]
 
 Address = tuple[str, int]
 
@@ -121,7 +121,7 @@ class Channel(Endpoint):
             self.finish_sending()
 
 
-class Listener(Endpoint):
+class ListeningPort(Endpoint):
     """A port of TCP. Its backlog has no limit."""
 
     def __init__(self, host: Kernel) -> None:

@@ -11,7 +11,7 @@ from typing import Any, TypeVar, cast
 
 from labrpc.base import context, python_internals
 from labrpc.errors import UsageError
-from labrpc.virtual.sockets.endpoints import BUFFER, Address, Channel, Endpoint, Listener, Mailbox
+from labrpc.virtual.sockets.endpoints import BUFFER, Address, Channel, Endpoint, ListeningPort, Mailbox
 from labrpc.virtual.sockets.stack import error, stack_of
 
 __all__ = ["MSG_DONTWAIT", "socket", "socketpair"]
@@ -160,13 +160,13 @@ class socket:
             raise error(errno.EOPNOTSUPP if self._is_udp else errno.EINVAL)
         if not self._address[1]:
             self.bind(("", 0))
-        if not isinstance(endpoint, Listener):
-            self._lab_become(Listener(endpoint.host))
+        if not isinstance(endpoint, ListeningPort):
+            self._lab_become(ListeningPort(endpoint.host))
             self._stack.emit("", "listen", port=self._address[1])
 
     @_keeps_open
     def accept(self) -> tuple[socket, Address]:
-        listener = self._lab_enter(Listener, errno.EINVAL)
+        listener = self._lab_enter(ListeningPort, errno.EINVAL)
         self._lab_wait(listener.is_readable, f"waits for a connection to port {self._address[1]}")
         if listener.error:
             raise error(listener.error)
@@ -178,7 +178,7 @@ class socket:
     def connect(self, address: Any, /) -> None:
         endpoint, target = self._lab_enter(Endpoint), self._lab_resolve(address)
         if not self._is_connecting:
-            if isinstance(endpoint, Listener | Channel):
+            if isinstance(endpoint, ListeningPort | Channel):
                 raise error(errno.EISCONN)
             self._address = self._lab_sender(target)
             if isinstance(endpoint, Mailbox):
@@ -283,7 +283,7 @@ class socket:
 
     def shutdown(self, how: int, /) -> None:
         endpoint = self._lab_enter(Endpoint)
-        if isinstance(endpoint, Listener):
+        if isinstance(endpoint, ListeningPort):
             if how != real.SHUT_WR:
                 endpoint.error = errno.EINVAL
                 endpoint.close()
@@ -358,14 +358,14 @@ class socket:
         self._lab_check_open()
         endpoint = self._endpoint
         facts = {
-            real.SO_ACCEPTCONN: isinstance(endpoint, Listener),
+            real.SO_ACCEPTCONN: isinstance(endpoint, ListeningPort),
             real.SO_ERROR: endpoint.error,
             real.SO_RCVBUF: BUFFER,
             real.SO_SNDBUF: BUFFER,
             real.SO_TYPE: self.type,
         }
         value = self._options.get((level, name), int(facts.get(name, 0)) if level == real.SOL_SOCKET else 0)
-        if (level, name) == (real.SOL_SOCKET, real.SO_ERROR) and not isinstance(endpoint, Listener):
+        if (level, name) == (real.SOL_SOCKET, real.SO_ERROR) and not isinstance(endpoint, ListeningPort):
             endpoint.error = 0
         return struct.pack("i", value)[:length] if length and isinstance(value, int) else value
 

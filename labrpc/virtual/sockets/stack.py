@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 from labrpc.base import python_internals
 from labrpc.base.host_names import is_clerk
 from labrpc.virtual.kernel import Kernel, current_host
-from labrpc.virtual.sockets.endpoints import Address, Channel, Endpoint, Listener, Mailbox
+from labrpc.virtual.sockets.endpoints import Address, Channel, Endpoint, ListeningPort, Mailbox
 from labrpc.virtual.stdlib.wait_queues import deadline_after
 from labrpc.wire.frames import Packet
 
@@ -178,7 +178,7 @@ class Stack:
             raise error(errno.ENETUNREACH)
         if peer == self.host.name or (not peer and listener is not None):
             mine, theirs = self.pair(sender, target)
-            if isinstance(listener, Listener) and not listener.is_closed:
+            if isinstance(listener, ListeningPort) and not listener.is_closed:
                 listener.backlog.append(theirs)
                 listener.wake()
             else:
@@ -212,7 +212,7 @@ class Stack:
         if kind == "datagram":
             if isinstance(bound, Mailbox):
                 bound.receive(packet.data, packet.sender)
-        elif kind == "connect" and isinstance(bound, Listener) and not bound.is_closed:
+        elif kind == "connect" and isinstance(bound, ListeningPort) and not bound.is_closed:
             channel = self._channel(packet.peer, packet.flow, packet.sender)
             channel.is_connected = True
             channel.send("accept", 0, b"")

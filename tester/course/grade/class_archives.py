@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tester.course.grade.download_names import is_download
-from tester.course.grade.folders_and_archives import ARCHIVES, Kind, Member, Source, archive_source
+from tester.course.grade.folders_and_archives import ARCHIVES, FileType, Member, SubmissionSource, archive_source
 from tester.course.grade.graded_files import checked, is_passed_over, plain_path
 from tester.course.grade.submission_names import PACKAGES
 
@@ -76,7 +76,7 @@ class ClassArchive:
         """The paths in this archive of the archives that a student handed in."""
         return self._entries[name].archives
 
-    def source_of(self, name: str) -> Source:
+    def source_of(self, name: str) -> SubmissionSource:
         """The files of the folder `name`. Their contents are read once, for all students."""
         if self._contents is None:
             entries = self._entries.values()
@@ -93,11 +93,11 @@ def _entries(members: Sequence[tuple[str, Member]]) -> dict[str, _Entry]:
         if not path or is_passed_over([top]):
             continue
         entry = entries.setdefault(top, _Entry())
-        entry.is_folder |= bool(rest) or member.kind is Kind.FOLDER
+        entry.is_folder |= bool(rest) or member.kind is FileType.FOLDER
         inside = "/".join(rest)
         entry.inside.append((inside, member))
         entry.has_code |= _is_code(inside, member)
-        if member.kind is Kind.FILE and len(rest) <= _DEEPEST and _is_archive(path) and not is_passed_over(rest):
+        if member.kind is FileType.FILE and len(rest) <= _DEEPEST and _is_archive(path) and not is_passed_over(rest):
             entry.archives.append(member.path)
     return entries
 
@@ -114,7 +114,7 @@ def _is_class(entries: Mapping[str, _Entry], folder: str, *, only_downloads: boo
 
 def _is_code(path: str, member: Member) -> bool:
     """Whether the file at `path` in a student's folder may be graded."""
-    is_code = member.kind is Kind.FILE and path.endswith(".py")
+    is_code = member.kind is FileType.FILE and path.endswith(".py")
     return is_code and any(part in PACKAGES for part in path.split("/")[:2])
 
 
@@ -122,12 +122,12 @@ def _is_archive(path: str) -> bool:
     return path.lower().endswith(ARCHIVES)
 
 
-def archives_below(source: Source) -> list[str]:
+def archives_below(source: SubmissionSource) -> list[str]:
     """The archives in a student's folder that may be the hand-in."""
     return [
         member.path
         for member in source.members()
-        if member.kind is Kind.FILE
+        if member.kind is FileType.FILE
         and _is_archive(member.path)
         and not is_passed_over(plain_path(member.path).split("/"))
     ]

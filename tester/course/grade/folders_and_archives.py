@@ -28,8 +28,20 @@ from typing import Any, BinaryIO, Protocol
 from tester.course.grade.submission_names import PACKAGES
 
 __all__ = [
-    "ARCHIVES", "CLASS_SIZE", "MOST_ARCHIVE", "MOST_FILE", "FolderSource", "Kind", "Member", "Refused", "Source",
-    "TarSource", "ZipSource", "archive_source", "is_archive", "plain_name",
+    "ARCHIVES",
+    "CLASS_SIZE",
+    "MOST_ARCHIVE",
+    "MOST_FILE",
+    "FileType",
+    "FolderSource",
+    "Member",
+    "Refused",
+    "SubmissionSource",
+    "TarSource",
+    "ZipSource",
+    "archive_source",
+    "is_archive",
+    "plain_name",
 ]  # fmt: skip
 
 MOST_FILE = 512 << 10
@@ -56,7 +68,7 @@ class Refused(Exception):
     """The submission cannot be graded; the text tells the student why."""
 
 
-class Kind(Enum):
+class FileType(Enum):
     FILE = "a file"
     FOLDER = "a folder"
     LINK = "a link"
@@ -69,10 +81,10 @@ class Member:
     """One entry, with its path as it is stored."""
 
     path: str
-    kind: Kind
+    kind: FileType
 
 
-class Source(Protocol):
+class SubmissionSource(Protocol):
     """A folder, archive or repository that contains a submission."""
 
     def members(self) -> Iterator[Member]:
@@ -107,7 +119,7 @@ class FolderSource:
     def members(self) -> Iterator[Member]:
         for entry in _entries(self._folder):
             yield Member(entry.name, _kind(entry))
-            if _kind(entry) is not Kind.FOLDER:
+            if _kind(entry) is not FileType.FOLDER:
                 continue
             if _is_package(entry.name):
                 yield from self._below(entry.name)
@@ -116,9 +128,9 @@ class FolderSource:
                     path, kind = f"{entry.name}/{inner.name}", _kind(inner)
                     if _is_package(inner.name):
                         yield Member(path, kind)
-                        if kind is Kind.FOLDER:
+                        if kind is FileType.FOLDER:
                             yield from self._below(path)
-                    elif kind is Kind.FOLDER:
+                    elif kind is FileType.FOLDER:
                         yield from self._too_far_down(path)
                     elif inner.name.lower().endswith((".py", *ARCHIVES)):
                         yield Member(path, kind)
@@ -139,7 +151,7 @@ class FolderSource:
         for entry in _entries(self._folder / path):
             kind = _kind(entry)
             yield Member(f"{path}/{entry.name}", kind)
-            if kind is Kind.FOLDER and not entry.name.startswith("."):
+            if kind is FileType.FOLDER and not entry.name.startswith("."):
                 yield from self._below(f"{path}/{entry.name}")
 
     def read(self, paths: Collection[str], most: int = MOST_FILE) -> dict[str, bytes]:
@@ -169,12 +181,12 @@ def _entries(folder: Path) -> list[os.DirEntry[str]]:
     return sorted(found, key=lambda entry: os.fsencode(entry.name))
 
 
-def _kind(entry: os.DirEntry[str]) -> Kind:
+def _kind(entry: os.DirEntry[str]) -> FileType:
     if entry.is_symlink():
-        return Kind.LINK
+        return FileType.LINK
     if entry.is_dir(follow_symlinks=False):
-        return Kind.FOLDER
-    return Kind.FILE if entry.is_file(follow_symlinks=False) else Kind.OTHER
+        return FileType.FOLDER
+    return FileType.FILE if entry.is_file(follow_symlinks=False) else FileType.OTHER
 
 
 def _is_package(name: str) -> bool:
@@ -294,14 +306,14 @@ def _name_in_zip(info: zipfile.ZipInfo) -> str:
     return info.filename
 
 
-def _kind_in_zip(info: zipfile.ZipInfo, name: str) -> Kind:
+def _kind_in_zip(info: zipfile.ZipInfo, name: str) -> FileType:
     mode = info.external_attr >> 16 if info.create_system == 3 else 0
     kind = stat.S_IFMT(mode)
     if kind == stat.S_IFLNK:
-        return Kind.LINK
+        return FileType.LINK
     if name.endswith("/") or kind == stat.S_IFDIR:
-        return Kind.FOLDER
-    return Kind.FILE if kind in (0, stat.S_IFREG) else Kind.OTHER
+        return FileType.FOLDER
+    return FileType.FILE if kind in (0, stat.S_IFREG) else FileType.OTHER
 
 
 class TarSource:
@@ -342,12 +354,12 @@ class TarSource:
                     yield info, archive
 
 
-def _kind_in_tar(info: tarfile.TarInfo) -> Kind:
+def _kind_in_tar(info: tarfile.TarInfo) -> FileType:
     if info.issym() or info.islnk():
-        return Kind.LINK
+        return FileType.LINK
     if info.isdir():
-        return Kind.FOLDER
-    return Kind.FILE if info.isreg() and not info.issparse() else Kind.OTHER
+        return FileType.FOLDER
+    return FileType.FILE if info.isreg() and not info.issparse() else FileType.OTHER
 
 
 @contextlib.contextmanager

@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.course.grade.folders_and_archives import MOST_FILE, MOST_MEMBERS, Kind, Member, Refused
+from tester.course.grade.folders_and_archives import MOST_FILE, MOST_MEMBERS, FileType, Member, Refused
 
 __all__ = ["GitSource", "git_folder"]
 
@@ -111,7 +111,7 @@ class GitSource:
             mode, _, identity = facts.split()
             path = os.fsdecode(name)
             kind = _kind(int(mode, 8))
-            if kind is Kind.FILE:
+            if kind is FileType.FILE:
                 self._objects[path] = identity.decode("ascii")
             yield Member(path, kind)
 
@@ -149,6 +149,6 @@ class GitSource:
         return data
 
 
-def _kind(mode: int) -> Kind:
+def _kind(mode: int) -> FileType:
     """The kind of an entry with this mode. Git does not list folders."""
-    return {stat.S_IFREG: Kind.FILE, stat.S_IFLNK: Kind.LINK}.get(stat.S_IFMT(mode), Kind.SUBMODULE)
+    return {stat.S_IFREG: FileType.FILE, stat.S_IFLNK: FileType.LINK}.get(stat.S_IFMT(mode), FileType.SUBMODULE)

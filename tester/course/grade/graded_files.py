@@ -1,6 +1,6 @@
 """Chooses the graded files of one submission, whatever it came in.
 
-    Source --files_of--> raft/**/*.py, kvraft/**/*.py, …, the paths of all other files, notes for the student
+    SubmissionSource --files_of--> raft/**/*.py, kvraft/**/*.py, …, the paths of all other files, notes for the student
 
 These folders are at its top or one folder down. The modules and packages beside them count if they are imported. A
 submission that is malicious or ambiguous is refused, with a reason. A fault in a file that the graded parts do not
@@ -17,7 +17,15 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from labrpc.hosts.code.outline import may_be_a_helper, outline_of
 from tester.base.text import listed
-from tester.course.grade.folders_and_archives import ARCHIVES, MOST_FILE, FolderSource, Kind, Member, Refused, Source
+from tester.course.grade.folders_and_archives import (
+    ARCHIVES,
+    MOST_FILE,
+    FileType,
+    FolderSource,
+    Member,
+    Refused,
+    SubmissionSource,
+)
 from tester.course.grade.imported_modules import imported_modules, module_of
 from tester.course.grade.submission_names import PACKAGES, folder_list, is_name
 from tester.parts import ELECTIVE, packages_of
@@ -50,7 +58,7 @@ def one_line(text: str) -> str:
     return "".join(c if c.isprintable() else "?" for c in text)[:500]
 
 
-def files_of(source: Source, parts: Collection[str] = ()) -> tuple[dict[str, bytes], list[str], list[str]]:
+def files_of(source: SubmissionSource, parts: Collection[str] = ()) -> tuple[dict[str, bytes], list[str], list[str]]:
     """The graded files, the paths of all others, and notes for the student.
 
     Args:
@@ -85,12 +93,12 @@ def _package_of(member: Member) -> str:
 
 
 def _files_among(
-    source: Source, members: Sequence[Member], needed: Collection[str]
+    source: SubmissionSource, members: Sequence[Member], needed: Collection[str]
 ) -> tuple[dict[str, bytes], list[str], list[str]]:
     written: dict[str, Member] = {}
     for member in members:
         path = plain_path(member.path)
-        if path in written and {member.kind, written[path].kind} != {Kind.FOLDER}:
+        if path in written and {member.kind, written[path].kind} != {FileType.FOLDER}:
             raise Refused(f"{path!a} occurs twice")
         written[path] = member
     plain = [Member(plain_path(member.path), member.kind) for member in members]
@@ -103,7 +111,7 @@ def _files_among(
         try:
             if member.path.startswith(root) and _is_wanted(Member(path, member.kind)):
                 wanted[path] = written[member.path].path
-            elif member.kind is not Kind.FOLDER:
+            elif member.kind is not FileType.FOLDER:
                 left_out.append(member.path)
         except Refused as fault:
             faults[path] = fault
@@ -133,7 +141,9 @@ def _files_among(
     return files, _shortened([*left_out, *(root + path for path in faults)]), notes
 
 
-def _helpers(source: Source, written: Mapping[str, Member], root: str, sources: Iterable[bytes]) -> dict[str, str]:
+def _helpers(
+    source: SubmissionSource, written: Mapping[str, Member], root: str, sources: Iterable[bytes]
+) -> dict[str, str]:
     """Path below `root` -> path in `source`, for the modules and packages beside the graded ones that these import."""
     imports = (each for text in sources if len(text) <= MOST_FILE for each in outline_of(text).imports)
     names = {each.module.partition(".")[0] for each in imports if not each.level} - {*PACKAGES}
@@ -145,7 +155,7 @@ def _helpers(source: Source, written: Mapping[str, Member], root: str, sources: 
     return {
         path: member.path
         for path, member in below.items()
-        if member.kind is Kind.FILE and is_name(path) and path.partition("/")[0].removesuffix(".py") in names
+        if member.kind is FileType.FILE and is_name(path) and path.partition("/")[0].removesuffix(".py") in names
     }
 
 
@@ -196,8 +206,8 @@ def _root_of(members: Sequence[Member]) -> str:
         parts = member.path.split("/")
         if is_passed_over(parts):
             continue
-        is_code = parts[-1].endswith(".py") if member.kind is Kind.FILE else member.kind is not Kind.FOLDER
-        for place, part in enumerate(parts[:-1] if member.kind is Kind.FILE else parts):
+        is_code = parts[-1].endswith(".py") if member.kind is FileType.FILE else member.kind is not FileType.FOLDER
+        for place, part in enumerate(parts[:-1] if member.kind is FileType.FILE else parts):
             if "/".join(parts[: place + 1]) in projects:
                 continue
             if _alike(part) in PACKAGES and part not in PACKAGES and place < 2 and is_code:
@@ -209,7 +219,7 @@ def _root_of(members: Sequence[Member]) -> str:
                     deeper = f"{part}/ is in {'/'.join(parts[:place])}/: hand in that folder"
                 break
         else:
-            loose = loose or (member.path if is_code and member.kind is Kind.FILE else "")
+            loose = loose or (member.path if is_code and member.kind is FileType.FILE else "")
     if not found:
         hint = f"; {deeper}" if deeper else f"; there is {loose}: put it into the folder of its part" if loose else ""
         archives = [member.path for member in members if member.path.lower().endswith((*ARCHIVES, *OTHER_ARCHIVES))]
@@ -235,7 +245,7 @@ def _root_of(members: Sequence[Member]) -> str:
 
 def _projects(members: Sequence[Member]) -> set[str]:
     """Folders that contain a graded package. They may be called raft themselves, like a clone of a repository Raft."""
-    code = {member.path for member in members if member.kind is Kind.FILE and member.path.endswith(".py")}
+    code = {member.path for member in members if member.kind is FileType.FILE and member.path.endswith(".py")}
     inside = re.compile(rf"((?:[^/]+/)?[^/]+)/(?:{'|'.join(PACKAGES)})/")
     found = {match[1] for match in map(inside.match, code) if match}
     return {folder for folder in found if f"{folder}/__init__.py" not in code}
@@ -254,11 +264,11 @@ def _is_wanted(member: Member) -> bool:
     path, parts = member.path, member.path.split("/")
     if parts[0] not in PACKAGES or is_passed_over(parts):
         return False
-    if member.kind not in (Kind.FILE, Kind.FOLDER):
+    if member.kind not in (FileType.FILE, FileType.FOLDER):
         raise Refused(f"{path!a} is {member.kind.value}; only files and folders are allowed")
-    if member.kind is Kind.FILE and len(parts) == 1:
+    if member.kind is FileType.FILE and len(parts) == 1:
         raise Refused(f"{path} is a file but must be a folder")
-    if member.kind is Kind.FOLDER or not path.endswith(".py"):
+    if member.kind is FileType.FOLDER or not path.endswith(".py"):
         return False
     if is_name(path):
         return True

@@ -26,7 +26,7 @@ from tester.course.grade.folders_and_archives import (
     MOST_ARCHIVE,
     FolderSource,
     Refused,
-    Source,
+    SubmissionSource,
     archive_source,
     is_archive,
     plain_name,
@@ -204,7 +204,9 @@ def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines
         yield from (_owned(each, entry.name, owners) for each in taken)
 
 
-def _owners(names: Collection[str], folder: str, source: Callable[[], Source]) -> dict[str, tuple[Owner, ...]]:
+def _owners(
+    names: Collection[str], folder: str, source: Callable[[], SubmissionSource]
+) -> dict[str, tuple[Owner, ...]]:
     """The owner of each submission in a download. Gradescope's list is read from `source`, which has the same files."""
     found: dict[str, tuple[Owner, ...]] = {name: (owner,) for name, owner in owners_in(names, folder).items()}
     if METADATA in names:
@@ -217,7 +219,7 @@ def _owners(names: Collection[str], folder: str, source: Callable[[], Source]) -
     return found
 
 
-def _submitters(source: Callable[[], Source]) -> dict[str, list[tuple[str, str, str]]]:
+def _submitters(source: Callable[[], SubmissionSource]) -> dict[str, list[tuple[str, str, str]]]:
     """Reads Gradescope's list in a process of its own.
 
     Raises:
@@ -402,7 +404,9 @@ def _take_student(folder: Path, parts: Collection[str]) -> Taken:
     return _taken(name, said)
 
 
-def _take_inner(name: str, source: Callable[[], Source], archives: Sequence[bytes], parts: Collection[str]) -> Taken:
+def _take_inner(
+    name: str, source: Callable[[], SubmissionSource], archives: Sequence[bytes], parts: Collection[str]
+) -> Taken:
     """Reads the archives of one student that are inside `source`, and chooses the one that is the hand-in.
 
     Args:
@@ -421,7 +425,7 @@ def _take_inner(name: str, source: Callable[[], Source], archives: Sequence[byte
 # ------------------------------------------------------------------ taking one
 
 
-def _take(name: str, make_source: Callable[[], Source], parts: Collection[str]) -> Taken:
+def _take(name: str, make_source: Callable[[], SubmissionSource], parts: Collection[str]) -> Taken:
     """Reads one submission in its own process."""
     return _taken(name, _apart(lambda: _said(make_source, parts)))
 
@@ -434,7 +438,7 @@ def _apart(look: Callable[[], dict[str, Any]]) -> dict[str, Any]:
         return {"refused": str(error)}
 
 
-def _said(make_source: Callable[[], Source], parts: Collection[str]) -> dict[str, Any]:
+def _said(make_source: Callable[[], SubmissionSource], parts: Collection[str]) -> dict[str, Any]:
     """Reads one submission; returns plain data, which `_taken` turns into a `Taken` in the parent process."""
     try:
         source = make_source()

@@ -13,7 +13,7 @@ import shutil
 from pathlib import Path
 
 from labrpc.errors import UsageError
-from tester.course.update.changes import BESIDE, Changes, Release
+from tester.course.update.changes import BESIDE, Release, TreeChanges
 from tester.course.update.marker import MARKER, Marker, marker_of
 from tester.course.update.student_tree import StudentTree
 
@@ -30,7 +30,7 @@ def kept_folder(release: Release) -> str:
     return f"{KEPT}/{marker_of(release.student, release.files).digest[:8]}"
 
 
-def apply(tree: StudentTree, release: Release, changes: Changes) -> None:
+def apply(tree: StudentTree, release: Release, changes: TreeChanges) -> None:
     """Makes the changes.
 
     Raises:
@@ -72,7 +72,7 @@ def _check_links(folder: Path, files: list[str]) -> None:
             raise UsageError(f"{parent} leads out of the tree, to {parent.resolve()}; replace the link by a copy")
 
 
-def new_marker(tree: StudentTree, release: Release, changes: Changes) -> Marker:
+def new_marker(tree: StudentTree, release: Release, changes: TreeChanges) -> Marker:
     """The tree's marker after the update: each file as the lab last put it there."""
     files = dict(marker_of(release.student, release.files).files)
     for file, digest in tree.base.items():

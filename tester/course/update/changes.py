@@ -19,7 +19,7 @@ from tester.course.update.marker import MARKER, digest_of, marker_of
 from tester.course.update.same_code import same_code
 from tester.parts import part_of
 
-__all__ = ["BESIDE", "Changes", "Release", "decide"]
+__all__ = ["BESIDE", "Release", "TreeChanges", "decide"]
 
 BESIDE = ".new"
 """Ends the name of the release's version of a settings file, beside the student's."""
@@ -50,7 +50,7 @@ class Release:
 
 
 @dataclass
-class Changes:
+class TreeChanges:
     """What an update does. Paths are relative to the tree.
 
     Attributes:
@@ -74,7 +74,9 @@ class Changes:
     begun: list[str] = field(default_factory=list)
 
 
-def decide(release: Release, base: Mapping[str, str], tree: Mapping[str, bytes], *, restore: bool = False) -> Changes:
+def decide(
+    release: Release, base: Mapping[str, str], tree: Mapping[str, bytes], *, restore: bool = False
+) -> TreeChanges:
     """What brings `tree` up to `release`.
 
     Args:
@@ -82,7 +84,7 @@ def decide(release: Release, base: Mapping[str, str], tree: Mapping[str, bytes],
         tree: path -> content, at least of all files in `base` and in `release`, and in the students' folders.
         restore: whether to add also what the tree does without.
     """
-    changes = Changes()
+    changes = TreeChanges()
     changes.begun = [folder for folder in release.student if _is_begun(folder, release, base, tree)]
     for path in sorted({*base, *release.files}):
         if path.partition("/")[0] in changes.begun:

@@ -9,7 +9,7 @@ from raftlab.labs import HARNESS, INSTALL
 from tester.base.harness_version import project_in
 from tester.course.update.apply import kept_folder, new_marker
 from tester.course.update.changed_tests import changed_tests
-from tester.course.update.changes import BESIDE, Changes, Release
+from tester.course.update.changes import BESIDE, Release, TreeChanges
 from tester.course.update.marker import MARKER
 from tester.course.update.missing_methods import missing_methods
 from tester.course.update.student_tree import StudentTree
@@ -21,7 +21,7 @@ _MOST = 5
 """Files of a folder with the lab's code that are listed one by one."""
 
 
-def report(tree: StudentTree, release: Release, changes: Changes) -> Iterator[str]:
+def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator[str]:
     """The lines to print. They are right before the update and after it."""
     yield from _listed("new", changes.added)
     yield from _listed("changed", changes.written.keys() - changes.added, _tests(tree, changes))
@@ -41,7 +41,7 @@ def report(tree: StudentTree, release: Release, changes: Changes) -> Iterator[st
         yield f"the lab needs more packages now: {INSTALL}"
 
 
-def _kept(tree: StudentTree, release: Release, changes: Changes) -> Iterator[str]:
+def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator[str]:
     """What is said of the files that are kept aside, also by an update that was interrupted."""
     place = kept_folder(release)
     if not tree.has_marker:
@@ -71,7 +71,7 @@ def _listed(what: str, files: Iterable[str], remarks: Mapping[str, str] | None =
             yield f"{what:8} {count} files in {folder}/"
 
 
-def _tests(tree: StudentTree, changes: Changes) -> dict[str, str]:
+def _tests(tree: StudentTree, changes: TreeChanges) -> dict[str, str]:
     """What becomes of the graded tests in each file that changes."""
     changed = {file: tree.files[file] for file in changes.written if file.startswith("tests/") and file in tree.files}
     said = {file: changed_tests(before, changes.written[file]) for file, before in changed.items()}

@@ -14,7 +14,7 @@ from tester.base.harness_version import version_in
 from tester.course.grade.commands import say
 from tester.course.grade.course_rules import load_course
 from tester.course.update.apply import apply
-from tester.course.update.changes import Changes, Release, decide
+from tester.course.update.changes import Release, TreeChanges, decide
 from tester.course.update.current_release import LAB, current_release
 from tester.course.update.report import report
 from tester.course.update.small_lab import small_lab, whole_tree
@@ -81,7 +81,7 @@ def _check_version(folder: Path, present: Mapping[str, bytes], released: Mapping
         )
 
 
-def _course(folder: Path, changes: Changes) -> Iterator[str]:
+def _course(folder: Path, changes: TreeChanges) -> Iterator[str]:
     """What is wrong with the course's rules now: they may name a test that has another name."""
     if (folder / COURSE).is_file() and COURSE not in changes.written:
         try:

@@ -9,10 +9,10 @@ from msgspec import Struct
 from labrpc.errors import UsageError
 from tester.base.stored_files import load
 
-__all__ = ["Entry", "chosen", "load_entries"]
+__all__ = ["GalleryEntry", "chosen", "load_entries"]
 
 
-class Entry(Struct, frozen=True, forbid_unknown_fields=True):
+class GalleryEntry(Struct, frozen=True, forbid_unknown_fields=True):
     """One mistake.
 
     Attributes:
@@ -33,10 +33,10 @@ class Entry(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class _File(Struct, forbid_unknown_fields=True):
-    mistake: list[Entry] = []
+    mistake: list[GalleryEntry] = []
 
 
-def load_entries(path: Path) -> list[Entry]:
+def load_entries(path: Path) -> list[GalleryEntry]:
     """The entries in a TOML file, which are [[mistake]] tables, in their order.
 
     Raises:
@@ -49,7 +49,7 @@ def load_entries(path: Path) -> list[Entry]:
     return entries
 
 
-def chosen(entries: list[Entry], names: list[str]) -> list[Entry]:
+def chosen(entries: list[GalleryEntry], names: list[str]) -> list[GalleryEntry]:
     """The entries for the mutants in `names`; if that is empty, all entries.
 
     Raises:

@@ -17,7 +17,7 @@ from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.first import first
 from tester.engine.graded import GradedTest, graded_test
-from tester.instructor.gallery.entries import Entry
+from tester.instructor.gallery.entries import GalleryEntry
 from tester.instructor.mutants import Mutant
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.second_run import later_symptoms
@@ -56,7 +56,7 @@ class Exhibit:
         picture: the lines of the timeline.
     """
 
-    entry: Entry
+    entry: GalleryEntry
     mutant: Mutant
     test: GradedTest
     kept: ShrunkRun
@@ -69,7 +69,7 @@ class Exhibit:
     picture: Sequence[Text]
 
 
-def catch(entry: Entry, solution: Path, progress: Progress) -> ShrunkRun:
+def catch(entry: GalleryEntry, solution: Path, progress: Progress) -> ShrunkRun:
     """Finds the first seed under which `entry.test` fails on `solution`; returns the shrunk run.
 
     Raises:
@@ -97,7 +97,7 @@ def catch(entry: Entry, solution: Path, progress: Progress) -> ShrunkRun:
     raise UsageError(f"{entry.mutant} is not caught by {entry.test} under seeds {seeds[0]} to {seeds[-1]}")
 
 
-def replay(entry: Entry, mutant: Mutant, solution: Path, kept: ShrunkRun) -> Exhibit | None:
+def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun) -> Exhibit | None:
     """Replays the saved run; returns None if it no longer fails."""
     run = Run(kept.seed, Options(solution=solution), plan=kept.plan(recorded=True))
     test = graded_test(kept.test)

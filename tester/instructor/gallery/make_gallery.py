@@ -14,7 +14,7 @@ from rich.text import Text
 from labrpc.errors import HarnessError, UsageError
 from tester.course.grade.commands import on_os_error, say
 from tester.instructor import mutants
-from tester.instructor.gallery.entries import Entry, chosen, load_entries
+from tester.instructor.gallery.entries import GalleryEntry, chosen, load_entries
 from tester.instructor.gallery.exhibit import Exhibit, Progress, catch, replay
 from tester.instructor.gallery.pages import INDEX, index, pages
 from tester.instructor.mutants import Mutant
@@ -74,14 +74,14 @@ def make_gallery(
     return 0
 
 
-def _kept(entry: Entry, mutant: Mutant, solution: Path, folder: Path) -> Exhibit | None:
+def _kept(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path) -> Exhibit | None:
     """The exhibit from the saved run; None if there is no such run of this test, or it no longer fails."""
     file = folder / f"{mutant.name}.json"
     kept = ShrunkRun.load(file) if file.exists() else None
     return None if kept is None or kept.test != entry.test else replay(entry, mutant, solution, kept)
 
 
-def _found(entry: Entry, mutant: Mutant, solution: Path, folder: Path, progress: Progress) -> Exhibit:
+def _found(entry: GalleryEntry, mutant: Mutant, solution: Path, folder: Path, progress: Progress) -> Exhibit:
     """The exhibit from a new run, which is saved."""
     try:
         kept = catch(entry, solution, progress)

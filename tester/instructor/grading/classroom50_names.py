@@ -12,7 +12,7 @@ from itertools import takewhile
 from labrpc.errors import UsageError
 from tester.course.grade.submission_names import alike
 from tester.instructor.grading.safe_text import plain
-from tester.instructor.grading.spreadsheet import Row
+from tester.instructor.grading.spreadsheet import SheetRow
 
 __all__ = ["ROSTER", "all_new", "names_in_roster"]
 
@@ -20,7 +20,7 @@ ROSTER = frozenset(("username", "first name", "last name"))
 """Columns of Classroom 50's roster.csv and scores.csv."""
 
 
-def names_in_roster(rows: Iterable[Row]) -> dict[str, str]:
+def names_in_roster(rows: Iterable[SheetRow]) -> dict[str, str]:
     """Each account, as `alike` gives it, -> the student's name. Namesakes have their accounts added.
 
     Raises:

@@ -23,7 +23,7 @@ from tester.course.grade.scores import shown
 from tester.course.grade.submission_names import alike
 from tester.instructor.grading.late_list import EXTENSION, extension_in
 from tester.instructor.grading.safe_text import plain
-from tester.instructor.grading.spreadsheet import Row, Table, read_tables
+from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.grading.students_in_list import TEAM, WHO, HandIns, name_in, near
 from tester.parts import PARTS
 
@@ -110,14 +110,14 @@ def _read(
     return found, said
 
 
-def _parts_in(row: Row) -> list[str]:
+def _parts_in(row: SheetRow) -> list[str]:
     parts = re.findall(r"[^\s,;]+", row.first(_PART).upper())
     if not parts or not set(parts) <= PARTS.keys():
         raise UsageError(f"{row.where}: the part is {plain(row.first(_PART))!r}, not some of {', '.join(PARTS)}")
     return list(dict.fromkeys(parts))
 
 
-def _meant_by(row: Row, known: HandIns, submissions: Sequence[Taken]) -> list[Taken]:
+def _meant_by(row: SheetRow, known: HandIns, submissions: Sequence[Taken]) -> list[Taken]:
     """The submissions that a line is about. Moodle may have one for each member of a team: `Team Red-Bo Li`."""
     name = alike(name_in(row))
     members = [it for it in submissions if name in map(alike, (it.handed_in, *(owner.student for owner in it.owners)))]
@@ -131,7 +131,7 @@ def _meant_by(row: Row, known: HandIns, submissions: Sequence[Taken]) -> list[Ta
     return members or (alone if len(alone) == 1 else [])
 
 
-def _with_line(before: Allowance, row: Row, part: str, course: Course) -> Allowance:
+def _with_line(before: Allowance, row: SheetRow, part: str, course: Course) -> Allowance:
     extension, points = extension_in(row, [part], course), _points(row, "points")
     adjustment, reason = _points(row, "adjustment"), plain(row.first(_REASON))
     is_by_hand = points is not None or adjustment is not None
@@ -153,7 +153,7 @@ def _with_line(before: Allowance, row: Row, part: str, course: Course) -> Allowa
     )
 
 
-def _points(row: Row, column: str) -> Decimal | None:
+def _points(row: SheetRow, column: str) -> Decimal | None:
     text = row.cells.get(column, "").replace("\N{MINUS SIGN}", "-").replace(",", ".")
     if text and not re.fullmatch(r"[+-]?(\d{1,7}|\d{0,7}\.\d+)", text):
         raise UsageError(f"{row.where}: {column} is {row.cells[column][:40]!r}, not a number such as 2.5 or -3")

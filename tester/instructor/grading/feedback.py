@@ -17,7 +17,7 @@ from tester.course.grade.download_names import owners_in
 from tester.course.grade.scores import SubmissionScore, shown
 from tester.instructor.grading.archives import packed
 from tester.instructor.grading.class_page import REPORT
-from tester.instructor.grading.spreadsheet import Row
+from tester.instructor.grading.spreadsheet import SheetRow
 from tester.instructor.grading.students_in_list import name_in, numbers_in
 
 __all__ = ["name_for_canvas", "name_for_moodle", "report_of", "with_summary"]
@@ -44,7 +44,7 @@ def with_summary(comment: str, score: SubmissionScore, *, scaled: str = "", has_
     return replaced if count else f"{comment} {summary}".strip()
 
 
-def name_for_moodle(row: Row, score: SubmissionScore) -> str:
+def name_for_moodle(row: SheetRow, score: SubmissionScore) -> str:
     """The name of the report for a line of the grading worksheet; "" if its number is not known.
 
     For teams, Moodle reads the number that its download has: the team's, or in older versions each member's. The
@@ -58,7 +58,7 @@ def name_for_moodle(row: Row, score: SubmissionScore) -> str:
     return f"{name}_{number}_assignsubmission_file_report.zip" if number else ""
 
 
-def name_for_canvas(row: Row, score: SubmissionScore) -> str:
+def name_for_canvas(row: SheetRow, score: SubmissionScore) -> str:
     """The name of the submitted file in Canvas's download; "" if there is none. Canvas passes it on to a team."""
     return next((file for file, owner in owners_in(_files(score)).items() if owner.system == "Canvas"), "")
 

@@ -29,7 +29,7 @@ from tester.instructor.grading.exceptions_list import has_changed
 from tester.instructor.grading.feedback import name_for_canvas, name_for_moodle, report_of, with_summary
 from tester.instructor.grading.results_folder import is_edited, keep_copy
 from tester.instructor.grading.safe_text import plain
-from tester.instructor.grading.spreadsheet import Row, Table, read_tables
+from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.grading.students_in_list import TEAM, WHO, HandIns, as_taken, is_named_like, name_in
 from tester.instructor.grading.teams import with_teams
 from tester.instructor.grading.write_results import parts_without_points, scores_of
@@ -196,11 +196,11 @@ def _with(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
     return (*line[:at], text, *line[at + 1 :])
 
 
-def _lines_of(table: Table, known: HandIns, teams: Path | None) -> tuple[dict[int, list[Row]], list[str]]:
+def _lines_of(table: Table, known: HandIns, teams: Path | None) -> tuple[dict[int, list[SheetRow]], list[str]]:
     """The lines of the student or the team of each submission, by its place; and warnings."""
     rows, of_teams = (table.rows, []) if teams is None else with_teams(table.rows, teams)
     places, notes = known.places_of(rows)
-    found: dict[int, list[Row]] = {}
+    found: dict[int, list[SheetRow]] = {}
     for row, place in zip(rows, places, strict=True):
         if place is None:
             continue
@@ -220,7 +220,7 @@ def _lines_of(table: Table, known: HandIns, teams: Path | None) -> tuple[dict[in
     return found, [*of_teams, *notes]
 
 
-def _why_kept(row: Row, at: int) -> str:
+def _why_kept(row: SheetRow, at: int) -> str:
     """Why a student's cell must stay as it is; "" if it may get points. Canvas writes EX for who is excused."""
     text = row.written[at].strip()
     if row.cells.get(_MOODLES_LOCK, "").lower() == "no":
@@ -234,7 +234,7 @@ def _number(text: str) -> Decimal | None:
     return Decimal(found[0].replace(",", ".")) if found else None
 
 
-def _if_of_a_team(row: Row, taken: Taken) -> list[str]:
+def _if_of_a_team(row: SheetRow, taken: Taken) -> list[str]:
     """A warning if Canvas's file has another name than its student: a team's has the number of one member."""
     return [
         f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
@@ -294,7 +294,7 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
     return found[0]
 
 
-def _check_most(table: Table, at: int, heads: Sequence[Row], of: Decimal) -> None:
+def _check_most(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -> None:
     """Checks that a full score is one in the course system, too."""
     texts = [row.written[at] for row in heads] or [row.cells.get(_MOODLES_MOST, "") for row in table.rows[:1]]
     for text in texts:

@@ -54,11 +54,11 @@ def gradescope_command(
     For example: tester gradescope --course course.toml --parts 2A --hidden-seed-file secret
     """
     from tester.course.grade.course_rules import load_course
-    from tester.instructor.grading.gradescope_zip import Settings, autograder_zip, minutes_needed
+    from tester.instructor.grading.gradescope_zip import AutograderSettings, autograder_zip, minutes_needed
 
     console = Console(stderr=True, highlight=False)
     names = split(parts)
-    settings = Settings(tuple(names), runs, minutes, workers, allow_unsandboxed)
+    settings = AutograderSettings(tuple(names), runs, minutes, workers, allow_unsandboxed)
     rules = load_course(course, parts=names, runs=runs)
     if rules.slip_days:
         raise UsageError(

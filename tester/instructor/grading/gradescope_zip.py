@@ -31,7 +31,7 @@ from tester.course.grade.seeds import read_secret
 from tester.instructor.grading.results_json import as_bytes, fault_json
 from tester.parts import TABLE
 
-__all__ = ["LEAST_MINUTES", "MOST_MINUTES", "Settings", "autograder_zip", "minutes_needed"]
+__all__ = ["LEAST_MINUTES", "MOST_MINUTES", "AutograderSettings", "autograder_zip", "minutes_needed"]
 
 LEAST_MINUTES = 3
 """With less time, hardly anything would be graded."""
@@ -48,7 +48,7 @@ _KILLED = "the autograder was killed before it had a result; it may have run out
 
 
 @dataclass(frozen=True)
-class Settings:
+class AutograderSettings:
     """How the autograder grades a submission.
 
     Attributes:
@@ -85,7 +85,7 @@ class Settings:
         }
 
 
-def autograder_zip(course: Path, secret: Path, settings: Settings, *, root: Path | None = None) -> bytes:
+def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, root: Path | None = None) -> bytes:
     """The complete zip.
 
     Args:

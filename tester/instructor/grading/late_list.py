@@ -18,7 +18,7 @@ from labrpc.errors import UsageError
 from tester.base.stored_files import decoded
 from tester.course.grade.course_rules import Course
 from tester.course.grade.days_late import DAY_S, days_between, days_in, depends_on_zone, in_zone
-from tester.instructor.grading.spreadsheet import Row, Table, read_tables
+from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, name_in
 
 __all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "read_late_lists"]
@@ -54,7 +54,7 @@ class LateList:
         ignored: warnings about what else is in the file.
     """
 
-    lines: tuple[tuple[Row, float], ...]
+    lines: tuple[tuple[SheetRow, float], ...]
     has_times: bool
     is_whole_class: bool
     empty: tuple[str, ...] = ()
@@ -74,7 +74,7 @@ def due_of(course: Course, option: str) -> datetime.datetime:
     return due
 
 
-def extension_in(row: Row, parts: Sequence[str], course: Course) -> float:
+def extension_in(row: SheetRow, parts: Sequence[str], course: Course) -> float:
     """The days of a line's extension for `parts`. Its cell has a number of days, or the new deadline.
 
     Raises:
@@ -161,7 +161,7 @@ def _from_canvas(path: Path) -> list[Table]:
 
     It comes in pages, which may follow each other in the file.
     """
-    rows: list[Row] = []
+    rows: list[SheetRow] = []
     try:
         rest = decoded(path.read_bytes()).strip()
         while rest:
@@ -172,7 +172,7 @@ def _from_canvas(path: Path) -> list[Table]:
                 cells = {"user id": str(each["user_id"]), "name": (each.get("user") or {}).get("sortable_name", "")}
                 cells[_SECONDS] = str(each["seconds_late"]) if each.get("submitted_at") else ""
                 cells["submitted at"] = str(each.get("submitted_at") or "")
-                rows.append(Row(f"{path}, entry {len(rows) + 1}", cells))
+                rows.append(SheetRow(f"{path}, entry {len(rows) + 1}", cells))
     except (OSError, ValueError, LookupError, TypeError, AttributeError):
         return []
     columns = ("user id", "name", _SECONDS)
@@ -180,7 +180,7 @@ def _from_canvas(path: Path) -> list[Table]:
 
 
 def _span(
-    row: Row, source: str, due: datetime.datetime | None, course: Course
+    row: SheetRow, source: str, due: datetime.datetime | None, course: Course
 ) -> tuple[datetime.datetime, float] | None:
     """A student's due date, and the time of the hand-in in seconds since 1970; None if they are unknown.
 
@@ -200,7 +200,7 @@ def _span(
     return None if due is None else (due, due.timestamp() + seconds)
 
 
-def _handed_in_at(row: Row, zone: datetime.tzinfo | None) -> float | None:
+def _handed_in_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
     for form in _MOODLES_TIMES:
         with contextlib.suppress(ValueError):
             text = " ".join(row.cells.get(_MODIFIED, "").split())
@@ -210,7 +210,7 @@ def _handed_in_at(row: Row, zone: datetime.tzinfo | None) -> float | None:
     return None
 
 
-def _seconds_late(row: Row, source: str) -> float:
+def _seconds_late(row: SheetRow, source: str) -> float:
     """The seconds in a line of a course system. An empty cell means on time."""
     if source == _MODIFIED:
         return _seconds_in_status(row.cells.get(_STATUS, ""))

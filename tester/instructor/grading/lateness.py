@@ -19,7 +19,7 @@ from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.one_for_each_student import Taken
 from tester.instructor.grading.late_list import LateList, due_of, read_late_lists
 from tester.instructor.grading.safe_text import plain
-from tester.instructor.grading.spreadsheet import Row
+from tester.instructor.grading.spreadsheet import SheetRow
 from tester.instructor.grading.students_in_list import HandIns, as_taken, name_in, near
 
 __all__ = ["by_commit", "by_file", "by_system"]
@@ -85,7 +85,7 @@ def _differs(graded: Submission | Refusal, days: float, course: Course) -> bool:
 
 def _placed(
     late_list: LateList, submissions: Sequence[Taken]
-) -> tuple[Mapping[int, float], list[tuple[Row, float]], list[str]]:
+) -> tuple[Mapping[int, float], list[tuple[SheetRow, float]], list[str]]:
     """The days of each submission that the list names, by its place; the lines that mean no submission; warnings."""
     known = HandIns(submissions)
     places, said = known.places_of([row for row, _ in late_list.lines])

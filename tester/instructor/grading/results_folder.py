@@ -1,6 +1,6 @@
 """Writes the folder of results. Each file is written completely or not at all, and files of others are not touched.
 
-    with Tree(out) as tree:
+    with ResultsWriter(out) as tree:
         tree.write("class.csv", b"…")
 
 `made.json` lists the written files with their hashes. The next writing removes those that it does not write again,
@@ -21,7 +21,7 @@ from typing import Self
 
 from labrpc.errors import HarnessError, UsageError
 
-__all__ = ["MADE", "Tree", "is_edited", "is_ours", "keep_copy"]
+__all__ = ["MADE", "ResultsWriter", "is_edited", "is_ours", "keep_copy"]
 
 MADE = "made.json"
 _LOG = "made.log"
@@ -38,7 +38,7 @@ def is_edited(out: Path, path: str) -> bool:
     return _is_edited(out / path, _written(out).get(path, ()))
 
 
-class Tree:
+class ResultsWriter:
     """Writes result files below `out`. When its `with` block ends normally, outdated files of ours are removed.
 
     Args:

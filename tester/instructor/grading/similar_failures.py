@@ -10,13 +10,13 @@ from tester.course.grade.scores import TestScore
 from tester.instructor.grading.safe_text import plain
 from tester.report.failures.likeness import alike
 
-__all__ = ["NO_VERDICT", "Kind", "failing_alike", "kinds", "verdict_of"]
+__all__ = ["NO_VERDICT", "SimilarFailures", "failing_alike", "kinds", "verdict_of"]
 
 NO_VERDICT = "the run failed without a verdict"
 
 
 @dataclass(frozen=True)
-class Kind:
+class SimilarFailures:
     """Similar failures in their original order; the first serves as the example."""
 
     failures: tuple[Outcome, ...]
@@ -27,9 +27,9 @@ class Kind:
         return verdict_of(self.failures[0])
 
 
-def kinds(failures: Iterable[Outcome]) -> list[Kind]:
+def kinds(failures: Iterable[Outcome]) -> list[SimilarFailures]:
     """Groups `failures`; the largest group comes first, and of groups of equal size the one that began first."""
-    return [Kind(tuple(same)) for same in alike(failures, lambda failure: failure.verdict)]
+    return [SimilarFailures(tuple(same)) for same in alike(failures, lambda failure: failure.verdict)]
 
 
 def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:

@@ -20,7 +20,7 @@ from tester.course.grade.commands import on_os_error
 from tester.course.grade.submission_names import alike
 from tester.instructor.grading.safe_text import plain
 
-__all__ = ["Row", "Table", "read_tables"]
+__all__ = ["SheetRow", "Table", "read_tables"]
 
 _MOST_BYTES = 64 << 20
 _MOST_ABOVE = 20
@@ -34,7 +34,7 @@ _CODE_PAGES = (
 
 
 @dataclass(frozen=True)
-class Row:
+class SheetRow:
     """A line of a table.
 
     Attributes:
@@ -63,7 +63,7 @@ class Table:
     """
 
     columns: tuple[str, ...]
-    rows: tuple[Row, ...]
+    rows: tuple[SheetRow, ...]
     written: tuple[str, ...] = ()
     other_sheets: tuple[str, ...] = ()
 
@@ -78,7 +78,7 @@ class Table:
         return [f"{path}: ignored: {', '.join(names)}"] if names else []
 
     def check_once(self, path: Path, columns: Collection[str]) -> None:
-        """Checks that none of these columns occurs twice: `Row.cells` has only the last of a name.
+        """Checks that none of these columns occurs twice: `SheetRow.cells` has only the last of a name.
 
         Raises:
             UsageError: one does.
@@ -158,7 +158,7 @@ def _table(
     raise UsageError(f"{path}: its first line must name the columns: {expected}")
 
 
-def _rows(path: Path, columns: Sequence[str], lines: Sequence[Sequence[str]], start: int) -> Iterator[Row]:
+def _rows(path: Path, columns: Sequence[str], lines: Sequence[Sequence[str]], start: int) -> Iterator[SheetRow]:
     for number, line in enumerate(lines[start:], start + 1):
         cells = [cell.strip() for cell in line]
         if not any(cells):
@@ -168,4 +168,4 @@ def _rows(path: Path, columns: Sequence[str], lines: Sequence[Sequence[str]], st
             hint = "a comma in a number or a name needs quotes around both"
             raise UsageError(f"{where}: there are {len(line)} cells, but {len(columns)} columns; {hint}")
         written = (*line[: len(columns)], *[""] * (len(columns) - len(line)))
-        yield Row(where, {column: cell for column, cell in zip(columns, cells, strict=False) if column}, written)
+        yield SheetRow(where, {column: cell for column, cell in zip(columns, cells, strict=False) if column}, written)

@@ -17,7 +17,7 @@ from tester.instructor.grading.results_json import (
     why_no_points,
 )
 from tester.instructor.grading.safe_text import plain, plain_lines
-from tester.instructor.grading.similar_failures import Kind, failing_alike, kinds
+from tester.instructor.grading.similar_failures import SimilarFailures, failing_alike, kinds
 from tester.instructor.grading.svg_charts import bar
 from tester.parts import PARTS
 
@@ -158,7 +158,7 @@ def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[s
     yield _kind(kinds(tests[0].failed)[0], artefacts, is_secret=tests[0].rule.is_secret)
 
 
-def _kind(kind: Kind, artefacts: Mapping[Job, Mapping[str, bytes]], *, is_secret: bool) -> Markup:
+def _kind(kind: SimilarFailures, artefacts: Mapping[Job, Mapping[str, bytes]], *, is_secret: bool) -> Markup:
     count = len(kind.failures)
     kept = [failure for failure in kind.failures if artefacts.get(failure.job)]
     example = kept[0] if kept else kind.failures[0]

@@ -22,7 +22,7 @@ from tester.course.grade.one_for_each_student import Taken
 from tester.course.grade.submission_names import alike
 from tester.instructor.grading.classroom50_names import ROSTER, names_in_roster
 from tester.instructor.grading.safe_text import plain
-from tester.instructor.grading.spreadsheet import Row, read_tables
+from tester.instructor.grading.spreadsheet import SheetRow, read_tables
 
 __all__ = [
     "EXPORTED",
@@ -68,7 +68,7 @@ _STUDENT = ("student", "roster identifier", "identifier")
 """The columns that `--names` takes the student from: its own, and those of GitHub Classroom's lists."""
 
 
-def name_in(row: Row) -> str:
+def name_in(row: SheetRow) -> str:
     """The student's name in a line; "" if it has none."""
     both = [row.first(_FIRST), row.first(_LAST)]
     name = row.first(_NAMES) or " ".join(filter(None, both)) or row.first((*_OTHERS, *_NUMBERS, *TEAM))
@@ -87,7 +87,7 @@ def as_taken(graded: Submission | Refusal, ids: Sequence[str] = ()) -> Taken:
     return Taken(graded, handed_in=graded.handed_in, owners=tuple(owners))
 
 
-def as_student(row: Row) -> Taken:
+def as_student(row: SheetRow) -> Taken:
     """The student in a line, so that the lines of another list can be compared with it."""
     number = numbers_in(row).get("Canvas", "")
     owner = Owner("", "Canvas", number, also=tuple(filter(None, map(row.cells.get, _OTHERS))))
@@ -109,7 +109,7 @@ class HandIns:
                 is_canvas = any(owner.system == "Canvas" for owner in taken.owners)
                 self._teams.setdefault(_team_in_file(name, is_canvas=is_canvas), set()).add(place)
 
-    def places_of(self, rows: Sequence[Row]) -> tuple[list[int | None], list[str]]:
+    def places_of(self, rows: Sequence[SheetRow]) -> tuple[list[int | None], list[str]]:
         """The place of the submission that each line means, or None; and warnings.
 
         If one line has the id of a submission's student, a line that only has the same name is somebody else's.
@@ -135,7 +135,7 @@ class HandIns:
                 said.append(f"{row.where}: {plain(text)}")
         return places, said
 
-    def meant_by(self, row: Row) -> int | None:
+    def meant_by(self, row: SheetRow) -> int | None:
         """The place of the submission that a line means; None if there is none.
 
         Raises:
@@ -150,7 +150,7 @@ class HandIns:
             possible = found or possible
         return self._one_of(possible, row) if possible else self.team_of(row)
 
-    def team_of(self, row: Row) -> int | None:
+    def team_of(self, row: SheetRow) -> int | None:
         """The place of the submission of the team in a line; None if there is none.
 
         Raises:
@@ -161,14 +161,14 @@ class HandIns:
         own = {place for place in places if alike(self._submissions[place].original) == alike(name_in(row))}
         return self._one_of(own or places, row)  # a team may be graded for each of its members
 
-    def _one_of(self, places: set[int], row: Row) -> int | None:
+    def _one_of(self, places: set[int], row: SheetRow) -> int | None:
         if len(places) > 1:
             submissions = [self._submissions[place] for place in sorted(places)]
             several = " or ".join(plain(each.handed_in or each.original) for each in submissions)
             raise UsageError(f"{row.where}: {name_in(row)} may be {several}; write the name as it is there")
         return next(iter(places), None)
 
-    def _has_id(self, row: Row, place: int) -> bool:
+    def _has_id(self, row: SheetRow, place: int) -> bool:
         return any(place in self._known[0].get(each, ()) for each in next(_in_row(row)))
 
 
@@ -179,7 +179,7 @@ def _team_in_file(name: str, *, is_canvas: bool) -> str:
     return alike(re.sub(r"amp;|[&<>\"`|':\\/]", "", name.replace("_", " ")))
 
 
-def is_named_like(row: Row, owner: Owner) -> bool:
+def is_named_like(row: SheetRow, owner: Owner) -> bool:
     """Whether a file of Canvas has the name of the student in a line, and not that of a team."""
     return any(alike(owner.student) in names for names in _in_row(row))
 
@@ -190,7 +190,7 @@ def _most_common(sets: Iterable[set[int]]) -> set[int]:
     return {element for element, count in counts.items() if count == max(counts.values())}
 
 
-def _may_be(row: Row, taken: Taken) -> bool:
+def _may_be(row: SheetRow, taken: Taken) -> bool:
     """Whether a line and a submission may be of the same student: no course system gives them different numbers.
 
     Gradescope's are of submissions, and a student may have handed in again. Moodle numbers teams and participants
@@ -212,7 +212,7 @@ def _words(name: str) -> set[str]:
     return set(re.findall(r"\w+", _team_in_file(name, is_canvas=False)))
 
 
-def numbers_in(row: Row) -> dict[str, str]:
+def numbers_in(row: SheetRow) -> dict[str, str]:
     """System -> its number for the student in a line, which Moodle writes as “Participant 123”."""
     numbers: dict[str, str] = {}
     for column, system in _NUMBERS.items():
@@ -229,7 +229,7 @@ def _numbers_of(taken: Taken) -> dict[str, str]:
     return {**numbers, "Gradescope": in_gradescope[1]} if in_gradescope else numbers
 
 
-def _in_row(row: Row) -> Iterator[set[str]]:
+def _in_row(row: SheetRow) -> Iterator[set[str]]:
     """The names in a line, from those that are certain to those that are only alike."""
     ids = {alike(row.cells[column]) for column in _OTHERS if row.cells.get(column)}
     yield {*map(" ".join, numbers_in(row).items()), *ids}

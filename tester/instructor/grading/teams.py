@@ -15,13 +15,13 @@ from tester.base.text import some
 from tester.course.grade.one_for_each_student import Taken, renamed
 from tester.course.grade.submission_names import alike
 from tester.instructor.grading.safe_text import plain
-from tester.instructor.grading.spreadsheet import Row, Table, read_tables
+from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, HandIns, as_student, name_in
 
 __all__ = ["for_each_member", "teams_of", "with_teams"]
 
 
-def with_teams(rows: Sequence[Row], path: Path) -> tuple[list[Row], list[str]]:
+def with_teams(rows: Sequence[SheetRow], path: Path) -> tuple[list[SheetRow], list[str]]:
     """`rows` with the teams that the list at `path` gives them; and warnings.
 
     Raises:

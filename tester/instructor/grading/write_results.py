@@ -23,7 +23,7 @@ from tester.course.grade.jobs_and_outcomes import Job, Refusal, Submission
 from tester.course.grade.scores import SubmissionScore, score_submission
 from tester.instructor.grading.class_page import REPORT, class_page
 from tester.instructor.grading.class_table import class_csv, class_json, class_workbook
-from tester.instructor.grading.results_folder import Tree, is_ours
+from tester.instructor.grading.results_folder import ResultsWriter, is_ours
 from tester.instructor.grading.results_json import as_bytes, refusal_json, submission_json
 from tester.instructor.grading.similar_failures import failing_alike
 from tester.instructor.grading.student_page import failure_folder, refusal_page, student_page
@@ -82,14 +82,14 @@ def write(
     """Writes all results below `out`, and removes outdated ones; returns the scores, sorted by name.
 
     Args:
-        on_kept: see `Tree`.
+        on_kept: see `ResultsWriter`.
 
     Raises:
         UsageError: `out` cannot be written.
     """
     scores, refusals = scores_of(store, course)
     of = sum(map(course.points_of, course.parts), Decimal(0))
-    with Tree(out, on_kept) as tree:
+    with ResultsWriter(out, on_kept) as tree:
         for each in scores:
             _write_submission(tree, each, store, course.name)
         for refusal in refusals:
@@ -124,7 +124,7 @@ def _score_of_all(
     return SubmissionScore(tuple(parts[part] for part in course.parts), refused, left)
 
 
-def _write_submission(tree: Tree, score: SubmissionScore, store: Store, course: str) -> None:
+def _write_submission(tree: ResultsWriter, score: SubmissionScore, store: Store, course: str) -> None:
     folder = f"submissions/{score.name}"
     artefacts: dict[Job, dict[str, bytes]] = {}
     for test, *_ in failing_alike(score.without({"hidden"}).tests):

@@ -19,12 +19,12 @@ from tester.engine.interrupts import STOPPED
 from tester.instructor import mutants
 from tester.instructor.matrix.kept_results import Known, Results
 from tester.instructor.matrix.measurement import Measurement
-from tester.instructor.matrix.mutant_result import Finding
+from tester.instructor.matrix.mutant_result import MutantResult
 from tester.instructor.matrix.mutants_page import SURVIVES, page, rates, table
 from tester.instructor.matrix.mutants_request import MutantsRequest
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tester.instructor.matrix.run_missing import run_missing
-from tester.instructor.matrix.schedule_comparison import Row, compare, comparison_table
+from tester.instructor.matrix.schedule_comparison import ScheduleRow, compare, comparison_table
 from tester.instructor.mutants import Mutant
 from tester.parts import PARTS
 
@@ -58,7 +58,7 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
     results = Results(Path.cwd() / _RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if request.fresh else ())
     if not run_missing(err, root, results, plans, request.workers, describe=_caught):
         return STOPPED
-    all_findings = [Finding.of(plan, results.known(plan.subject)) for plan in plans]
+    all_findings = [MutantResult.of(plan, results.known(plan.subject)) for plan in plans]
     by_schedule = {name: [each for each in all_findings if each.schedule == name] for name in compared}
     findings = by_schedule[schedule]
     comparison = compare(by_schedule) if request.schedules else []
@@ -132,7 +132,7 @@ def _chosen(folder: Path, names: Sequence[str], parts: Sequence[str]) -> list[Mu
 
 
 def _caught(plan: PlannedRuns[Mutant], known: Known) -> str:
-    catch = Finding.of(plan, known).catch
+    catch = MutantResult.of(plan, known).catch
     return f"{catch.trial.test} under seed {catch.trial.seed}: {catch.trial.verdict}" if catch else SURVIVES
 
 
@@ -142,7 +142,7 @@ def _plan(mutant: Mutant, schedule: str, request: MutantsRequest) -> PlannedRuns
     return PlannedRuns(mutant, groups, request.runs, request.full, schedule)
 
 
-def _print_rates(out: Console, findings: Sequence[Finding]) -> None:
+def _print_rates(out: Console, findings: Sequence[MutantResult]) -> None:
     out.print()
     for name, count, caught, _ in rates(findings):
         where = "in all" if name == "all" else f"part {name}"
@@ -153,7 +153,7 @@ def _print_rates(out: Console, findings: Sequence[Finding]) -> None:
         say(out, text)
 
 
-def _as_json(findings: Sequence[Finding], comparison: Sequence[Row]) -> dict[str, object]:
+def _as_json(findings: Sequence[MutantResult], comparison: Sequence[ScheduleRow]) -> dict[str, object]:
     return {
         **({"schedules": [row.as_json() for row in comparison]} if comparison else {}),
         "rates": {name: {"mutants": count, "caught": caught} for name, count, caught, _ in rates(findings)},

@@ -12,7 +12,7 @@ from tester.instructor.matrix.kept_results import Known, Trial
 from tester.instructor.matrix.planned_runs import PlannedRuns
 from tester.instructor.mutants import Mutant
 
-__all__ = ["Catch", "Finding", "first_catch"]
+__all__ = ["Catch", "MutantResult", "first_catch"]
 
 
 @dataclass(frozen=True)
@@ -25,7 +25,7 @@ class Catch:
 
 
 @dataclass(frozen=True)
-class Finding:
+class MutantResult:
     """The results of one mutant.
 
     Attributes:
@@ -43,7 +43,7 @@ class Finding:
     schedule: str = Options.schedule
 
     @classmethod
-    def of(cls, plan: PlannedRuns[Mutant], known: Known) -> Finding:
+    def of(cls, plan: PlannedRuns[Mutant], known: Known) -> MutantResult:
         """The results in `known` for a plan whose first group is the mutant's own part."""
         parts = plan.counted(known)
         own = parts.pop(next(iter(parts)))

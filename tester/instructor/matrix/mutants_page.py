@@ -9,8 +9,8 @@ from rich.text import Text
 
 from tester.instructor.markdown import escaped, markdown_table
 from tester.instructor.matrix.measurement import Measurement
-from tester.instructor.matrix.mutant_result import Finding
-from tester.instructor.matrix.schedule_comparison import MUCH_SOONER, Row
+from tester.instructor.matrix.mutant_result import MutantResult
+from tester.instructor.matrix.schedule_comparison import MUCH_SOONER, ScheduleRow
 from tester.parts import PARTS
 
 __all__ = ["SURVIVES", "page", "rates", "table"]
@@ -76,7 +76,7 @@ each mutant and schedule, so a difference of a few runs means little.
 """
 
 
-def rates(findings: Sequence[Finding]) -> list[tuple[str, int, int, int]]:
+def rates(findings: Sequence[MutantResult]) -> list[tuple[str, int, int, int]]:
     """(part or "all", mutants, caught, caught under seed 1), for each part and then for all."""
     groups = [(part, [each for each in findings if each.mutant.part == part]) for part in PARTS]
     groups = [(part, found) for part, found in groups if found]
@@ -87,7 +87,7 @@ def rates(findings: Sequence[Finding]) -> list[tuple[str, int, int, int]]:
     ]
 
 
-def table(findings: Sequence[Finding]) -> Table:
+def table(findings: Sequence[MutantResult]) -> Table:
     """The findings as a table for the terminal."""
     full = any(finding.full for finding in findings)
     shown = Table(box=None, pad_edge=False, header_style="bold")
@@ -103,7 +103,7 @@ def table(findings: Sequence[Finding]) -> Table:
     return shown
 
 
-def page(findings: Sequence[Finding], measurement: Measurement, comparison: Sequence[Row] = ()) -> str:
+def page(findings: Sequence[MutantResult], measurement: Measurement, comparison: Sequence[ScheduleRow] = ()) -> str:
     """The whole page, with the comparison of schedules at its end if there is one."""
     seeds, full = findings[0].runs, findings[0].full
     rows = [(name, count, _share(caught, count), at_once) for name, count, caught, at_once in rates(findings)]
@@ -123,7 +123,7 @@ def page(findings: Sequence[Finding], measurement: Measurement, comparison: Sequ
     return text + (_section(comparison) if comparison else "")
 
 
-def _reported(findings: Sequence[Finding]) -> str:
+def _reported(findings: Sequence[MutantResult]) -> str:
     """The results for the mutants that others have reported as bugs; "" if there are none."""
     found = [finding for finding in findings if finding.mutant.batch]
     titles, rows = ["batch", "mutants", "caught at first", "caught in this measurement"], []
@@ -135,7 +135,7 @@ def _reported(findings: Sequence[Finding]) -> str:
     return _REPORTED.format(count=len(found), rows=markdown_table(titles, rows)) if found else ""
 
 
-def _section(comparison: Sequence[Row]) -> str:
+def _section(comparison: Sequence[ScheduleRow]) -> str:
     """The section that compares the schedules."""
     head = "schedule", "under seed 1", f"within {comparison[0].runs}", "runs to the catch, mean", "median", "CPU s"
     notes = []
@@ -147,7 +147,7 @@ def _section(comparison: Sequence[Row]) -> str:
     return "\n".join(["", _COMPARED.format(sooner=MUCH_SOONER), figures, "", *notes, ""])
 
 
-def _row(finding: Finding) -> list[str]:
+def _row(finding: MutantResult) -> list[str]:
     mutant, catch = finding.mutant, finding.catch
     cells = [
         f"`{mutant.name}`: {escaped(mutant.title)} ({escaped(mutant.section)})",
@@ -164,7 +164,7 @@ def _row(finding: Finding) -> list[str]:
     return cells
 
 
-def _tests(finding: Finding, code: str = "") -> str:
+def _tests(finding: MutantResult, code: str = "") -> str:
     found = finding.tests
     named = [f"{code}{test}{code}{f' {failed}' if failed > 1 else ''}" for test, (failed, _) in found.items()]
     more = len(named) - _MOST_TESTS
@@ -173,7 +173,7 @@ def _tests(finding: Finding, code: str = "") -> str:
     return ", ".join([*named[:_MOST_TESTS], *([f"{more} more"] if more > 0 else []), *others])
 
 
-def _seed(finding: Finding) -> int:
+def _seed(finding: MutantResult) -> int:
     return finding.catch.trial.seed if finding.catch else 0
 
 

@@ -10,9 +10,9 @@ from typing import Any
 from rich.table import Table
 
 from labrpc.simulation.disturbance import SCHEDULES
-from tester.instructor.matrix.mutant_result import Finding
+from tester.instructor.matrix.mutant_result import MutantResult
 
-__all__ = ["MUCH_SOONER", "Row", "compare", "comparison_table"]
+__all__ = ["MUCH_SOONER", "ScheduleRow", "compare", "comparison_table"]
 
 MUCH_SOONER = 4
 """“Much sooner” means under a seed that is this many times lower."""
@@ -22,7 +22,7 @@ _PURE = tuple(name for name in SCHEDULES if name != "mix")
 
 
 @dataclass(frozen=True)
-class Row:
+class ScheduleRow:
     """The results of one schedule.
 
     Attributes:
@@ -57,7 +57,7 @@ class Row:
         return {**vars(self), "only": list(self.only), "sooner": list(self.sooner)}
 
 
-def compare(findings: Mapping[str, Sequence[Finding]]) -> list[Row]:
+def compare(findings: Mapping[str, Sequence[MutantResult]]) -> list[ScheduleRow]:
     """Makes a row for each schedule.
 
     Args:
@@ -70,7 +70,7 @@ def compare(findings: Mapping[str, Sequence[Finding]]) -> list[Row]:
     return [_row(schedule, found, seeds) for schedule, found in findings.items()]
 
 
-def _row(schedule: str, findings: Sequence[Finding], seeds: Mapping[str, Mapping[str, int]]) -> Row:
+def _row(schedule: str, findings: Sequence[MutantResult], seeds: Mapping[str, Mapping[str, int]]) -> ScheduleRow:
     own = seeds[schedule]
     others = [found for other, found in seeds.items() if other != schedule and other in _PURE]
     only, sooner = [], []
@@ -82,7 +82,7 @@ def _row(schedule: str, findings: Sequence[Finding], seeds: Mapping[str, Mapping
             elif best >= MUCH_SOONER * seed:
                 sooner.append(name)
     runs = [_runs(finding) for finding in findings]
-    return Row(
+    return ScheduleRow(
         schedule=schedule,
         mistakes=len(findings),
         runs=findings[0].runs,
@@ -96,12 +96,12 @@ def _row(schedule: str, findings: Sequence[Finding], seeds: Mapping[str, Mapping
     )
 
 
-def _runs(finding: Finding) -> int:
+def _runs(finding: MutantResult) -> int:
     """The number of runs up to and including the first failure."""
     return next((place for place, trial in enumerate(finding.own, 1) if trial.verdict), len(finding.own))
 
 
-def comparison_table(rows: Sequence[Row]) -> Table:
+def comparison_table(rows: Sequence[ScheduleRow]) -> Table:
     """The comparison as a table for the terminal."""
     shown = Table(box=None, pad_edge=False, header_style="bold")
     titles = ("schedule", "seed 1", f"{rows[0].runs} seeds", "runs, mean", "median", "CPU s", "only it", "much sooner")

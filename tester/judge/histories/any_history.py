@@ -19,7 +19,7 @@ from typing import IO, Any, Final
 from labrpc.errors import UsageError
 from tester.judge.histories.history_file import History, history_of, lines_of
 from tester.judge.histories.jepsen import refuse_list_append
-from tester.judge.histories.jepsen_events import Event, edn_events, json_events, log_events
+from tester.judge.histories.jepsen_events import JepsenEvent, edn_events, json_events, log_events
 from tester.judge.histories.json_values import read_values
 
 __all__ = ["FORMATS", "read_any"]
@@ -31,7 +31,7 @@ _EDN: Final = re.compile(r"[\[(]?[\s,]*([{;\])]|#[\w:])")
 _TELLING_LINES: Final = 3
 
 
-def read_any(file: IO[bytes], model_name: str | None = None, file_format: str = "auto") -> History | list[Event]:
+def read_any(file: IO[bytes], model_name: str | None = None, file_format: str = "auto") -> History | list[JepsenEvent]:
     """The history in `file` if it is in the lab's own format, else its events.
 
     Raises:
@@ -56,7 +56,7 @@ def _text_lines(file: Any) -> Iterator[str]:
     return lines_of(buffered, strict=False)
 
 
-def _read(lines: Iterator[str], model_name: str | None, file_format: str) -> History | list[Event]:
+def _read(lines: Iterator[str], model_name: str | None, file_format: str) -> History | list[JepsenEvent]:
     lines, ahead = itertools.tee(lines)
     beginning = "\n".join(itertools.islice(filter(None, map(str.strip, ahead)), _TELLING_LINES))
     del ahead  # or it would keep every line

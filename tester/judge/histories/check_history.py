@@ -20,11 +20,11 @@ from labrpc.errors import HarnessError, UsageError
 from labrpc.virtual.untrusted_child import harmless
 from tester.judge.histories.any_history import FORMATS, read_any
 from tester.judge.histories.history_file import History
-from tester.judge.histories.jepsen import Reading
-from tester.judge.histories.jepsen_events import Event
+from tester.judge.histories.jepsen import JepsenOptions
+from tester.judge.histories.jepsen_events import JepsenEvent
 from tester.judge.histories.jepsen_notation import NOTATIONS
 from tester.judge.histories.named_models import KNOWN_MODELS
-from tester.judge.histories.verdict import Verdict, judge
+from tester.judge.histories.verdict import CheckedHistory, judge
 from tester.porcupine import (
     CheckResult,
     Contradiction,
@@ -87,7 +87,7 @@ def check_history(
     html: Path | None,
     as_json: bool,
     initial: str | None,
-    reading: Reading,
+    reading: JepsenOptions,
 ) -> int:
     """Checks the history, and returns the exit code: 0 linearizable, 1 not linearizable, 2 undecided.
 
@@ -132,7 +132,7 @@ def check_history(
     return _EXIT_CODES[verdict.result]
 
 
-def _read(file: str, model_name: str | None, file_format: str, console: Console) -> History | list[Event]:
+def _read(file: str, model_name: str | None, file_format: str, console: Console) -> History | list[JepsenEvent]:
     if file == "-":
         return read_any(sys.stdin.buffer, model_name, file_format)
     with open(file, "rb") as source:
@@ -144,12 +144,12 @@ def _read(file: str, model_name: str | None, file_format: str, console: Console)
             return read_any(watched, model_name, file_format)
 
 
-def _evidence(verdict: Verdict, limit: TimeLimit, *, has_page: bool) -> _Evidence:
+def _evidence(verdict: CheckedHistory, limit: TimeLimit, *, has_page: bool) -> _Evidence:
     info = verdict.check.info() if has_page or verdict.result is CheckResult.ILLEGAL else LinearizationInfo([])
     return _Evidence(info, find_contradiction(verdict.model, info, timeout=limit.at_most(_CONTRADICTION_S)))
 
 
-def _write_page(verdict: Verdict, evidence: _Evidence, path: Path) -> None:
+def _write_page(verdict: CheckedHistory, evidence: _Evidence, path: Path) -> None:
     unit = verdict.history.time_unit
     try:
         visualize(verdict.model, evidence.info, path, time_unit=unit, contradiction=evidence.contradiction)
@@ -157,7 +157,9 @@ def _write_page(verdict: Verdict, evidence: _Evidence, path: Path) -> None:
         raise UsageError(f"cannot write {path}: {error.strerror or error}") from error
 
 
-def _lines(verdict: Verdict, evidence: _Evidence, timeout: float, html: Path | None) -> Iterator[tuple[str, str]]:
+def _lines(
+    verdict: CheckedHistory, evidence: _Evidence, timeout: float, html: Path | None
+) -> Iterator[tuple[str, str]]:
     """(text, style) of each line that is printed."""
     unknown = f"UNKNOWN: no verdict within {timeout:g} s; give it longer with --timeout, or 0 for no limit"
     yield _HEADLINES.get(verdict.result, unknown).format(verdict.model.property), _STYLES[verdict.result]
@@ -180,7 +182,7 @@ def _lines(verdict: Verdict, evidence: _Evidence, timeout: float, html: Path | N
         yield "To look at it, add: --html history.html", ""
 
 
-def _as_json(verdict: Verdict, evidence: _Evidence, html: Path | None) -> dict[str, Any]:
+def _as_json(verdict: CheckedHistory, evidence: _Evidence, html: Path | None) -> dict[str, Any]:
     operations, clients, keys = _counts(verdict.history)
     info, model = evidence.info, verdict.model
     return {

@@ -67,7 +67,7 @@ def check_history_command(
     For example: tester check-history jepsen.log --model cas-register --html history.html
     """
     from tester.judge.histories.check_history import check_history, list_models
-    from tester.judge.histories.jepsen import Reading
+    from tester.judge.histories.jepsen import JepsenOptions
 
     if model == "list":
         list_models(Console(highlight=False))
@@ -82,6 +82,6 @@ def check_history_command(
         html=html,
         as_json=as_json,
         initial=initial,
-        reading=Reading(keys, by_time, failed_cas_compared, skip_nil_reads),
+        reading=JepsenOptions(keys, by_time, failed_cas_compared, skip_nil_reads),
     )
     raise typer.Exit(code)

@@ -5,7 +5,8 @@
     :info     The outcome is unknown: it may take effect at any later time. A read of which that is so is left out.
     (none)    As :info.
 
-What a file leaves open is in `Reading`. Each such choice is returned with the operations, so that a verdict can say
+What a file leaves open is in `JepsenOptions`. Each such choice is returned with the operations, so that a verdict can
+say
 what it rests on.
 """
 
@@ -21,18 +22,18 @@ from typing import Any, Final, NamedTuple
 
 from labrpc.errors import UsageError
 from tester.judge.histories.edn import Symbol, text_of
-from tester.judge.histories.jepsen_events import Event
+from tester.judge.histories.jepsen_events import JepsenEvent
 from tester.judge.histories.jepsen_notation import NOTATIONS, is_pair, pair
 from tester.porcupine.model import Operation
 
-__all__ = ["Reading", "Understood", "fitting_models", "refuse_list_append", "understand"]
+__all__ = ["JepsenOptions", "Understood", "fitting_models", "refuse_list_append", "understand"]
 
 _OBSERVERS: Final = ("read", "get")
 _FALSE: Final = Symbol("false")
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class JepsenOptions:
     """What the user says of a history. None: its events decide.
 
     Attributes:
@@ -63,20 +64,20 @@ class Understood:
     time_unit: str = ""
     notes: list[str] = field(default_factory=list)
     unused: str = ""
-    others: dict[str, Reading] = field(default_factory=dict)
+    others: dict[str, JepsenOptions] = field(default_factory=dict)
 
 
 class _Call(NamedTuple):
     """A call and its completion, if it has one, with the numbers of these events."""
 
-    asked: Event
+    asked: JepsenEvent
     called: int
     client: Any
-    answer: Event | None
+    answer: JepsenEvent | None
     returned: int
 
 
-def understand(events: Sequence[Event], model_name: str, reading: Reading) -> Understood:
+def understand(events: Sequence[JepsenEvent], model_name: str, reading: JepsenOptions) -> Understood:
     """The operations of `events`, in the order of their calls.
 
     Raises:
@@ -150,7 +151,9 @@ def _drained(client: Any, values: Any) -> Iterator[tuple[str, Any]]:
     return ((f"{client}.{number}", value) for number, value in enumerate(values, 1))
 
 
-def _in_order(events: Sequence[Event], reading: Reading, found: Understood) -> tuple[Sequence[Event], Sequence[Any]]:
+def _in_order(
+    events: Sequence[JepsenEvent], reading: JepsenOptions, found: Understood
+) -> tuple[Sequence[JepsenEvent], Sequence[Any]]:
     """The events in their order, and the time of each."""
     has_indices = all(type(each.index) is int for each in events) and len({it.index for it in events}) == len(events)
     if has_indices:
@@ -174,7 +177,7 @@ def _in_order(events: Sequence[Event], reading: Reading, found: Understood) -> t
     return sorted(events, key=attrgetter("time")), sorted(times)
 
 
-def _rise_in_each_process(events: Iterable[Event]) -> bool:
+def _rise_in_each_process(events: Iterable[JepsenEvent]) -> bool:
     latest: dict[Any, Any] = {}
     for event in events:
         if event.time < latest.get(event.process, event.time):
@@ -183,10 +186,10 @@ def _rise_in_each_process(events: Iterable[Event]) -> bool:
     return True
 
 
-def _calls(events: Sequence[Event]) -> list[_Call]:
+def _calls(events: Sequence[JepsenEvent]) -> list[_Call]:
     """A process that calls again after :info is a new client, since its last operation may still be under way."""
     calls: dict[int, Any] = {}
-    pending: dict[Any, tuple[Event, int, Any]] = {}
+    pending: dict[Any, tuple[JepsenEvent, int, Any]] = {}
     lives: dict[Any, int] = {}
     for number, event in enumerate(events):
         process = event.process
@@ -223,13 +226,13 @@ def _calls(events: Sequence[Event]) -> list[_Call]:
     return list(calls.values())
 
 
-def _has_keys(calls: Sequence[_Call], model_name: str, reading: Reading, found: Understood) -> bool:
+def _has_keys(calls: Sequence[_Call], model_name: str, reading: JepsenOptions, found: Understood) -> bool:
     """Whether the values are [key value]. It is certain if a read asks for [key nil]: that is no value."""
     if reading.keys is not None:
         return reading.keys
     notation = NOTATIONS[model_name]
 
-    def may_have_key(event: Event) -> bool:
+    def may_have_key(event: JepsenEvent) -> bool:
         value, op = event.value, notation.ops.get(event.function)
         if not is_pair(value) or event.key is not None or value[0] is None or (op == "txn" and type(value[0]) is tuple):
             return False
@@ -245,7 +248,7 @@ def _has_keys(calls: Sequence[_Call], model_name: str, reading: Reading, found: 
     return True
 
 
-def _keyed(asked: Event, answer: Event) -> tuple[Any, Any, Any]:
+def _keyed(asked: JepsenEvent, answer: JepsenEvent) -> tuple[Any, Any, Any]:
     """(key, the call's value, the completion's value)."""
     key, value = pair(answer.value if asked.value is None else asked.value, "key value")
     if not is_pair(answer.value):
@@ -255,13 +258,13 @@ def _keyed(asked: Event, answer: Event) -> tuple[Any, Any, Any]:
     return key, value, answer.value[1]
 
 
-def fitting_models(events: Iterable[Event]) -> list[str]:
+def fitting_models(events: Iterable[JepsenEvent]) -> list[str]:
     """The names of the models that have all operations of `events`."""
     functions = {event.function for event in events if event.type == "invoke"}
     return [name for name, notation in NOTATIONS.items() if functions <= notation.ops.keys()]
 
 
-def _unknown_operation(event: Event, model_name: str, events: Iterable[Event]) -> UsageError:
+def _unknown_operation(event: JepsenEvent, model_name: str, events: Iterable[JepsenEvent]) -> UsageError:
     known = ", :".join(dict.fromkeys(NOTATIONS[model_name].ops.values()))
     advice = f"try --model {'|'.join(fitting_models(events) or ['list'])}"
     return UsageError(
@@ -269,7 +272,7 @@ def _unknown_operation(event: Event, model_name: str, events: Iterable[Event]) -
     )
 
 
-def refuse_list_append(events: Iterable[Event]) -> None:
+def refuse_list_append(events: Iterable[JepsenEvent]) -> None:
     """Raises a `UsageError` that names the right tool if `events` are transactions that append to lists."""
     for event in events:
         steps = event.value if event.function == "txn" and type(event.value) is tuple else ()

@@ -19,7 +19,7 @@ from msgspec import Struct
 from labrpc.errors import UsageError
 from tester.judge.histories.edn import EdnError, Keyword, Map, Symbol, read_forms, text_of
 
-__all__ = ["Event", "edn_events", "json_events", "log_events"]
+__all__ = ["JepsenEvent", "edn_events", "json_events", "log_events"]
 
 _TYPES: Final = ("invoke", "ok", "fail", "info")
 _FIELDS: Final = tuple(map(Keyword, ("process", "type", "f", "value", "key", "time", "index", "error")))
@@ -37,7 +37,7 @@ _NEW_TEST: Final = re.compile(r"jepsen\.core\W+Running test")
 _MOST_TEXTS: Final = 10_000
 
 
-class Event(Struct, gc=False):
+class JepsenEvent(Struct, gc=False):
     """A call (`type` invoke) or a completion. What the file does not say is None."""
 
     line: int
@@ -51,7 +51,7 @@ class Event(Struct, gc=False):
     error: Any = None
 
 
-def edn_events(lines: Iterable[str]) -> Iterator[Event]:
+def edn_events(lines: Iterable[str]) -> Iterator[JepsenEvent]:
     """The events of maps, of a vector or list of maps, or of a whole test's map with its `:history`.
 
     Raises:
@@ -60,12 +60,12 @@ def edn_events(lines: Iterable[str]) -> Iterator[Event]:
     return _events_of_maps(read_forms(lines))
 
 
-def json_events(values: Iterable[tuple[int, Any]]) -> Iterator[Event]:
+def json_events(values: Iterable[tuple[int, Any]]) -> Iterator[JepsenEvent]:
     """The events of JSON objects with the same fields, each with the number of its line."""
     return _events_of_maps((line, _fields_of(value, line)) for line, value in values)
 
 
-def _events_of_maps(forms: Iterable[tuple[int, Any]]) -> Iterator[Event]:
+def _events_of_maps(forms: Iterable[tuple[int, Any]]) -> Iterator[JepsenEvent]:
     for line, form in forms:
         if type(form) is not Map:
             raise UsageError(
@@ -84,7 +84,7 @@ def _events_of_maps(forms: Iterable[tuple[int, Any]]) -> Iterator[Event]:
         if named not in _TYPES:
             raise UsageError(f"line {line}: type {text_of(kind)}; it is one of :{', :'.join(_TYPES)}")
         function = function.name if type(function) is Keyword else _name(function)
-        yield Event(line, process, named, function, value, key, time, index, error)
+        yield JepsenEvent(line, process, named, function, value, key, time, index, error)
 
 
 def _name(form: Any) -> str:
@@ -113,7 +113,7 @@ def _as_edn(value: Any) -> Any:
     return Symbol(str(value).lower()) if type(value) is bool else value
 
 
-def log_events(lines: Iterable[str]) -> Iterator[Event]:
+def log_events(lines: Iterable[str]) -> Iterator[JepsenEvent]:
     """The events of history.txt, or of a log. What follows the value is the error, and need not be EDN."""
     known: dict[str, tuple[Any, Any]] = {}
     has_events = False
@@ -136,7 +136,7 @@ def log_events(lines: Iterable[str]) -> Iterator[Event]:
             if kind in ("invoke", "ok"):
                 raise
             value, error = None, rest
-        yield Event(number, int(process), kind, function, value, None, None, None, error)
+        yield JepsenEvent(number, int(process), kind, function, value, None, None, None, error)
 
 
 def _value_and_error(text: str, line: int) -> tuple[Any, Any]:

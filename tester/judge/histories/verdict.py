@@ -16,22 +16,22 @@ from typing import Any
 from labrpc.errors import UsageError
 from tester.judge.histories.edn import Symbol, read_forms, text_of
 from tester.judge.histories.history_file import History
-from tester.judge.histories.jepsen import Reading, Understood, fitting_models, understand
-from tester.judge.histories.jepsen_events import Event
+from tester.judge.histories.jepsen import JepsenOptions, Understood, fitting_models, understand
+from tester.judge.histories.jepsen_events import JepsenEvent
 from tester.judge.histories.jepsen_notation import NOTATIONS
 from tester.judge.histories.named_models import KNOWN_MODELS, KnownModel
 from tester.porcupine import CheckResult, HistoryError, Model, Operation
 from tester.porcupine.checker import HistoryCheck
 from tester.porcupine.time_limit import TimeLimit
 
-__all__ = ["Verdict", "judge"]
+__all__ = ["CheckedHistory", "judge"]
 
 _HINTS_S = 2.0
 """The time for all checks that lead to a note only, unless the verdict itself took longer."""
 
 
 @dataclass(slots=True)
-class Verdict:
+class CheckedHistory:
     """A history with the result of its check.
 
     Attributes:
@@ -49,8 +49,12 @@ class Verdict:
 
 
 def judge(
-    recorded: History | Sequence[Event], model_name: str | None, reading: Reading, initial: str | None, limit: TimeLimit
-) -> Verdict:
+    recorded: History | Sequence[JepsenEvent],
+    model_name: str | None,
+    reading: JepsenOptions,
+    initial: str | None,
+    limit: TimeLimit,
+) -> CheckedHistory:
     """Checks what `read_any` has read.
 
     Args:
@@ -86,12 +90,12 @@ def judge(
 
 
 def _understood(
-    recorded: History | Sequence[Event], name: str | None, reading: Reading
+    recorded: History | Sequence[JepsenEvent], name: str | None, reading: JepsenOptions
 ) -> tuple[KnownModel, Understood]:
     if isinstance(recorded, History):
         if recorded.model_name is None:
             raise UsageError(f"its first line names no model; name one with --model {'|'.join(KNOWN_MODELS)}")
-        if reading != Reading():
+        if reading != JepsenOptions():
             raise UsageError("it is in raftlab's own format; leave out the options for Jepsen's histories")
         return KNOWN_MODELS[recorded.model_name], Understood(recorded.operations, recorded.time_unit)
     if name is None:
@@ -119,12 +123,12 @@ def _beginning(known: KnownModel, text: str, *, is_json: bool) -> Any:
     return value
 
 
-def _checked(history: History, model: Model, limit: TimeLimit) -> Verdict:
+def _checked(history: History, model: Model, limit: TimeLimit) -> CheckedHistory:
     check = HistoryCheck(model, history.operations, limit.left, None)
-    return Verdict(history, model, check, check.verdict())
+    return CheckedHistory(history, model, check, check.verdict())
 
 
-def _from_zero(from_nil: Verdict, known: KnownModel, limit: TimeLimit) -> Verdict:
+def _from_zero(from_nil: CheckedHistory, known: KnownModel, limit: TimeLimit) -> CheckedHistory:
     """The verdict on a history that is illegal if registers begin at nil."""
     if not any(0 in _compared(each) for each in from_nil.history.operations):
         return from_nil
@@ -135,7 +139,7 @@ def _from_zero(from_nil: Verdict, known: KnownModel, limit: TimeLimit) -> Verdic
     return from_zero
 
 
-def _placed(verdict: Verdict) -> int:
+def _placed(verdict: CheckedHistory) -> int:
     """How many operations have a place in the longest orders. A wrong beginning ends them early."""
     return sum(max(map(len, orders), default=0) for orders in verdict.check.info().partial_linearizations)
 

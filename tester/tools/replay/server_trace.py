@@ -135,7 +135,7 @@ class _Teller:
             method = self._requests.pop((incarnation, effect.call), "?")
             said = effect.error or (_said(effect.payload) if effect.payload is not None else "its handler died")
             return "out", f"-> answers {method}: {said}"
-        if isinstance(effect, frames.Result):
+        if isinstance(effect, frames.ControlResult):
             return "out", f"-> {self._controls.pop((incarnation, effect.control), '?')} gives {_said(effect.payload)}"
         if isinstance(effect, frames.Save):
             snapshot = "" if effect.snapshot is None else f" and a snapshot of {size_of(effect.snapshot)}"
@@ -150,7 +150,7 @@ class _Teller:
             return "own", f"| {effect.text}"
         if isinstance(effect, frames.Annotation):
             return "own", f"# {effect.tag}: {effect.text}"
-        if isinstance(effect, frames.Report):
+        if isinstance(effect, frames.Diagnosis):
             return "fault", f"! {effect.text}{f' at {effect.site}' if effect.site else ''}"
         return "", ""
 

@@ -62,7 +62,7 @@ class Lone:
         return self._asked
 
     def call(self, control: str, *arguments: Any) -> Any:
-        return decode_record(self.next(frames.Result, self.ask(control, *arguments)).payload)
+        return decode_record(self.next(frames.ControlResult, self.ask(control, *arguments)).payload)
 
     def next(self, kind: type, number: int = 0, patience: float = 20.0) -> Any:
         """The next effect of `kind`."""
@@ -141,9 +141,9 @@ def test_a_save_is_reported_durable_before_it_returns(boot):
     server = boot()
     asked = server.ask("save", b"x")
     seen = []
-    while not seen or not isinstance(seen[-1], frames.Result):
+    while not seen or not isinstance(seen[-1], frames.ControlResult):
         seen.append(server.mailbox.get(timeout=10).effect)
-    assert [type(effect) for effect in seen] == [frames.Save, frames.Saved, frames.Result]
+    assert [type(effect) for effect in seen] == [frames.Save, frames.Saved, frames.ControlResult]
     assert seen[-1].control == asked
 
 
@@ -324,7 +324,7 @@ def test_a_child_that_fails_is_reported_with_how(boot, name):
     server = boot(f"def go(self): {statement}\n")
     server.call("found")
     server.ask("go")
-    report = server.next(frames.Report)
+    report = server.next(frames.Diagnosis)
     assert report.kind == "process", report
     assert expected in report.text
     assert not is_running(server.process.pid)
@@ -333,7 +333,7 @@ def test_a_child_that_fails_is_reported_with_how(boot, name):
 def test_what_a_child_wrote_to_standard_error_is_shown(boot):
     server = boot("def go(self): real('posix').write(2, b'the last words'); real('posix')._exit(1)\n")
     server.ask("go")
-    assert "the last words" in server.next(frames.Report).detail
+    assert "the last words" in server.next(frames.Diagnosis).detail
 
 
 STUCK = "def go(self): real('ctypes').PyDLL(None).sleep(600)\n"
@@ -350,7 +350,7 @@ def test_a_child_that_does_not_read_is_reported_and_does_not_hold_up_who_posts(b
     for _ in range(40):
         server.ask("save", bytes(100_000))
     assert time.monotonic() - began < 5
-    report = server.next(frames.Report)
+    report = server.next(frames.Diagnosis)
     assert "its process does not read what is sent to it, for" in report.text
     assert report.site.startswith("raft/__init__.py:")
     assert not is_running(server.process.pid)
@@ -364,7 +364,7 @@ def test_a_child_for_which_too_much_waits_is_reported(boot, monkeypatch):
     time.sleep(0.1)
     for _ in range(40):
         server.ask("save", bytes(100_000))
-    assert "and 3 MB wait for it" in server.next(frames.Report).text
+    assert "and 3 MB wait for it" in server.next(frames.Diagnosis).text
 
 
 @pytest.mark.slow
@@ -387,7 +387,7 @@ def test_large_messages_come_through_in_pieces(boot):
     data = os.urandom(5_000_000)
     assert server.call("echo", data) == data
     asked = [server.ask("echo", data[: 200_000 + number]) for number in range(50)]
-    answered = {server.next(frames.Result).control for _ in asked}
+    answered = {server.next(frames.ControlResult).control for _ in asked}
     assert answered == set(asked)
 
 
@@ -416,11 +416,11 @@ def test_a_paused_server_stands_still_and_goes_on(boot):
     assert ") T " in state
     asked = server.ask("so_far")
     with pytest.raises(queue.Empty):
-        server.next(frames.Result, patience=0.5)
+        server.next(frames.ControlResult, patience=0.5)
     began = time.monotonic()
     server.process.pause(False)
     server.process.pause(False)
-    counted = decode_record(server.next(frames.Result, asked).payload)
+    counted = decode_record(server.next(frames.ControlResult, asked).payload)
     assert counted <= (ran + time.monotonic() - began) / 0.001
 
 
@@ -432,7 +432,7 @@ def test_a_paused_server_may_read_nothing_and_be_killed(boot):
     for _ in range(20):
         server.ask("save", bytes(100_000))
     with pytest.raises(queue.Empty):
-        server.next(frames.Report, patience=2.5)
+        server.next(frames.Diagnosis, patience=2.5)
     assert server.restart().call("found") == (b"x", b"")
 
 

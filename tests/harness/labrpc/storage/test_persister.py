@@ -14,7 +14,7 @@ from labrpc.errors import UsageError
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.storage.persister import MemoryPersister, Persister, SaveFuture
 from labrpc.virtual.host import Host
-from labrpc.wire.frames import HostSettings, Report, Save, Saved
+from labrpc.wire.frames import Diagnosis, HostSettings, Save, Saved
 
 MS = 1_000_000
 
@@ -218,7 +218,7 @@ class Driver:
             step = self.host.step(now, 10 * MS if until is None else min(10 * MS, until - now), [])
             self.effects += step.effects
             now = step.wake
-        reports = [effect for effect in self.effects if isinstance(effect, Report)]
+        reports = [effect for effect in self.effects if isinstance(effect, Diagnosis)]
         assert not reports, reports[0].text + "\n" + reports[0].detail
         return self.told
 

@@ -28,7 +28,7 @@ from labrpc.errors import CodeFault
 from labrpc.virtual.in_process_machines import InProcessMachines
 from labrpc.virtual.processes import ProcessMachine, ProcessMachines
 from labrpc.virtual.step_machine import Step
-from labrpc.virtual.untrusted_child import Bounds, BrokenClaim, Budget, Claims, harmless
+from labrpc.virtual.untrusted_child import Bounds, BrokenClaim, Claims, RunBudget, harmless
 from labrpc.wire.codec import EnumRecord, Record, decode_record, encode
 from labrpc.wire.frames import (
     Annotation,
@@ -38,12 +38,12 @@ from labrpc.wire.frames import (
     Boot,
     Call,
     Control,
+    ControlResult,
+    Diagnosis,
     HostSettings,
     Output,
     Reply,
-    Report,
     Request,
-    Result,
     Save,
     Saved,
 )
@@ -93,14 +93,14 @@ BROKEN = {
     "a save that was not begun": ([Saved(10, 1)], "said that save 1 is durable"),
     "saves done out of turn": ([Save(10, 1, b"", b""), Save(10, 2, b"", b""), Saved(10, 2)], "said that save 2 is"),
     "a long apply": ([Apply(10, bytes(9))], "an applied message of more than"),
-    "a result of nothing": ([Result(10, 9, b"\xc0")], "answered a control call that it was not sent"),
-    "two results": ([Result(10, 3, b"\xc0")] * 2, "answered a control call that it was not sent"),
-    "a result that is none": ([Result(10, 3, b"\xc1")], "returned a result that cannot be decoded"),
+    "a result of nothing": ([ControlResult(10, 9, b"\xc0")], "answered a control call that it was not sent"),
+    "two results": ([ControlResult(10, 3, b"\xc0")] * 2, "answered a control call that it was not sent"),
+    "a result that is none": ([ControlResult(10, 3, b"\xc1")], "returned a result that cannot be decoded"),
     "too much output": ([Output(10, "", "x" * 12_000)], "printed and annotated more than it may"),
     "an annotation out of turn": ([Annotation(10, 2, "", "")], "numbered its annotation 1 as 2"),
     "an annotation that is not there": ([AnnotationEnd(10, 1)], "ended an annotation that it did not make"),
-    "a report of another's": ([Report(10, "lab", "", "", "")], "sent an unknown diagnosis"),
-    "too many reports": ([Report(10, "rpc-under-lock", "", "", "")] * 2, "sent an unknown diagnosis"),
+    "a report of another's": ([Diagnosis(10, "lab", "", "", "")], "sent an unknown diagnosis"),
+    "too many reports": ([Diagnosis(10, "rpc-under-lock", "", "", "")] * 2, "sent an unknown diagnosis"),
 }
 
 
@@ -115,8 +115,8 @@ def test_an_impossible_claim_is_refused(name):
 def test_possible_claims_are_accepted():
     check(
         Call(10, 1, "0", "m", b""), Answer(11, 4, b""), Save(12, 1, b"", None), Saved(12, 1), Apply(13, b""),
-        Result(14, 3, b"\xc0"), Output(15, "t", "x"), Annotation(16, 1, "t", "x"), AnnotationEnd(17, 1),
-        Report(18, "died", "x", "", ""), inbox=[Request(4, "m", b""), Control(3, "c", b"")],
+        ControlResult(14, 3, b"\xc0"), Output(15, "t", "x"), Annotation(16, 1, "t", "x"), AnnotationEnd(17, 1),
+        Diagnosis(18, "died", "x", "", ""), inbox=[Request(4, "m", b""), Control(3, "c", b"")],
     )  # fmt: skip
 
 
@@ -133,7 +133,7 @@ def test_calls_that_were_answered_no_longer_count_as_pending():
 
 
 def test_long_texts_are_cut_and_control_characters_escaped():
-    report = Report(10, "died", "\x1b[2J" + "x" * 20_000, "a\u202eb", "line\n\tline\x07", "t\x07", "E" * 5000)
+    report = Diagnosis(10, "died", "\x1b[2J" + "x" * 20_000, "a\u202eb", "line\n\tline\x07", "t\x07", "E" * 5000)
     check(report)
     assert (report.thread, len(report.error_type) < 1100) == (r"t\x07", True)
     assert report.text.startswith(r"\x1b[2Jxxx")
@@ -144,7 +144,7 @@ def test_long_texts_are_cut_and_control_characters_escaped():
 
 
 def test_a_run_whose_hosts_send_too_much_fails_and_names_the_worst():
-    budget = Budget(Bounds(run_bytes=5 << 20, run_wall_s=3.0))
+    budget = RunBudget(Bounds(run_bytes=5 << 20, run_wall_s=3.0))
     assert budget.spend("0", 1 << 20, 0.1) is None
     assert budget.spend("2", 3 << 20, 0.1) is None
     with breaks(RUN_BUDGET, 2, resource="bytes"):
@@ -152,7 +152,7 @@ def test_a_run_whose_hosts_send_too_much_fails_and_names_the_worst():
 
 
 def test_a_run_whose_steps_take_too_long_fails_and_names_the_slowest_host():
-    budget = Budget(Bounds(run_wall_s=3.0))
+    budget = RunBudget(Bounds(run_wall_s=3.0))
     assert budget.spend("0", 1, 1.0) is None
     assert budget.spend("c1", 1, 1.5) is None
     slow = budget.spend("0", 1, 0.6)

@@ -278,11 +278,11 @@ class LoneServer:
             case frames.Apply():
                 self.applied.append(decode(effect.payload))
                 self.history.append("apply")
-            case frames.Result():
+            case frames.ControlResult():
                 self._results[effect.control] = decode(effect.payload)
-            case frames.Report(kind="threads"):
+            case frames.Diagnosis(kind="threads"):
                 self._threads = effect.text.splitlines()
-            case frames.Report():
+            case frames.Diagnosis():
                 raise AssertionError(f"server {self.me}: {effect.kind}: {effect.text} {effect.site}\n{effect.detail}")
 
     # -------------------------------------------------------------- requests to it

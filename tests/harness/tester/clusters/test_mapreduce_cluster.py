@@ -9,7 +9,7 @@ from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test, graded_tests
 from tester.instructor import mutants
-from tester.instructor.planted_changes import Change, ChangedSolution
+from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, ExpectedOutput
 from tester.judge.trace.journal_reader import read
 from tester.report.failures.evidence import Evidence
@@ -74,7 +74,7 @@ def test_what_is_wrong_with_an_output(outputs, rule):
     ],
 )
 def test_the_conventions_of_other_projects_do_not_apply(tmp_path, file, before, after, verdict):
-    ChangedSolution("changed", ROOT, "", [Change(f"mapreduce/{file}.py", before, after)]).write(tmp_path)
+    ChangedSolution("changed", ROOT, "", [Replacement(f"mapreduce/{file}.py", before, after)]).write(tmp_path)
     with attempt(graded_test("test_index"), Run(1, Options(solution=tmp_path))) as made:
         assert verdict in str(made.error)
 

@@ -13,7 +13,7 @@ from tester.clusters.shard_cluster import ShardCluster
 from tester.clusters.shard_traffic import Keys
 from tester.course.grade.course_rules import load_course
 from tester.engine.sandboxed import sandboxed_run
-from tester.instructor.planted_changes import Change, ChangedSolution
+from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.clerk_rules import CERTAIN_VERSION
 from tester.judge.graded_rules import NOT_LEFT_FROZEN
 from tester.judge.shard_rules import (
@@ -74,12 +74,14 @@ def test_a_clerk_may_wait_for_a_new_configuration_after_wrong_group(tmp_path):
         "            while reply is not None and self.directory.current().configuration == self.known:\n"
         "                time.sleep(RETRY_INTERVAL)\n"
     )
-    ChangedSolution("waiting", ROOT, "", [Change("shardkv/clerk.py", before, before + waits)]).write(tmp_path)
+    ChangedSolution("waiting", ROOT, "", [Replacement("shardkv/clerk.py", before, before + waits)]).write(tmp_path)
     assert attempt("test_requests_come_again", 1, solution=tmp_path) is None
 
 
 def test_a_clerk_may_have_missed_a_wrong_group_that_was_delivered(tmp_path):
-    change = Change("shardkv/clerk.py", "in_doubt or has_failed", "in_doubt or has_failed or err is Err.WRONG_GROUP")
+    change = Replacement(
+        "shardkv/clerk.py", "in_doubt or has_failed", "in_doubt or has_failed or err is Err.WRONG_GROUP"
+    )
     ChangedSolution("impatient", ROOT, "", [change]).write(tmp_path)
     assert attempt("test_shards_move_to_and_fro", 1, solution=tmp_path) is None
 

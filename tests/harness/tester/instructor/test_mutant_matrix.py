@@ -29,7 +29,7 @@ from tester.engine.result import Result
 from tester.instructor import mutants
 from tester.instructor.matrix import kill_matrix
 from tester.instructor.matrix.kept_results import Results, Trial
-from tester.instructor.matrix.mutant_result import Finding
+from tester.instructor.matrix.mutant_result import MutantResult
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
 from tester.instructor.matrix.schedule_comparison import compare
 from tester.instructor.planted_changes import CORRECT
@@ -313,14 +313,14 @@ def test_schedules_are_compared_on_the_same_mistakes_and_seeds(two_tests, tmp_pa
 def test_what_only_one_schedule_finds_and_what_it_finds_much_sooner():
     known = [mutants.load(path) for path in MUTANTS[:3]]
 
-    def findings(schedule: str, *seeds: int) -> list[Finding]:
+    def findings(schedule: str, *seeds: int) -> list[MutantResult]:
         """Of the first three mistakes, caught under these seeds; 0: not at all."""
         found = []
         for mutant, seed in zip(known, seeds, strict=True):
             trials = [
                 Trial("x", each, verdict=NO if each == seed else None, cpu_s=0.5) for each in range(1, (seed or 20) + 1)
             ]
-            found.append(Finding(mutant, 20, False, trials, {}, schedule))
+            found.append(MutantResult(mutant, 20, False, trials, {}, schedule))
         return found
 
     compared = {"mix": (1, 1, 1), "uniform": (8, 0, 1), "swarm": (2, 5, 1), "pct": (9, 0, 4)}

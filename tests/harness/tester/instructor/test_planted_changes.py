@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from labrpc.errors import UsageError
-from tester.instructor.planted_changes import CORRECT, Change, ChangedSolution
+from tester.instructor.planted_changes import CORRECT, ChangedSolution, Replacement
 
 FILES = {
     "raft/raft.py": "term = 1\nvote = 2\n",
@@ -35,9 +35,9 @@ def written(solution: ChangedSolution, folder: Path) -> dict[str, str]:
 
 def test_changes_in_several_files_and_several_in_one(root, tmp_path):
     changes = [
-        Change("raft/raft.py", "term = 1", "term = 7"),
-        Change("kvraft/clerk.py", "patience = 1", "patience = 9"),
-        Change("raft/raft.py", "term = 7\nvote = 2", "vote = term = 7"),  # it finds what the first one wrote
+        Replacement("raft/raft.py", "term = 1", "term = 7"),
+        Replacement("kvraft/clerk.py", "patience = 1", "patience = 9"),
+        Replacement("raft/raft.py", "term = 7\nvote = 2", "vote = term = 7"),  # it finds what the first one wrote
     ]
     solution = ChangedSolution("mutant x", root, "", changes)
     assert written(solution, tmp_path / "out") == {
@@ -51,7 +51,7 @@ def test_changes_in_several_files_and_several_in_one(root, tmp_path):
 
 
 def test_a_design_takes_from_the_reference_what_it_lacks(root, tmp_path):
-    solution = ChangedSolution("mutant x", root, "actor", [Change("raft/raft.py", "inbox", "outbox")])
+    solution = ChangedSolution("mutant x", root, "actor", [Replacement("raft/raft.py", "inbox", "outbox")])
     expected = {"kvraft/clerk.py": "patience = 1\n", "raft/raft.py": "outbox = 1\n"}
     assert written(solution, tmp_path / "out") == expected
     (root / CORRECT / "actor" / "raft" / "more.py").write_text("")
@@ -61,15 +61,31 @@ def test_a_design_takes_from_the_reference_what_it_lacks(root, tmp_path):
 @pytest.mark.parametrize(
     ("design", "change", "expected"),
     [
-        ("", Change("raft/raft.py", "term = 3", ""), "does not fit raft/raft.py: the text to replace occurs 0 times"),
-        ("", Change("raft/raft.py", " = ", ""), "does not fit raft/raft.py: the text to replace occurs 2 times, not"),
-        ("actor", Change("raft/raft.py", "term = 1", ""), "does not fit raft/raft.py: the text to replace occurs 0"),
-        ("actor", Change("raft/log.py", "first", ""), "changes raft/log.py, which does not exist"),
-        ("", Change("tests/correct/actor/raft/raft.py", "inbox", ""), "changes tests/correct/actor/raft/raft.py, whic"),
+        (
+            "",
+            Replacement("raft/raft.py", "term = 3", ""),
+            "does not fit raft/raft.py: the text to replace occurs 0 times",
+        ),
+        (
+            "",
+            Replacement("raft/raft.py", " = ", ""),
+            "does not fit raft/raft.py: the text to replace occurs 2 times, not",
+        ),
+        (
+            "actor",
+            Replacement("raft/raft.py", "term = 1", ""),
+            "does not fit raft/raft.py: the text to replace occurs 0",
+        ),
+        ("actor", Replacement("raft/log.py", "first", ""), "changes raft/log.py, which does not exist"),
+        (
+            "",
+            Replacement("tests/correct/actor/raft/raft.py", "inbox", ""),
+            "changes tests/correct/actor/raft/raft.py, whic",
+        ),
     ],
 )
 def test_a_change_that_does_not_fit_is_an_error_and_leaves_no_solution(root, tmp_path, design, change, expected):
-    fits = Change("kvraft/clerk.py", "patience", "hurry")
+    fits = Replacement("kvraft/clerk.py", "patience", "hurry")
     solution = ChangedSolution("mutant x", root, design, [fits, change])
     with pytest.raises(UsageError, match=f"^mutant x {expected}"):
         solution.write(tmp_path / "out")
@@ -80,7 +96,7 @@ def test_a_changed_package_comes_with_those_that_it_stands_on(root, tmp_path):
     for package in ("shardkv", "txnkv", "mapreduce"):
         (root / package).mkdir()
         (root / package / "clerk.py").write_text("patience = 1\n")
-    solution = ChangedSolution("mutant x", root, "", [Change("txnkv/clerk.py", "1", "2")])
+    solution = ChangedSolution("mutant x", root, "", [Replacement("txnkv/clerk.py", "1", "2")])
     assert {file.split("/")[0] for file in written(solution, tmp_path / "out")} == {
         "raft",
         "kvraft",
@@ -90,7 +106,7 @@ def test_a_changed_package_comes_with_those_that_it_stands_on(root, tmp_path):
 
 
 def test_the_fingerprint_is_that_of_the_code_and_its_changes(root):
-    changes = [Change("raft/raft.py", "term = 1", "term = 7")]
+    changes = [Replacement("raft/raft.py", "term = 1", "term = 7")]
     made = [ChangedSolution("x", root, design, each) for design in ("", "actor") for each in ((), changes)]
     prints = {solution.fingerprint() for solution in made}
     assert len(prints) == 4

@@ -21,7 +21,7 @@ from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators
 from labrpc.hosts.code.instrument import instrument
 from labrpc.virtual.host import Host
-from labrpc.wire.frames import HostSettings, Output, Report
+from labrpc.wire.frames import Diagnosis, HostSettings, Output
 
 FILE = "/server/raft.py"
 
@@ -400,7 +400,7 @@ def count_with_a_stall(bundle: CodeBundle, gap: int) -> str:
     lines: list[str] = []
     while now is not None:
         step = host.step(now, 10_000_000, [])
-        assert not any(isinstance(effect, Report) for effect in step.effects)
+        assert not any(isinstance(effect, Diagnosis) for effect in step.effects)
         lines += [effect.text for effect in step.effects if isinstance(effect, Output)]
         now = step.wake
     host.end()

@@ -16,7 +16,7 @@ from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet, set_operators
 from labrpc.hosts.code.instrument import instrument
 from labrpc.virtual.host import Host
-from labrpc.wire.frames import HostSettings, Report
+from labrpc.wire.frames import Diagnosis, HostSettings
 
 FILE = "/server/raft.py"
 
@@ -570,7 +570,7 @@ def test_code_on_a_host_does_the_same_as_plain_code(tmp_path: Path, source: str)
     (tmp_path / "raft" / "__init__.py").write_text(textwrap.dedent(source), encoding="utf-8")
     host = Host(HostSettings("0", 1, bytes(16), "host", [], 3, 1000, 0, 1 << 20), CodeBundle.build(tmp_path, {}))
     host.spawn("main", host.loader.import_module, "raft")
-    reports = [effect for effect in host.step(0, 1_000_000_000, []).effects if isinstance(effect, Report)]
+    reports = [effect for effect in host.step(0, 1_000_000_000, []).effects if isinstance(effect, Diagnosis)]
     assert not reports, reports[0].text
     assert comparable(host.loader.modules["raft"].result) == plain_result_of(source)
 

@@ -206,11 +206,11 @@ SENTENCES = {
         "server 0: it answered a request that it was not sent",
     ),
     "another's control": (
-        "f = real('labrpc.wire.frames')\nhost().emit(f.Result(host().clock(), 12345, b'\\xc0'))",
+        "f = real('labrpc.wire.frames')\nhost().emit(f.ControlResult(host().clock(), 12345, b'\\xc0'))",
         "server 0: it answered a control call that it was not sent",
     ),
     "a result that is none": (
-        "f = real('labrpc.wire.frames')\nhost().emit(f.Result(host().clock(), 1, b'\\xc1'))",
+        "f = real('labrpc.wire.frames')\nhost().emit(f.ControlResult(host().clock(), 1, b'\\xc1'))",
         "server 0: it returned a result that cannot be decoded",
     ),
     "a call to nobody": (
@@ -222,7 +222,7 @@ SENTENCES = {
         "server 0: it said that save 9 is durable, which is not the next one",
     ),
     "a report that is the harness's": (
-        "f = real('labrpc.wire.frames')\nhost().emit(f.Report(host().clock(), 'lab', 'x', '', ''))",
+        "f = real('labrpc.wire.frames')\nhost().emit(f.Diagnosis(host().clock(), 'lab', 'x', '', ''))",
         "server 0: it sent an unknown diagnosis",
     ),
     "a thousand million effects": (

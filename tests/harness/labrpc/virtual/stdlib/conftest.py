@@ -15,7 +15,7 @@ import pytest
 
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual.host import Host
-from labrpc.wire.frames import HostSettings, InboxItem, Output, Report, SetClock
+from labrpc.wire.frames import Diagnosis, HostSettings, InboxItem, Output, SetClock
 
 SECOND = 1_000_000_000
 QUANTUM_NS = 10_000_000
@@ -26,7 +26,7 @@ class Outcome(NamedTuple):
 
     host: Host
     outputs: list[Output]
-    reports: list[Report]
+    reports: list[Diagnosis]
 
     @property
     def lines(self) -> list[str]:
@@ -78,7 +78,7 @@ def run(tmp_path: Path) -> Iterator[Run]:
         while now is not None and now < until:
             step = host.step(now, QUANTUM_NS, inbox)
             outcome.outputs.extend(effect for effect in step.effects if isinstance(effect, Output))
-            outcome.reports.extend(effect for effect in step.effects if isinstance(effect, Report))
+            outcome.reports.extend(effect for effect in step.effects if isinstance(effect, Diagnosis))
             now, inbox = step.wake, []
         if not expects_reports:
             assert not outcome.reports, outcome.reports[0].text + "\n" + outcome.reports[0].detail

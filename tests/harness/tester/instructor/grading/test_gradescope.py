@@ -23,7 +23,7 @@ from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.grade.grading_options import graded_here
 from tester.instructor.grading.gradescope_run import days_late
-from tester.instructor.grading.gradescope_zip import Settings, autograder_zip
+from tester.instructor.grading.gradescope_zip import AutograderSettings, autograder_zip
 from tester.instructor.grading.results_json import fault_json
 from tests.harness.conftest import ROOT
 from tests.harness.tester.instructor.grading.gradescope_format import assert_is_gradescope
@@ -101,7 +101,7 @@ def autograder(tmp_path: Path, inputs: tuple[Path, Path]) -> Callable[..., Path]
 
     def unpack(grade: str, *, minutes: float = 10, metadata: Mapping[str, Any] | None = None) -> Path:
         root = tmp_path / "autograder"
-        content = autograder_zip(*inputs, Settings(parts=("2A",), runs=3))
+        content = autograder_zip(*inputs, AutograderSettings(parts=("2A",), runs=3))
         with zipfile.ZipFile(io.BytesIO(content)) as archive:
             archive.extractall(root / "source")
             for info in archive.infolist():
@@ -140,12 +140,12 @@ def _run(root: Path, python: str = sys.executable) -> tuple[dict[str, Any], str]
 
 
 def test_the_same_inputs_give_the_same_bytes(inputs: tuple[Path, Path]) -> None:
-    assert autograder_zip(*inputs, Settings()) == autograder_zip(*inputs, Settings())
-    assert autograder_zip(*inputs, Settings()) != autograder_zip(*inputs, Settings(runs=2))
+    assert autograder_zip(*inputs, AutograderSettings()) == autograder_zip(*inputs, AutograderSettings())
+    assert autograder_zip(*inputs, AutograderSettings()) != autograder_zip(*inputs, AutograderSettings(runs=2))
 
 
 def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) -> None:
-    with zipfile.ZipFile(io.BytesIO(autograder_zip(*inputs, Settings()))) as archive:
+    with zipfile.ZipFile(io.BytesIO(autograder_zip(*inputs, AutograderSettings()))) as archive:
         modes = {info.filename: info.external_attr >> 16 & 0o777 for info in archive.infolist()}
         texts = {name: archive.read(name).decode("utf-8", "replace") for name in modes}
     labs = {f"raftlab/tests/labs/{path.name}" for path in (ROOT / "tests" / "labs").glob("*.py")}
@@ -167,7 +167,7 @@ def test_the_zip_holds_what_grades_and_no_solution(inputs: tuple[Path, Path]) ->
 
 
 def test_what_is_installed_has_an_exact_version(inputs: tuple[Path, Path]) -> None:
-    with zipfile.ZipFile(io.BytesIO(autograder_zip(*inputs, Settings()))) as archive:
+    with zipfile.ZipFile(io.BytesIO(autograder_zip(*inputs, AutograderSettings()))) as archive:
         needed = archive.read("requirements.txt").decode().split()
         pinned = archive.read("raftlab/constraints.txt").decode()
     assert len(needed) > 5
@@ -379,9 +379,9 @@ def test_mistakes_are_found_before_anything_is_uploaded(
         text = change.pop("course")
         course.unlink() if text is None else course.write_text(text)
     with pytest.raises(UsageError, match=message):
-        autograder_zip(course, secret, Settings(**change))
+        autograder_zip(course, secret, AutograderSettings(**change))
 
 
 def test_a_place_without_the_project_is_refused(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
     with pytest.raises(UsageError, match="needs the project itself"):
-        autograder_zip(*inputs, Settings(), root=tmp_path)
+        autograder_zip(*inputs, AutograderSettings(), root=tmp_path)

@@ -28,7 +28,7 @@ from labrpc.errors import HarnessError, UsageError
 from tester.base.pages.markup import tag
 from tester.course.grade.course_rules import LateRule
 from tester.course.grade.jobs_and_outcomes import Refusal
-from tester.instructor.grading.results_folder import MADE, Tree
+from tester.instructor.grading.results_folder import MADE, ResultsWriter
 from tester.instructor.grading.safe_text import cell, plain
 from tester.instructor.grading.write_results import write
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK
@@ -369,7 +369,7 @@ def test_what_is_gone_is_removed_if_it_was_ours(tmp_path: Path) -> None:
 
 
 def test_a_writing_that_was_killed_leaves_nothing_behind(tmp_path: Path) -> None:
-    with pytest.raises(KeyboardInterrupt), Tree(tmp_path) as tree:
+    with pytest.raises(KeyboardInterrupt), ResultsWriter(tmp_path) as tree:
         tree.write("submissions/eve/results.json", b"{}")
         raise KeyboardInterrupt
     with (tmp_path / "made.log").open("a") as log:
@@ -388,7 +388,7 @@ def test_removal_follows_no_link_out_of_the_results(tmp_path: Path) -> None:
     (out / "submissions").rename(elsewhere)
     (out / "submissions").symlink_to(elsewhere)
 
-    with Tree(out):
+    with ResultsWriter(out):
         pass
 
     assert (elsewhere / "ada" / "results.json").exists()
@@ -396,14 +396,14 @@ def test_removal_follows_no_link_out_of_the_results(tmp_path: Path) -> None:
 
 
 def test_a_file_is_whole_or_as_it_was(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    with Tree(tmp_path) as tree:
+    with ResultsWriter(tmp_path) as tree:
         tree.write("class.csv", b"old")
 
     def full_disk(self: Path, target: Path) -> None:
         raise OSError(28, "No space left on device")
 
     monkeypatch.setattr(Path, "replace", full_disk)
-    with pytest.raises(UsageError, match="No space left"), Tree(tmp_path) as tree:
+    with pytest.raises(UsageError, match="No space left"), ResultsWriter(tmp_path) as tree:
         tree.write("class.csv", b"new")
     assert (tmp_path / "class.csv").read_bytes() == b"old"
     assert not list(tmp_path.glob(".new-*"))
@@ -411,7 +411,7 @@ def test_a_file_is_whole_or_as_it_was(tmp_path: Path, monkeypatch: pytest.Monkey
 
 @pytest.mark.parametrize("path", ["../x", "/etc/x", "a/../../x", "", "a//b", ".", MADE, "a\\b"])
 def test_no_path_leads_out_of_the_results(tmp_path: Path, path: str) -> None:
-    with pytest.raises(HarnessError), Tree(tmp_path / "out") as tree:
+    with pytest.raises(HarnessError), ResultsWriter(tmp_path / "out") as tree:
         tree.write(path, b"")
     assert not (tmp_path / "x").exists()
 

@@ -9,7 +9,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.judge.histories.any_history import read_any
-from tester.judge.histories.jepsen import Reading, understand
+from tester.judge.histories.jepsen import JepsenOptions, understand
 from tester.porcupine.model import Operation
 from tester.porcupine.ready_models import RegisterInput, RegisterOutput, StringKvInput, StringKvOutput
 
@@ -17,7 +17,7 @@ DATA = Path(__file__).parent / "data"
 
 
 def read(data: bytes, model: str = "cas-register", **reading):
-    found = understand(read_any(io.BytesIO(data)), model, Reading(**reading))
+    found = understand(read_any(io.BytesIO(data)), model, JepsenOptions(**reading))
     return found.operations, found.time_unit
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tester.judge.histories.any_history import read_any
-from tester.judge.histories.jepsen import Reading
+from tester.judge.histories.jepsen import JepsenOptions
 from tester.judge.histories.jepsen_notation import NOTATIONS
 from tester.judge.histories.verdict import judge
 from tester.porcupine import CheckResult, cas_register_model, check_operations
@@ -36,7 +36,7 @@ def test_the_form_does_not_change_the_verdict(form):
 
         events = read_any(io.BytesIO(written(form, events_of(history, keys=keys))))
 
-        assert judge(events, "cas-register", Reading(), None, TimeLimit(None)).result is right, seed
+        assert judge(events, "cas-register", JepsenOptions(), None, TimeLimit(None)).result is right, seed
         seen.add(right)
     assert seen == {CheckResult.OK, CheckResult.ILLEGAL}
 
