@@ -12,7 +12,7 @@ READY := $(VENV)/ready
 PIP := $(BIN)/python -m pip install -q --disable-pip-version-check -c constraints.txt
 
 # Many of the tests wait for processes and clocks as long as they work.
-WORKERS = $(shell $(PYTHON) -c 'import os; print(os.cpu_count() * 3 // 2)')
+WORKERS = $(shell $(PYTHON) -c 'import os; print(os.cpu_count() * 2)')
 
 # The tests start hundreds of Pythons: what one has compiled, the others take.
 unexport PYTHONDONTWRITEBYTECODE
@@ -58,7 +58,7 @@ demo-cluster: $(READY)
 # The limit is for tests that hang. The longest take a minute, and six times that on a busy machine.
 # The tests write gigabytes of small files. A test that passes deletes its own: a later run would take minutes.
 PYTEST = $(BIN)/pytest tests --seed 1 -n $(WORKERS) -rs --timeout 900 -o tmp_path_retention_policy=failed \
-    -p tests.harness.ordering $(if $(SHUFFLE),--shuffle $(SHUFFLE))
+    -p tests.harness.suite $(if $(SHUFFLE),--shuffle $(SHUFFLE))
 
 # With worksteal a worker takes neighbouring tests, so it builds the fixtures of few files.
 test: $(READY)
@@ -67,10 +67,11 @@ test: $(READY)
 
 # In a fresh clone each worker would compile all tests, and all that they import. Errors are left to the real run.
 compile-tests: $(READY)
-	@$(BIN)/pytest tests --collect-only -q >/dev/null || true
+	@$(BIN)/pytest tests -p tests.harness.suite --collect-only -qq >/dev/null || true
 
+# Each file goes to one worker, so its fixtures are built once.
 test-slow: $(READY)
-	$(PYTEST) --dist loadgroup -m slow
+	$(PYTEST) --dist loadfile --no-loadscope-reorder -m slow
 
 test-all: test
 	$(MAKE) test-slow

@@ -40,7 +40,7 @@ def golden(text: str) -> None:
     """Asserts that `text` is what the running test's golden file has for this call."""
     running = _running[-1]
     running.calls += 1
-    key = running.test.name.partition("@")[0] + (f" {running.calls}" if running.calls > 1 else "")
+    key = running.test.name + (f" {running.calls}" if running.calls > 1 else "")
     file = running.test.path.parent / "golden" / f"{running.test.path.stem}.txt"
     _, *pieces = re.split(r"^## (.*)\n", file.read_text(encoding="utf-8") if file.exists() else "", flags=re.MULTILINE)
     texts = dict(zip(pieces[::2], pieces[1::2], strict=True))

@@ -85,7 +85,6 @@ def test_what_takes_long_selects_tests(block, run_pytest):
         assert run_pytest(*arguments, "--collect-only", "-qq", tests=str(ROOT / "tests" / "labs")).ret == 0
 
 
-@pytest.mark.xdist_group("skeleton")
 @pytest.mark.parametrize("block", of_kind("console", "tree"), ids=str)
 @pytest.mark.slow
 def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton):

@@ -57,14 +57,12 @@ def nodes(tmp_path_factory) -> Iterator[str]:
     cluster.close()
 
 
-@pytest.mark.xdist_group("docs-nodes")
 @pytest.mark.parametrize("block", of_kind("console", "cluster"), ids=str)
 def test_a_client_prints_what_a_page_says(block, nodes, tmp_path):
     assert block.said == "3"
     check(ROOT, block, folder=tmp_path, added={"KVRAFT_NODES": nodes})
 
 
-@pytest.mark.xdist_group("docs-nodes")
 @pytest.mark.parametrize("block", of_kind("python", "cluster"), ids=str)
 def test_a_client_in_python_does_what_a_page_says(block, nodes, monkeypatch):
     monkeypatch.setenv("KVRAFT_NODES", nodes)
@@ -150,14 +148,12 @@ def failed(tmp_path_factory) -> Path:
     return tree
 
 
-@pytest.mark.xdist_group("docs-failed")
 @pytest.mark.skipif(not shutil.which("jq"), reason="there is no jq here")
 def test_what_a_page_says_of_a_run_that_failed(failed):
     [block] = of_kind("console", "failed")
     check(failed, block)
 
 
-@pytest.mark.xdist_group("docs-failed")
 def test_the_lines_that_the_journal_s_page_shows_are_those_of_its_run(failed):
     shown = [line for block in of_kind("json") if block.page.name == "journal.md" for line in block.text.splitlines()]
 

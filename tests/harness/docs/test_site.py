@@ -29,9 +29,6 @@ def script(folder: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> ModuleTy
 # ------------------------------------------------------------------ the site
 
 
-SHARES_THE_SITE = pytest.mark.xdist_group("site")  # so that one worker builds it
-
-
 @pytest.fixture(scope="module")
 def site(tmp_path_factory) -> Path:
     """The site, as `make docs` makes it."""
@@ -68,7 +65,6 @@ class Links(HTMLParser):
 
 
 @pytest.mark.slow
-@SHARES_THE_SITE
 def test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere(site):
     pages = {page: Links(page.read_text(encoding="utf-8")) for page in site.rglob("*.html")}
     assert len(pages) > 60, "pages, and the runs in them"
@@ -86,7 +82,6 @@ def test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere(sit
 
 
 @pytest.mark.slow
-@SHARES_THE_SITE
 def test_each_run_that_is_told_is_in_its_page(site, monkeypatch):
     timelines = script(DOCS, "timelines", monkeypatch)
     texts = [page.read_text(encoding="utf-8") for page in site.rglob("*.html")]
@@ -114,7 +109,6 @@ def test_each_run_that_is_told_is_in_its_page(site, monkeypatch):
     ],
 )
 @pytest.mark.slow
-@SHARES_THE_SITE
 def test_the_reference_has_all_packages(site, page, said):
     assert f'id="{said}"' in (site / f"{page}.html").read_text(encoding="utf-8")
 
@@ -122,7 +116,6 @@ def test_the_reference_has_all_packages(site, page, said):
 @IN_LIGHT_AND_DARK
 @pytest.mark.parametrize("width", [390, 1280], ids=["phone", "desktop"])
 @pytest.mark.slow
-@SHARES_THE_SITE
 def test_pages_fit_and_their_runs_are_drawn(site, browser, width, color_scheme):
     context = browser.new_context(viewport={"width": width, "height": 850}, color_scheme=color_scheme)
     page = context.new_page()

@@ -25,8 +25,6 @@ from tester.course.update.update_tree import update_tree
 from tester.course.update.write_tree import write_tree
 from tests.harness.docs.documents import ROOT, blocks_of, run
 
-pytestmark = pytest.mark.xdist_group("small lab")
-
 
 @pytest.fixture(scope="module")
 def release():

@@ -25,7 +25,6 @@ def said_by_pytest(folder, *arguments):
 
 
 @pytest.mark.slow
-@pytest.mark.xdist_group("slips")
 @pytest.mark.parametrize(
     ("folder", "arguments", "line"),
     [
@@ -41,7 +40,6 @@ def test_a_slip_gets_one_line(new_lab, folder, arguments, line):
 
 
 @pytest.mark.slow
-@pytest.mark.xdist_group("slips")
 def test_what_is_not_written_yet_is_reported_once(new_lab):
     said = said_by_pytest(new_lab, "-m", "2A")
     assert said.count("rule  is-implemented") == 1

@@ -220,7 +220,7 @@ def test_these_bodies_and_no_others_are_given(lab):
                         given.add(f"{node.name}.{method.name}: {len(method.body)}")
     assert given == {
         "Raft.__init__: 5", "Raft.persist_bytes: 2", "Raft.kill: 2", "KVServer.__init__: 1", "Clerk.__init__: 1",
-        "Lock.__init__: 2", "RSM.__init__: 4", "StateMachine.do_op: 1", "StateMachine.snapshot: 1",
+        "Lock.__init__: 2", "RSM.__init__: 4", "StateMachine.do_op: 1", "StateMachine.snapshot: 2",
         "StateMachine.restore: 1",
     }  # fmt: skip
 
@@ -425,7 +425,7 @@ def test_what_is_handed_in_as_the_readme_says_is_taken(own):
 
 @pytest.mark.slow
 def test_no_page_tells_of_commands_that_students_do_not_have(lab, helps):
-    known = {*helps, "replay"}
+    known = {*helps, "new"}  # the students' wheel has that command
     for page in lab.rglob("*.md"):
         told = set(re.findall(r"(?:`|\$ |^    )tester ([a-z][a-z-]+)", page.read_text(encoding="utf-8"), re.MULTILINE))
         assert told <= known, f"{page.relative_to(lab)}: {told - known}"

@@ -24,8 +24,6 @@ from tests.harness.docs.documents import run
 from tests.harness.tester.base.test_course_parts import course as own_course  # noqa: F401
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 
-pytestmark = pytest.mark.xdist_group("secret tests")  # they share a release
-
 TESTS = "tests/labs/test_7a_register.py"
 
 SECRET = """
