@@ -17,6 +17,7 @@ from tester.course.grade.download_names import Owner, owners_in, submitters_in
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.read_submissions import doubtful, passed_over, take_all
 from tester.course.grade.submission_names import alike
+from tests.harness.verdicts import golden
 
 Files = Mapping[str, bytes]
 
@@ -218,7 +219,7 @@ def test_of_several_archives_the_one_with_the_work_is_graded(tmp_path):
     }
     [ann, *_] = take_all([str(folder)])
     assert isinstance(ann.result, Submission)
-    assert ann.result.notes[0].startswith("b.zip was not graded: there are no Python files")
+    golden(ann.result.notes[0])
     assert passed_over([str(folder)]) == []
 
 
@@ -263,7 +264,7 @@ def test_a_python_file_in_capitals_is_not_lost_without_a_word(tmp_path):
     (tmp_path / "ann.zip").write_bytes(zipped({**work("ann"), "raft/LOG.PY": b""}))
     [ann] = take_all([str(tmp_path / "ann.zip")])
     assert isinstance(ann.result, Submission)
-    assert ann.result.notes == ("raft/LOG.PY was not taken: Python cannot import a file of that name",)
+    golden("\n".join(ann.result.notes))
 
 
 def test_a_git_bundle_is_refused_with_what_to_do(tmp_path):

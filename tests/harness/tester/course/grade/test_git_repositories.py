@@ -12,6 +12,7 @@ from tester.course.grade.jobs_and_outcomes import Refusal
 from tester.course.grade.read_submissions import take_all, take_folder
 from tests.harness.tester.course.grade.a_class import GIT
 from tests.harness.tester.course.grade.handed_in import GOOD, make_folder, one, reason, submission
+from tests.harness.verdicts import golden
 
 
 @pytest.fixture
@@ -36,7 +37,7 @@ def test_of_a_repository_the_commit_counts_not_the_folder(repository, tmp_path):
     (repository / "raft" / "later.py").write_text("uncommitted")
     forgotten = submission(repository)
     assert forgotten.files == GOOD
-    assert forgotten.notes == ("the last commit is graded, but raft/later.py in the folder differs from it",)
+    golden("\n".join(forgotten.notes))
     assert "raft/later.py" in take_folder(repository).files, "tester check takes the folder"
     commit(repository, "second")
     assert set(submission(repository).files) == {*GOOD, "raft/later.py"}
@@ -77,7 +78,7 @@ def test_a_repository_that_points_elsewhere_is_refused(repository, tmp_path):
     (tmp_path / "work" / ".git").write_text(f"gitdir: {repository}/.git\n")
     assert "points elsewhere" in reason(tmp_path / "work")
     git(tmp_path, "clone", "-q", "--shared", str(repository), "shared")
-    assert "objects are in another repository" in reason(tmp_path / "shared")
+    golden(reason(tmp_path / "shared"))
     (tmp_path / "linked").mkdir()
     (tmp_path / "linked" / ".git").symlink_to(repository / ".git")
     assert "points elsewhere" in reason(tmp_path / "linked")
@@ -92,7 +93,7 @@ def test_links_in_a_repository_are_refused(repository):
 def test_a_large_file_in_a_repository_is_refused(repository):
     (repository / "raft" / "x.py").write_bytes(b"#" * (folders_and_archives.MOST_FILE + 1))
     commit(repository, "large")
-    assert "raft/x.py has more than 512 KiB" in reason(repository)
+    golden(reason(repository))
 
 
 def test_a_damaged_repository_is_refused(repository):
@@ -110,11 +111,11 @@ def test_a_repository_may_lack_what_is_not_taken(repository):
         name = git(repository, "rev-parse", f"HEAD:{file}").strip()
         (repository / ".git" / "objects" / name[:2] / name[2:]).unlink()
         assert isinstance(one(repository), Refusal) == is_taken
-    assert "it is damaged or incomplete" in reason(repository)
+    golden(reason(repository))
 
 
 def test_a_submodule_is_called_so(repository):
     git(repository, "rm", "-q", "-r", "raft", "kvraft")
     git(repository, "update-index", "--add", "--cacheinfo", f"160000,{'a' * 40},raft")
     git(repository, "commit", "-q", "-m", "a repository of its own")
-    assert "'raft' is a submodule; only files and folders are allowed" in reason(repository)
+    golden(reason(repository))

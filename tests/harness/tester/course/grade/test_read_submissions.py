@@ -16,6 +16,7 @@ from tester.course.grade.read_submissions import digest_of, doubtful, passed_ove
 from tester.course.grade.submission_names import is_name, safe_name
 from tests.harness.tester.course.grade.a_class import make_class
 from tests.harness.tester.course.grade.handed_in import GOOD, make_folder, make_tar, make_zip, reason, submission
+from tests.harness.verdicts import golden
 
 # ------------------------------------------------------------------ what is taken
 
@@ -157,7 +158,7 @@ def test_a_project_called_raft_is_not_taken_for_the_package(tmp_path):
         make_folder(tmp_path / name, files)
     assert submission(tmp_path / "class").files == GOOD
     assert submission(make_zip(tmp_path / "s.zip", files)).files == GOOD
-    assert reason(tmp_path / "more").endswith("; raft/ is in lab/raft/: hand in that folder")
+    golden(reason(tmp_path / "more"))
     capital = {name.replace("raft/", "Raft/", 1): content for name, content in files.items()}
     assert submission(make_zip(tmp_path / "c.zip", capital)).files == GOOD
     package = {**GOOD, "raft/raft/more.py": b""}
@@ -178,14 +179,14 @@ def test_one_students_work_that_looks_like_a_class_is_told_of(tmp_path):
 def test_what_is_not_taken_of_raft_is_noted(tmp_path):
     odd = submission(make_folder(tmp_path / "odd", {**GOOD, "raft/my-raft.py": b"", "raft/__pycache__/c.py": b""}))
     assert odd.files == GOOD
-    assert odd.notes == ("raft/my-raft.py was not taken: Python cannot import a file of that name",)
+    golden("\n".join(odd.notes))
 
 
 def test_of_two_with_one_name_the_first_is_taken(tmp_path):
     a, b = make_folder(tmp_path / "1" / "ann", GOOD), make_folder(tmp_path / "2" / "ann", GOOD)
     first, second = (taken.result for taken in take_all([str(a), str(b)]))
     assert (first.name, second.name) == ("ann", "ann~2")
-    assert second.reason == "there is another submission called ann; only that one is graded"
+    golden(second.reason)
 
 
 def test_a_name_that_is_there_twice_takes_no_other_students_name(tmp_path):

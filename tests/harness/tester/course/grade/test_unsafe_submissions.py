@@ -21,6 +21,7 @@ from tester.course.grade.read_submissions import take_all
 from tester.course.grade.submission_names import is_name
 from tests.harness.tester.course.grade.a_class import ROOT
 from tests.harness.tester.course.grade.handed_in import GOOD, make_folder, make_tar, make_zip, one, reason, submission
+from tests.harness.verdicts import golden
 
 
 def tar_of(kind: bytes, name: str = "raft/link.py", **fields: object) -> tarfile.TarInfo:
@@ -153,13 +154,13 @@ def test_an_encrypted_zip_is_refused(tmp_path):
 def test_a_name_that_goes_on_behind_a_nul_is_refused(tmp_path):
     path = make_zip(tmp_path / "s.zip", {**GOOD, "raft/x.pyQQevil": b""})
     path.write_bytes(path.read_bytes().replace(b"raft/x.pyQQevil", b"raft/x.py\0Qevil"))
-    assert "is not a valid file name" in reason(path)
+    golden(reason(path))
 
 
 @pytest.mark.slow
 def test_bombs_are_refused_before_they_go_off(tmp_path):
     bomb = bytes(20 << 20)
-    assert "has more than 512 KiB" in reason(make_zip(tmp_path / "a.zip", {**GOOD, "raft/bomb.py": bomb}))
+    golden(reason(make_zip(tmp_path / "a.zip", {**GOOD, "raft/bomb.py": bomb})))
     beside = make_zip(tmp_path / "b.zip", {**GOOD, "bomb": bomb})
     assert submission(beside).files == GOOD, "it is never unpacked"
     tar = make_tar(tmp_path / "c.tar", {**GOOD, "bomb": bomb}).read_bytes()
@@ -199,7 +200,7 @@ def test_an_archive_in_an_archive_is_not_opened(tmp_path):
     assert "are not opened" in reason(make_zip(tmp_path / "outer.zip", {"inner.zip": inner}))
     taken = submission(make_zip(tmp_path / "both.zip", {**GOOD, "raft/inner.zip": inner}))
     assert taken.files == GOOD
-    assert taken.notes == ("raft/inner.zip is an archive and was not opened",)
+    golden("\n".join(taken.notes))
 
 
 def test_folders_without_end_are_refused(tmp_path):

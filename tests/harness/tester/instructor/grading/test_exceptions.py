@@ -26,6 +26,7 @@ from tests.harness.tester.course.grade.handed_in import make_folder
 from tests.harness.tester.course.grade.made_up import PASSED, MadeUpStore, a_rule, outcomes
 from tests.harness.tester.instructor.grading.test_grade import command_line
 from tests.harness.tester.instructor.grading.test_lists import hand_ins
+from tests.harness.verdicts import golden
 
 RULES = """
 timezone = "America/New_York"
@@ -88,13 +89,9 @@ def test_the_report_tells_every_exception_and_the_total_follows_them(tmp_path, c
     store.known = {rule.part: outcomes(rule.part, rule, [PASSED]) for rule in course.tests}
     [score] = write(store, course, tmp_path / "out")
     assert (score.total, score.bounds, score.deduction, score.by_hand) == (71.5, (71.5, 71.5), 10, -18.5)
-    assert json.loads((tmp_path / "out/submissions/ann/results.json").read_text())["output"].splitlines()[:5] == [
-        "71.5 of 150 points",
-        "2A: 5.5 days late, less an extension of 1 day and 3 slip days: 10 of 50 points are deducted",
-        "slip days left: 0",
-        "2A: the instructor adjusted the points by +1.5: <b>typo</b>; style",
-        "2B: the instructor set the points to 30: oral exam",
-    ]
+    golden(
+        "\n".join(json.loads((tmp_path / "out/submissions/ann/results.json").read_text())["output"].splitlines()[:5])
+    )
     assert "&lt;b&gt;typo" in (tmp_path / "out/submissions/ann/report.html").read_text(encoding="utf-8")
     head, line = (tmp_path / "out/class.csv").read_text(encoding="utf-8").splitlines()
     assert (head.split(",")[-2:], line.split(",")[-2:]) == (["by hand", "slip days left"], ["-18.5", "0"])
@@ -127,10 +124,7 @@ def test_points_by_hand_count_for_a_refused_submission(tmp_path, monkeypatch):
 
     assert "dee: refused" in result.output
     assert Path("upload.csv").read_text().splitlines()[1:] == ["cid,40"]
-    assert json.loads(Path("out/submissions/cid/results.json").read_text())["output"].splitlines() == [
-        "40 of 60 points",
-        "2A: the instructor set the points to 40: oral exam",
-    ]
+    golden("\n".join(json.loads(Path("out/submissions/cid/results.json").read_text())["output"].splitlines()))
 
 
 def test_stored_exceptions_follow_a_student_who_is_renamed(tmp_path):

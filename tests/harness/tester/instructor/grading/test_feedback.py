@@ -19,6 +19,7 @@ from tester.course.grade.grades_database import Store
 from tester.instructor.grading.gradebook import Filled, fill
 from tester.instructor.grading.write_results import write
 from tests.harness.tester.instructor.grading.test_gradebook import CANVAS, COURSE, graded, read
+from tests.harness.verdicts import golden
 
 
 def prepared(folder: Path, book: str, files: Mapping[str, str]) -> Path:
@@ -60,7 +61,7 @@ def test_the_command_packs_the_report_and_its_failures_but_nothing_else(tmp_path
     [(name, content)] = unzipped((tmp_path / "back.zip").read_bytes()).items()
     assert name == "Ann_7_assignsubmission_file_report.zip"
     assert list(unzipped(content)) == ["failures/run/timeline.html", "report.html"]
-    assert read(tmp_path / "up.csv")[1][-1] == "[Points: 2A 20 of 30. See the attached report.]"
+    golden(read(tmp_path / "up.csv")[1][-1])
     assert [file.read_text() for file in tmp_path.glob("back-before*")] == ["text"]
 
 

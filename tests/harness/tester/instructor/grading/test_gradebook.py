@@ -19,6 +19,7 @@ from tester.instructor.grading.gradebook import Filled, fill
 from tester.instructor.grading.write_results import write
 from tests.harness.tester.course.grade.made_up import FAILED, HARNESS, PASSED, a_rule, outcomes
 from tests.harness.tester.instructor.grading.test_lists import MOODLE
+from tests.harness.verdicts import golden
 
 RULES = [a_rule("2A", "test_initial_election", points=20, runs=2), a_rule("2A", "test_re_election", runs=2)]
 COURSE = Course("", tuple(RULES), LateRule(percent_per_day=10))
@@ -227,10 +228,7 @@ def test_what_is_in_a_cell_is_kept_or_named(tmp_path):
     book = in_canvas("ann,1,,A,EX", "bob,2,,A,12.00", 'cid,3,,A,"30,00"', "dee,4,,A,N/A")
     points, found = filled(tmp_path, book, dict.fromkeys(("ann", "bob", "cid", "dee"), ""))
     assert (points, found.notes) == ({"2": "27", "3": "30"}, ("bob: 27 replaces 12.00",))
-    assert [text.partition(",")[0] for text in found.left_out] == [
-        "ann: the cell says 'EX'",
-        "dee: the cell says 'N/A'",
-    ]
+    golden("\n".join([text.partition(",")[0] for text in found.left_out]))
     locked = "Identifier,Full name,Grade,Grade can be changed,Last modified (grade)\nParticipant 1,ann,,No,-"
     assert "cannot be changed" in filled(tmp_path, locked, {"ann": ""})[1].left_out[0]
 

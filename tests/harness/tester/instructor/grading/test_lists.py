@@ -18,6 +18,7 @@ from tester.course.grade.one_for_each_student import Taken, one_for_each_student
 from tester.course.grade.submission_names import safe_name
 from tester.instructor.grading import lateness
 from tester.instructor.grading.students_in_list import read_names
+from tests.harness.verdicts import golden
 
 DUE = "due = 2026-10-01T23:59:00+02:00\n"
 CLASS = ["jdoe", "asmith", "Zoë Müller"]
@@ -290,9 +291,7 @@ def test_who_is_late_by_canvas_but_not_in_the_list_is_not_graded_as_on_time(tmp_
 
 def test_who_is_late_by_canvas_is_not_graded_as_on_time():
     files = hand_ins(["müllerzoë_LATE_12346_678902_x.zip", "doejane_12345_678901_x.zip"])
-    assert lateness.by_system(course_from({}, ""), files) == [
-        "handed in late: müllerzoë; the course deducts nothing for that"
-    ]
+    golden("\n".join(lateness.by_system(course_from({}, ""), files)))
     with pytest.raises(UsageError, match=r"handed in late: müllerzoë; .* say it with --submitted FILE"):
         lateness.by_system(course_from(tomllib.loads("[late]\npercent_per_day = 10"), ""), files)
 

@@ -44,6 +44,7 @@ from tests.harness.tester.course.grade.made_up import (
     submission,
 )
 from tests.harness.tester.instructor.grading.gradescope_format import assert_is_gradescope
+from tests.harness.verdicts import golden
 
 WHO = ("\ufeffstudent", "submission", "handed in as", "status", "refused")
 """The texts in each line of class.csv, as a program reads it that does not expect a byte-order mark."""
@@ -121,8 +122,7 @@ def test_a_test_whose_points_are_pending_has_no_score(tmp_path: Path) -> None:
     assert "score" not in result["tests"][0]
     assert "status" not in result["tests"][0]
     assert result["score"] == 70.0
-    assert "1 test is unresolved, since some runs are missing" in result["output"]
-    assert "the total will be 70 to 80 points" in result["output"]
+    golden(result["output"])
     assert result["extra_data"]["raftlab"]["final"] is False
 
 
@@ -131,7 +131,7 @@ def test_a_refused_submission_says_why_and_has_no_total(graded: Path) -> None:
     page = (graded / "submissions" / "zz-broken" / "report.html").read_text(encoding="utf-8")
     assert result["score"] == 0.0, "Gradescope needs one"
     assert result["extra_data"]["raftlab"]["final"] is False
-    assert "This submission was not graded: submission.zip is no archive" in result["output"]
+    golden(result["output"])
     assert {value for key, value in row.items() if key not in WHO} == {""}
     assert re.findall(r'class="score">(.*?)</p>', page) == ["not graded"]
 
@@ -176,18 +176,18 @@ def test_parts_with_submissions_of_their_own_add_up_with_the_lateness_of_each(tm
         "cid": ("final", "27", "30", "", "1", "3"),
     }
     assert rows["bob"]["refused"] == "2B: it is empty"
-    assert rows["cid"]["notes"] == "no points for 2B: nothing was handed in"
-    assert "2B: 2 days late: 6 of 30 points are deducted" in _results(tmp_path, "ada")["output"]
+    golden(rows["cid"]["notes"])
+    golden(_results(tmp_path, "ada")["output"])
     page = (tmp_path / "submissions" / "bob" / "report.html").read_text(encoding="utf-8")
     assert "Not graded: 2B: it is empty" in page
 
 
 @pytest.mark.slow
 def test_lateness_and_notes_are_said(graded: Path) -> None:
-    assert "1.5 days late: 3.8 of 19 points are deducted" in _results(graded, "student-04")["output"]
+    golden(_results(graded, "student-04")["output"])
     partial = _results(graded, "student-03")
-    assert "no points for 4B: kvraft/ is not in the submission" in partial["output"]
-    assert partial["tests"][-1]["output"] == "not run: kvraft/ is not in the submission"
+    golden(partial["output"])
+    golden(partial["tests"][-1]["output"])
     assert partial["extra_data"]["raftlab"]["final"] is True
 
 
@@ -219,7 +219,7 @@ def test_a_part_keeps_what_lateness_cost_when_it_was_graded(tmp_path: Path) -> N
     }
     write(_a_term(), term, tmp_path)
     output = _results(tmp_path, "ada")["output"]
-    assert "2B: 2 days late: 30 of 30 points are deducted" in output
+    golden(output)
     assert _rows(tmp_path)["cid"]["late deduction"] == "3"
 
 
@@ -270,7 +270,7 @@ def test_nothing_that_students_see_depends_on_hidden_tests(tmp_path: Path, visib
         totals.append(result["score"])
     assert seen[0] == seen[1] == seen[2]
     assert totals[0] > totals[1]
-    assert seen[0][0].startswith("56 of 70 points in the tests that are shown")
+    golden(seen[0][0])
     assert [test["number"] for test in seen[0][1]] == ["1.1", "1.2", "2.1", "2.2", "2.3", "3.1", "3.2"]
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.harness.pages import data_of
+from tests.harness.verdicts import golden
 
 DATA = Path(__file__).parent / "data"
 
@@ -42,11 +43,11 @@ def test_an_illegal_history_ends_with_1_and_the_reason(tester):
     code, out, err = tester(DATA / "kv-stale-read.jsonl")
     assert (code, err) == (1, "")
     headline, _, put, explanation, counts, hint = out.splitlines()
-    assert headline == "ILLEGAL: the history is not linearizable"
+    golden(headline)
     assert "client 1's get('x') -> 'old' (version 1)" in explanation
     assert put.endswith("it made version 2")
     assert counts.startswith("6 operations of 3 clients on 2 keys, checked as kv in ")
-    assert hint == "To look at it, add: --html history.html"
+    golden(hint)
 
 
 SAMPLES = {

@@ -23,6 +23,7 @@ from tester.report.failures import logs
 from tester.report.failures.find_run import KeptRun
 from tester.report.failures.folder import FOLDER, Failure
 from tests.harness.journals import MS, journal_of, written
+from tests.harness.verdicts import golden
 
 EVENTS = [
     *(Booted(0, host, 1, 0, 0) for host in ("0", "1", "2", "c0", "c1")),
@@ -66,77 +67,18 @@ def show(tmp_path: Path) -> Any:
 
 def test_lines_are_in_order_with_their_server_topic_and_duration(show):
     out, err = show(EVENTS)
-    assert (
-        out
-        == """\
-    time  on  topic              text
-  0.1000  2   main               standing for election
-  0.1000  2   [election]         term 3 (12.3 ms)
-  0.1100  0   [vote]             for 2 in term 3
-  0.1110  0   Raft.request_vote  my log is not longer than that of the candidate
-  0.1200  1   [commit]           index 7 (20 ms, to the crash)
-  0.1210  c0  [put]              k
-  0.1500  0   ! died             thread main died: KeyError: 7 at
-                                 raft/raft.py:12
-  0.1600      ! stuck            nothing happens any more
-"""
-    )
+    golden(out)
     assert err == ""
 
 
 def test_a_narrow_terminal_shows_the_topic_before_the_text(show):
     out, _ = show(EVENTS, width=40)
-    assert (
-        out
-        == """\
-    time  on  text
-  0.1000  2   main: standing for
-              election
-  0.1000  2   [election] term 3 (12.3
-              ms)
-  0.1100  0   [vote] for 2 in term 3
-  0.1110  0   Raft.request_vote: my log
-              is not longer than that of
-              the candidate
-  0.1200  1   [commit] index 7 (20 ms,
-              to the crash)
-  0.1210  c0  [put] k
-  0.1500  0   ! died: thread main died:
-              KeyError: 7 at
-              raft/raft.py:12
-  0.1600      ! stuck: nothing happens
-              any more
-"""
-    )
+    golden(out)
 
 
 def test_each_server_has_a_column(show):
     out, err = show(EVENTS, columns=True)
-    assert (
-        out
-        == """\
-    time │ server 0        │ server 1        │ server 2        │ clerk 0
-  0.1000 │                 │                 │ standing for    │
-         │                 │                 │ election        │
-  0.1000 │                 │                 │ [election] term │
-         │                 │                 │ 3 (12.3 ms)     │
-  0.1100 │ [vote] for 2 in │                 │                 │
-         │ term 3          │                 │                 │
-  0.1110 │ my log is not   │                 │                 │
-         │ longer than     │                 │                 │
-         │ that of the     │                 │                 │
-         │ candidate       │                 │                 │
-  0.1200 │                 │ [commit] index  │                 │
-         │                 │ 7 (20 ms, to    │                 │
-         │                 │ the crash)      │                 │
-  0.1210 │                 │                 │                 │ [put] k
-  0.1500 │ ! died: thread  │                 │                 │
-         │ main died:      │                 │                 │
-         │ KeyError: 7 at  │                 │                 │
-         │ raft/raft.py:12 │                 │                 │
-  0.1600  ! stuck: nothing happens any more
-"""
-    )
+    golden(out)
     assert err == ""
     assert "server 1" not in show(EVENTS, columns=True, servers=["2", "0"])[0]
 
@@ -211,7 +153,7 @@ def test_a_run_without_lines_says_how_to_get_them(show):
     assert out == ""
     for how in ("no lines", "print(...)", "logging", "annotate("):
         assert how in err
-    assert "none of the run's 8 lines" in show(EVENTS, grep="no such text")[1]
+    golden(show(EVENTS, grep="no such text")[1])
 
 
 def test_colours_are_stable_and_can_be_turned_off(show):
@@ -273,4 +215,4 @@ def test_the_command_streams_and_ends_when_its_reader_does(tmp_path):
     assert child.wait(timeout=60) == 0
     wrong = subprocess.run([*command, "--server", "7"], capture_output=True, text=True, timeout=60, check=False)
     assert (wrong.returncode, wrong.stdout) == (2, "")
-    assert "the run has no server '7'; it has 0" in wrong.stderr
+    golden(wrong.stderr)

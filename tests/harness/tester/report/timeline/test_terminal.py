@@ -39,6 +39,7 @@ from tester.report.timeline.terminal import lines
 from tester.report.timeline.terminal_row_selection import Gap, between, names, near, single_out
 from tester.report.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row, rows_of
 from tester.report.timeline.terminal_svg import svg
+from tests.harness.verdicts import golden
 
 
 def booted(*hosts: str) -> list[Any]:
@@ -89,20 +90,11 @@ ELECTION = [
 
 
 def test_an_election_reads_as_a_story():
-    assert story(ELECTION) == ["0 starts an election for term 3", "1 votes for 0, term 3", "0 leads term 3"]
+    golden("\n".join(story(ELECTION)))
 
 
 def test_all_of_it_has_what_is_routine_too():
-    assert story(ELECTION, full=True) == [
-        "0 starts",
-        "1 starts",
-        "2 starts",
-        "0 starts an election for term 3",
-        "0 asks 1, 2 for a vote",
-        "1 votes for 0, term 3",
-        "0 leads term 3",
-        "0 sends a heartbeat to 1, 2 (×2)",
-    ]
+    golden("\n".join(story(ELECTION, full=True)))
 
 
 @pytest.mark.parametrize(
@@ -133,25 +125,20 @@ def test_who_stands_though_a_leader_was_heard_is_told_for_how_long_it_was_not():
     append = sent(200_000_000, 7, "0", "2", "append_entries", term=3, prev_log_index=0, entries=[])
     stands = sent(290_000_000, 8, "2", "0", "request_vote", term=4, candidate_id=2)
     events = [*ELECTION[:7], append, Delivered(210_000_000, 7), stands]
-    assert story(events)[-1] == "2 starts an election for term 4, 0.080 s after hearing leader 0"
+    golden(story(events)[-1])
 
 
 def test_a_vote_request_that_is_sent_late_makes_no_candidate_of_a_leader_or_of_who_follows_it():
     follows = sent(60, 20, "1", "0", "append_entries", 4, term=3, success=True)
     late = [sent(70, 21, "0", "2", "request_vote", term=3), sent(80, 22, "1", "2", "request_vote", term=3)]
     events = [*ELECTION[:10], Delivered(50, 4), follows, *late]
-    assert [text for text in story(events) if "starts an election" in text or "leads" in text] == [
-        "0 starts an election for term 3",
-        "0 leads term 3",
-    ]
+    golden("\n".join([text for text in story(events) if "starts an election" in text or "leads" in text]))
 
 
 def test_the_marks_that_a_timeline_has_are_explained_below_it():
     assert drawn(ELECTION)[-1].endswith("0 leads term 3")
     events = [*ELECTION, Faulted(200, "unreliable", ""), Faulted(201, "disconnect", "0")]
-    assert drawn(events, verdict=ASSERTION.broken("", 1, term=3))[-1] == (
-        "* is about what the verdict names; x cut off; ┃ a fault of the network lasts"
-    )
+    golden(drawn(events, verdict=ASSERTION.broken("", 1, term=3))[-1])
 
 
 def test_an_interval_has_a_row_where_it_begins_and_one_where_it_ends():
@@ -160,13 +147,13 @@ def test_an_interval_has_a_row_where_it_begins_and_one_where_it_ends():
         Annotated(100_000_000, "0", "election", "term 3", 1, lasts=True),
         AnnotationEnded(350_000_000, "0", 1),
     ]
-    assert story(events) == ["0 [election] term 3 …", "0 [election] term 3, until now: 0.2500 s"]
+    golden("\n".join(story(events)))
 
 
 def test_saves_are_routine():
     events = [*booted("0"), Saving(5, "0", 1, 80, -1, 7), Saved(6, "0", 1)]
     assert story(events) == []
-    assert story(events, full=True)[1:] == ["0 saves 80 bytes", "0 save 1 is durable"]
+    golden("\n".join(story(events, full=True)[1:]))
 
 
 def test_a_client_is_told_by_whom():
@@ -180,7 +167,7 @@ def test_a_client_is_told_by_whom():
         Returned(15, "c0", 1, encode(("1", 1, "OK"))),
         Controlled(200, "c0", 2, "put", encode(("x", "2", 1))),
     ]
-    assert story(events) == ["c0 get('x') -> ('1', 1, 'OK'), told by 0", "c0 put('x', '2', 1) …"]
+    golden("\n".join(story(events)))
     line = table(events)[-1]
     assert line.split()[1:3] == ["·", "c0"], "where there is no Raft, there are no roles"
 
@@ -192,7 +179,7 @@ def test_what_follows_at_once_is_one_row():
         *(sent(6, n, "0", str(n), "append_entries", term=1, prev_log_index=0, entries=[ENTRY]) for n in (1, 2)),
         applied(7, "1", 7, 70),
     ]
-    assert story(events) == ["1 applies 3–5", "0 leads term 1", "0 appends index 1 (term 3) to 1, 2", "1 applies 7: 70"]
+    golden("\n".join(story(events)))
 
 
 def test_two_votes_are_two_rows():
@@ -200,15 +187,12 @@ def test_two_votes_are_two_rows():
         sent(5, 3, "1", "0", "request_vote", 1, term=3, vote_granted=True),
         sent(5, 4, "1", "2", "request_vote", 2, term=3, vote_granted=True),
     ]
-    assert story([*booted("0", "1", "2"), *votes]) == [
-        "1 votes for 0, term 3",
-        "1 votes for 2, term 3, after it voted for 0",
-    ]
+    golden("\n".join(story([*booted("0", "1", "2"), *votes])))
 
 
 def test_a_lost_vote_request_is_told_with_its_reason():
     events = [*ELECTION[:5], Dropped(15, 1, "1 is disconnected"), Dropped(16, 2, "1 is disconnected")]
-    assert story(events)[1] == "0 loses its vote request to 1, 2 (disconnected)"
+    golden(story(events)[1])
     line = table(events)[-1]
     assert "C3┄✕F0┄✕F0" in line
 
@@ -223,27 +207,19 @@ def test_what_a_closed_link_loses_again_and_again_is_told_once_a_term():
 
 def test_a_vote_that_comes_when_its_election_is_over_is_told_where_it_comes():
     newer = sent(25, 7, "0", "1", "request_vote", term=4, candidate_id=0)
-    assert story([*ELECTION[:7], newer, Delivered(30, 3)])[-2:] == [
-        "0 starts an election for term 4",
-        "0 is told only now: 1 voted for it in term 3",
-    ]
+    golden("\n".join(story([*ELECTION[:7], newer, Delivered(30, 3)])[-2:]))
 
 
 def test_an_append_that_comes_twice_is_told_where_it_comes_again():
     append = sent(40, 7, "0", "1", "append_entries", term=3, prev_log_index=3, entries=[ENTRY] * 2)
-    assert story([*ELECTION[:7], append, Delivered(50, 7), Delivered(90, 7)])[-2:] == [
-        "0 appends index 4–5 to 1",
-        "1 gets the append of index 4–5 from 0 once more",
-    ]
+    golden("\n".join(story([*ELECTION[:7], append, Delivered(50, 7), Delivered(90, 7)])[-2:]))
 
 
 def test_a_client_s_lost_messages_are_told():
     put = Sent(10, 1, 0, "c0", 1, "0", "KV.put", encode(Record("PutArgs", {"key": "k"})))
     told = Sent(20, 2, 1, "0", 1, "c0", "KV.put", encode(Record("PutReply", {"err": "OK"})))
-    assert story([*booted("0"), put, Dropped(15, 1, "lost")]) == ["c0 loses its put('k') to 0"]
-    assert story([*booted("0"), put, Delivered(15, 1), told, Dropped(25, 2, "lost")]) == [
-        "0 loses its answer to c0's put('k')"
-    ]
+    golden("\n".join(story([*booted("0"), put, Dropped(15, 1, "lost")])))
+    golden("\n".join(story([*booted("0"), put, Delivered(15, 1), told, Dropped(25, 2, "lost")])))
 
 
 def test_an_arrow_leads_from_the_sender_over_the_lanes_between_to_the_receiver():
@@ -282,16 +258,16 @@ def test_sides_of_a_partition_have_letters_and_a_bracket_spans_it():
 
 def test_only_what_a_server_did_or_was_sent_and_faults():
     events = [*ELECTION, Faulted(200, "partition", "0 | 1 2")]
-    assert story(events, hosts=["1"]) == ["1 votes for 0, term 3", "partition 0 | 1 2"]
-    assert story(events, hosts=["2"], full=True)[1:3] == ["0 asks 2 for a vote", "0 sends a heartbeat to 2"]
+    golden("\n".join(story(events, hosts=["1"])))
+    golden("\n".join(story(events, hosts=["2"], full=True)[1:3]))
 
 
 def test_only_what_happened_in_a_time():
-    assert story(ELECTION, start=20, end=30) == ["1 votes for 0, term 3"]
+    golden("\n".join(story(ELECTION, start=20, end=30)))
 
 
 def test_where_nothing_is_worth_a_row_that_is_said():
-    assert drawn(booted("0", "1"))[-1] == "nothing but routine messages, replies and saves: --full shows them"
+    golden(drawn(booted("0", "1"))[-1])
 
 
 MANY = [*ELECTION, *(Printed(1_000 + number, "1", "main", f"line {number}") for number in range(500))]
@@ -318,7 +294,7 @@ def test_printed_lines_do_not_take_the_place_of_events():
 def test_entries_of_older_terms_are_told_in_the_order_of_the_log():
     entries = [Record("LogEntry", {"term": term, "command": 0}) for term in (2, 9, 9, 10, [1], 11)]
     append = sent(20, 9, "1", "2", "append_entries", term=11, prev_log_index=3, entries=entries)
-    assert story([*booted("1", "2"), append])[-1] == "1 appends index 4–9 (term 2, 9, 10, [1]) to 2"
+    golden(story([*booted("1", "2"), append])[-1])
 
 
 def test_long_lines_count_as_what_they_take():
@@ -343,7 +319,7 @@ def test_a_failure_before_the_end_is_shown_where_it_is():
 
 def test_what_the_verdict_names_is_kept_and_marked():
     kept = near(between(rows_of(read(MANY))), most=12, verdict=ASSERTION.broken("", 1, term=3))
-    assert [row.phrase for row in kept if not isinstance(row, Gap) and row.cited] == ["votes for 0, term 3"]
+    golden("\n".join([row.phrase for row in kept if not isinstance(row, Gap) and row.cited]))
     marked = [line for line in table(MANY, verdict=ASSERTION.broken("", 1, term=3)) if line.startswith("*")]
     assert len(marked) == 1
 
