@@ -34,9 +34,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Protocol
 
+from benchmarks.ports import free_ports
 from kvraft.bench.machine import fsync_times
 from kvraft.load import Histogram, Load, run
-from kvraft.service.process.cluster import free_ports, node_processes
+from kvraft.service.process.cluster import node_processes
 
 NAMES = ("kvraft", "etcd", "kvraft-shared", "pysyncobj", "pysyncobj-fsync")
 START_SECONDS = 60.0

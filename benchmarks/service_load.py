@@ -29,10 +29,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from benchmarks.ports import free_ports
 from kvraft.bench.machine import cpu_seconds, memory_bytes
 from kvraft.load import Histogram, Load, Recorded, Second, run
 from kvraft.service import AsyncClient, Unavailable
-from kvraft.service.process.cluster import free_ports
 
 MODES = ("log", "index", "lease")
 

@@ -22,11 +22,11 @@ from pathlib import Path
 
 from prometheus_client import generate_latest
 
+from benchmarks.ports import free_ports
 from kvraft.service import AsyncClient, Node, Server, Settings
 from kvraft.service.consensus.timing import Timing
 from kvraft.service.metrics.metrics import NodeMetrics
 from kvraft.service.net.links import Links
-from kvraft.service.process.cluster import free_ports
 
 VALUE = "v" * 100
 

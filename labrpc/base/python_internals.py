@@ -6,12 +6,14 @@ version of Python. A module that is passed as an argument is a host's own copy.
 
 from __future__ import annotations
 
+import contextlib
 import dis
 import inspect
 import pickle
 import platform
 import re
 import sys
+import threading
 import typing
 import warnings
 from collections.abc import Callable, Iterator
@@ -28,6 +30,7 @@ __all__ = [
     "chained_future",
     "end_pool_threads",
     "field_kind",
+    "interrupt_condition_wait",
     "is_exception_unretrieved",
     "is_protocol",
     "isolate_tempfile",
@@ -132,6 +135,16 @@ def end_pool_threads(module: Any) -> None:
     module._shutdown = True
     for work in list(_private(module, "_threads_queues").values()):
         work.put(None)
+
+
+def interrupt_condition_wait(frame: FrameType | None) -> None:
+    """Wakes the thread with this innermost frame if it is in `Condition.wait`. Fallback: it goes on waiting.
+
+    Events, semaphores, queues and futures wait there too.
+    """
+    if frame is not None and frame.f_code is threading.Condition.wait.__code__:
+        with contextlib.suppress(KeyError, RuntimeError):  # it does not wait yet, or has been notified
+            frame.f_locals["waiter"].release()
 
 
 def on_never_awaited(handle: Callable[[Any], bool]) -> None:

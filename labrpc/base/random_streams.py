@@ -40,10 +40,6 @@ class Stream:
         """Decisions taken by `draw` so far."""
         self._forced = forced
 
-    def bits(self, n: int) -> int:
-        """64 well-mixed bits of decision `n`, as if it had no override."""
-        return Stream(self.name, self._key, None).at(n, 1 << 64)
-
     def at(self, n: int, bound: int, harmless: int = 1) -> int:
         """Decision `n` as a number in [0, bound). An override is clamped into the same range.
 
@@ -56,11 +52,11 @@ class Stream:
         z = ((z ^ (z >> 27)) * 0x94D049BB133111EB) & _MASK
         return ((z ^ (z >> 31)) * bound) >> 64
 
-    def draw(self, bound: int, harmless: int = 1) -> int:
+    def draw(self, bound: int) -> int:
         """The next decision as a number in [0, bound)."""
         n = self.count
         self.count = n + 1
-        return self.at(n, bound, harmless)
+        return self.at(n, bound)
 
 
 class _WatchedStream(Stream):

@@ -17,6 +17,7 @@ from types import FrameType, FunctionType, MethodType, TracebackType
 from typing import Any, NamedTuple
 
 from labrpc.base import context, python_internals
+from labrpc.hosts.thread_states import site_of
 
 __all__ = [
     "BLOCKED_LOOP", "BlockedLoop", "blocked_loop", "call_on_thread", "end_tasks", "host_loop", "next_site",
@@ -187,7 +188,7 @@ def next_site(host: Any, handle: Any) -> str:
     callback = python_internals.callback_of(handle)
     if type(callback) is MethodType and hasattr(type(callback.__self__), "get_coro"):
         frames = _suspended_frames(host, callback.__self__)
-        return f"{host.short_path(frames[-1].f_code.co_filename)}:{frames[-1].f_lineno}" if frames else ""
+        return site_of(host, frames[-1]) if frames else ""
     code = getattr(callback, "__code__", None) if type(callback) in (FunctionType, MethodType) else None
     return (
         f"{host.short_path(code.co_filename)}:{code.co_firstlineno}"
@@ -228,7 +229,7 @@ def blocked_loop(host: Any, frame: FrameType | None) -> BlockedLoop | None:
         return None
     coroutines = [each for each in stack if each.f_code.co_flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR)]
     culprit = coroutines[0] if coroutines else stack[-1]
-    site, inner = (f"{host.short_path(each.f_code.co_filename)}:{each.f_lineno}" for each in (culprit, stack[0]))
+    site, inner = site_of(host, culprit), site_of(host, stack[0])
     name = culprit.f_code.co_qualname.rpartition("<locals>.")[2]
     return BlockedLoop(f"{'coroutine' if coroutines else 'callback'} {name}", site, "" if inner == site else inner)
 

@@ -15,6 +15,7 @@ from types import CoroutineType, FrameType
 from typing import Any, NoReturn
 
 from labrpc.base import context
+from labrpc.base.decision_ledger import Ledger
 from labrpc.base.random_streams import Streams
 from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.coroutines import call_on_thread, run_on_loop
@@ -34,16 +35,17 @@ class HostBase:
     Args:
         settings: the host's name, and how it is disturbed.
         files: the short path to show for each file of the code under test.
-        streams: the host's random streams.
+        ledger: records the host's random faults.
     """
 
     loader: Any
     """Makes the host's own copies of the modules under test."""
 
-    def __init__(self, settings: frames.HostSettings, files: dict[str, str], streams: Streams) -> None:
+    def __init__(self, settings: frames.HostSettings, files: dict[str, str], ledger: Ledger | None = None) -> None:
         self.settings = settings
         self.name = settings.name
-        self.streams = streams
+        overrides = {(stream, n): value for stream, n, value in settings.overrides}
+        self.streams = Streams(settings.key, overrides, path=settings.path, calm=settings.calm, ledger=ledger)
         self.registry: context.MessageTypes = Registry(lambda module, name: self.loader.find(module, name))
         self.used_folder: Folder | None = None
         """Its `folder`, once code has used a file."""
@@ -171,6 +173,10 @@ class HostBase:
         if handler.argument_type is not None and not isinstance(argument, handler.argument_type):
             raise UsageError(f"{item.method} takes {handler.argument_type.__name__}, not {type(argument).__name__}")
         return handler.function, argument
+
+    def _run_control(self, item: frames.Control) -> None:
+        payload = self.run_control(item)
+        self.emit(frames.ControlResult(self.instant(), item.control, payload))
 
     def run_control(self, item: frames.Control) -> bytes:
         """Calls the method that `item` names, on the running thread. Returns its encoded result."""

@@ -8,7 +8,9 @@ from collections.abc import Iterable, Sequence
 from types import FrameType
 from typing import NamedTuple
 
-__all__ = ["StackLine", "ThreadState", "described"]
+from labrpc.hosts.code.host_interface import CodeHost
+
+__all__ = ["StackLine", "ThreadState", "described", "site_of"]
 
 _NUMBERED = re.compile(r"\bThread-\d+")
 """Python's own name for a thread that was given none."""
@@ -22,9 +24,9 @@ class StackLine(NamedTuple):
     source: str
 
     @classmethod
-    def of(cls, frame: FrameType, site: str) -> StackLine:
+    def of(cls, host: CodeHost, frame: FrameType) -> StackLine:
         code = frame.f_code
-        return cls(site, code.co_name, linecache.getline(code.co_filename, frame.f_lineno).strip())
+        return cls(site_of(host, frame), code.co_name, linecache.getline(code.co_filename, frame.f_lineno).strip())
 
     def __str__(self) -> str:
         return f"{self.site} in {self.function}: {self.source}"
@@ -41,6 +43,11 @@ class ThreadState(NamedTuple):
     name: str
     state: str
     stack: Sequence[StackLine]
+
+
+def site_of(host: CodeHost, frame: FrameType) -> str:
+    """The line that `frame` is at, as file:line."""
+    return f"{host.short_path(frame.f_code.co_filename)}:{frame.f_lineno}"
 
 
 def described(threads: Iterable[ThreadState]) -> str:

@@ -9,7 +9,7 @@ import os
 from types import FrameType
 
 from labrpc.hosts.coroutines import waiting_tasks
-from labrpc.hosts.thread_states import StackLine, ThreadState
+from labrpc.hosts.thread_states import StackLine, ThreadState, site_of
 from labrpc.real.threads import ThreadedHost
 
 __all__ = ["innermost_site", "thread_states"]
@@ -20,12 +20,10 @@ def thread_states(host: ThreadedHost) -> list[ThreadState]:
     states = []
     for name, innermost in host.roster.frames():
         stack = _stack(innermost)
-        lines = [
-            StackLine.of(frame, _site(host, frame)) for frame in stack if host.is_server_file(frame.f_code.co_filename)
-        ]
+        lines = [StackLine.of(host, frame) for frame in stack if host.is_server_file(frame.f_code.co_filename)]
         states.append(ThreadState(name, _state(host, stack), lines))
     for name, frames in waiting_tasks(host):
-        states.append(ThreadState(name, "waits", [StackLine.of(frame, _site(host, frame)) for frame in frames]))
+        states.append(ThreadState(name, "waits", [StackLine.of(host, frame) for frame in frames]))
     return states
 
 
@@ -33,7 +31,7 @@ def innermost_site(host: ThreadedHost, frame: FrameType | None) -> str:
     """The innermost line of the code under test in `frame` or its callers, as file:line, or ""."""
     while frame is not None and not host.is_server_file(frame.f_code.co_filename):
         frame = frame.f_back
-    return "" if frame is None else _site(host, frame)
+    return "" if frame is None else site_of(host, frame)
 
 
 def _stack(frame: FrameType | None) -> list[FrameType]:
@@ -61,7 +59,3 @@ def _state(host: ThreadedHost, stack: list[FrameType]) -> str:
         return "sleeps"
     module = os.path.basename(code.co_filename).removesuffix(".py")
     return f"is in {module}.{getattr(code, 'co_qualname', code.co_name)}"
-
-
-def _site(host: ThreadedHost, frame: FrameType) -> str:
-    return f"{host.short_path(frame.f_code.co_filename)}:{frame.f_lineno}"

@@ -12,11 +12,10 @@ import threading
 import time
 from collections.abc import Callable
 from sys import _getframe
-from typing import Any, NamedTuple
+from typing import Any
 
 from labrpc.base.context import HostEnded
 from labrpc.base.host_names import host_title
-from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.coroutines import BLOCKED_LOOP, blocked_loop
@@ -24,7 +23,7 @@ from labrpc.hosts.host_base import HostBase, HostEnd
 from labrpc.real import diagnosis
 from labrpc.real.loader import RealLoader
 from labrpc.real.threads import Roster, Workers
-from labrpc.storage.persister import Persister
+from labrpc.storage.persister import Contents, Persister
 from labrpc.wire import frames
 from labrpc.wire.codec import CodecError, Registry, decode, encode
 
@@ -36,13 +35,6 @@ _MOST_CONTROLS = 256
 
 _AFTERLIFE_S = 0.01
 """Seconds that a call takes on a host that has ended, so that a loop around it does not take CPU from living hosts."""
-
-
-class Found(NamedTuple):
-    """The contents of the disk when the host started, as far as the coordinator knows."""
-
-    raft_state: bytes = b""
-    snapshot: bytes = b""
 
 
 class RealHost(HostBase):
@@ -65,13 +57,12 @@ class RealHost(HostBase):
         make_persister: Callable[[RealHost], Persister],
         emit: Callable[[frames.Effect], None],
     ) -> None:
-        overrides = {(stream, n): value for stream, n, value in settings.overrides}
-        streams = Streams(settings.key, overrides, path=settings.path, calm=settings.calm)
-        super().__init__(settings, bundle.files, streams)
+        super().__init__(settings, bundle.files)
         self.stdlib: dict[str, Any] = {}
         """State that modules of the standard library keep for this host, by name."""
         self.ended = False
-        self.found = Found()
+        self.found = Contents(b"", b"")
+        """The contents of the disk at the start, as far as the coordinator knows."""
         self.persister: Persister
         self.roster = Roster(self, host_title(settings.name))
         self.main_thread: threading.Thread = threading.main_thread()
@@ -136,7 +127,7 @@ class RealHost(HostBase):
     def _boot(self, item: frames.Boot) -> None:
         self.ends = [HostEnd(self, target) for target in item.ends]
         self.config = decode(item.config)
-        self.found = Found(item.raft_state, item.snapshot)
+        self.found = Contents(item.raft_state, item.snapshot)
         self.roster.start("main", lambda: self._run_program(item))
 
     def _run_program(self, item: frames.Boot) -> None:
@@ -176,10 +167,6 @@ class RealHost(HostBase):
                 self._early_controls.append(item)
                 return
         self._control_threads.submit(f"test calls {item.name}", self._run_control, item)
-
-    def _run_control(self, item: frames.Control) -> None:
-        payload = self.run_control(item)
-        self.emit(frames.ControlResult(self.instant(), item.control, payload))
 
     def _set_clock(self, item: frames.SetClock) -> None:
         raise UsageError("the clock of a real server cannot be set; run with --clock virtual")

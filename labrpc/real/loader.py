@@ -23,8 +23,9 @@ class RealLoader(Loader):
         bundle: the server packages and programs, compiled without preemption points.
     """
 
+    _fills = stdlib.FILLS
+
     def __init__(self, host: ThreadedHost, bundle: CodeBundle) -> None:
-        self._real_host = host
         self._mu = threading.RLock()
         """Held during an import, so that no other thread sees an incomplete module."""
         super().__init__(host, bundle)
@@ -41,6 +42,3 @@ class RealLoader(Loader):
     def _import(self, name: str, globals: Any, fromlist: Any, level: int, *, trusted: bool) -> ModuleType:
         with self._mu:
             return super()._import(name, globals, fromlist, level, trusted=trusted)
-
-    def _overlay(self, full: str) -> ModuleType | None:
-        return stdlib.overlay(full, self._real_host, self.modules)

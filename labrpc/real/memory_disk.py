@@ -14,7 +14,7 @@ from collections import deque
 
 from labrpc.base.context import HostEnded
 from labrpc.real.host import RealHost
-from labrpc.storage.persister import Contents, LatestContents, check_save
+from labrpc.storage.persister import LatestContents, check_save
 from labrpc.storage.threaded_save import ThreadedSave
 from labrpc.wire import frames
 
@@ -30,7 +30,7 @@ class MemoryDisk(LatestContents):
 
     def __init__(self, host: RealHost) -> None:
         self._host = host
-        self._latest = Contents(*host.found)
+        self._latest = host.found
         self._latency = host.streams.weather("disk/latency")
         self._longest = host.settings.longest_async_save_ns
         self._mu = threading.Lock()

@@ -10,34 +10,31 @@ import random
 import select
 import socket
 import time
-from collections.abc import Callable
 from types import ModuleType
 from typing import Any
 
-from labrpc.hosts.code import stdlib
-from labrpc.hosts.code.stdlib import Modules, network, os_and_sys
+from labrpc.hosts.code.stdlib import Fill, Modules, network, os_and_sys
 from labrpc.real import threads
 from labrpc.real.threads import ThreadedHost
 
-__all__ = ["overlay"]
+__all__ = ["FILLS"]
 
-_SAME_AS_EVERYWHERE = frozenset({"datetime", "queue", "secrets", "uuid"})
 _LONGEST_SELECT_S = 0.05
 
 
-def _os(host: ThreadedHost, modules: Modules) -> dict[str, Any]:
+def _os(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
     contents = os_and_sys.os_namespace(host, modules, sched_yield=lambda: time.sleep(0), urandom=os.urandom)
     return {**contents, "sysconf": lambda name: 1024}
 
 
-def _random(host: ThreadedHost, modules: Modules) -> dict[str, Any]:
+def _random(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
     """The functions of `random` are methods of one generator. Here it is the host's own generator."""
     own = random.Random(f"{host.streams.path} {host.settings.key.hex()}")
     bound = {name: getattr(own, name) for name in random.__all__ if hasattr(own, name)}
     return {**vars(random), **bound, "__all__": list(random.__all__)}
 
 
-def _time(host: ThreadedHost, modules: Modules) -> dict[str, Any]:
+def _time(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
     return {**vars(time), "sleep": host.sleep}
 
 
@@ -50,14 +47,14 @@ def _socketpair() -> tuple[socket.socket, ...]:
     return tuple(_End(fileno=each.detach()) for each in socket.socketpair())
 
 
-def _socket(host: ThreadedHost, modules: Modules) -> dict[str, Any]:
+def _socket(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
     """Enough for an event loop."""
     refused = network.refusing("sockets need the virtual clock; leave out --clock real")
     names = "create_connection", "create_server", "getaddrinfo", "gethostbyname", "socket"
     return {**network.socket_constants(), **dict.fromkeys(names, refused), "socketpair": _socketpair}
 
 
-def _select(host: ThreadedHost, modules: Modules) -> dict[str, Any]:
+def _select(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
     """An event loop must come back from C now and then, or it could not be ended."""
 
     def briefly(read: Any, write: Any, urgent: Any, timeout: float | None = None) -> Any:
@@ -68,24 +65,11 @@ def _select(host: ThreadedHost, modules: Modules) -> dict[str, Any]:
     return {"error": OSError, "select": staticmethod(briefly)}  # `selectors` makes it a class attribute
 
 
-_FILLS: dict[str, Callable[[ThreadedHost, Modules], dict[str, Any]]] = {
+FILLS: dict[str, Fill] = {
     "os": _os,
     "random": _random,
     "select": _select,
     "socket": _socket,
+    "threading": lambda host, modules, module: threads.namespace(host, module),
     "time": _time,
 }
-
-
-def overlay(name: str, host: ThreadedHost, modules: Modules) -> ModuleType | None:
-    """A new module `name` for `host`; None if Python's own will do."""
-    if name in _SAME_AS_EVERYWHERE:
-        return None
-    module = ModuleType(name)
-    if name == "threading":
-        module.__dict__.update(threads.namespace(host, module))
-    elif name in _FILLS:
-        module.__dict__.update(_FILLS[name](host, modules))
-    else:
-        return stdlib.overlay(name, host, modules)
-    return module

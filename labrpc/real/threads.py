@@ -19,6 +19,7 @@ from typing import Any, Protocol, cast
 
 from labrpc.base import context
 from labrpc.base.context import HostEnded
+from labrpc.base.python_internals import interrupt_condition_wait
 from labrpc.base.random_streams import Streams
 from labrpc.hosts.code.host_interface import CodeHost
 
@@ -43,12 +44,6 @@ class ThreadedHost(CodeHost, context.Environment, Protocol):
 
     def report_death(self, thread: str, error: BaseException) -> None:
         """Reports that the thread with this name died of `error`."""
-
-    def is_server_file(self, filename: str) -> bool:
-        """Whether the file belongs to the code under test."""
-
-    def short_path(self, filename: str) -> str:
-        """The path to show for a file of the code under test."""
 
 
 class Roster:
@@ -125,21 +120,7 @@ class Roster:
                     )
         running = sys._current_frames()
         for thread in self.alive():
-            _wake(running.get(thread.ident or 0))
-
-
-def _wake(frame: FrameType | None) -> None:
-    """Wakes the thread whose innermost frame is `frame`, if it waits in `Condition.wait`.
-
-    Events, semaphores, queues and futures wait there too, for a lock that `Condition.wait` has made for itself.
-    """
-    if frame is not None and frame.f_code is threading.Condition.wait.__code__:
-        waiter = frame.f_locals.get("waiter")
-        try:
-            if waiter is not None:
-                waiter.release()
-        except RuntimeError:
-            pass  # it has been notified
+            interrupt_condition_wait(running.get(thread.ident or 0))
 
 
 class Workers:

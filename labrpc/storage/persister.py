@@ -172,6 +172,9 @@ class MemorySave:
 
     def finish(self) -> None:
         self._done = True
+        self.call_back()
+
+    def call_back(self) -> None:
         for callback in self._callbacks:
             callback(self)
         self._callbacks.clear()

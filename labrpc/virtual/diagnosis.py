@@ -9,17 +9,15 @@ import enum
 import sys
 from collections.abc import Iterator
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from greenlet import getcurrent
 
 from labrpc.hosts.code.deterministic_builtins import OrderedFrozenSet, OrderedSet
 from labrpc.hosts.coroutines import waiting_tasks
-from labrpc.hosts.thread_states import StackLine, ThreadState, described
+from labrpc.hosts.thread_states import StackLine, ThreadState, described, site_of
+from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.kernel import Kernel
-
-if TYPE_CHECKING:
-    from labrpc.virtual.green_thread import GreenThread
 
 __all__ = [
     "LOCK_WAIT_LIMIT_NS",
@@ -134,11 +132,11 @@ def thread_states(host: Kernel) -> list[ThreadState]:
     """The threads that are alive, in the order of their start, and then the tasks of `asyncio`."""
     states = []
     for thread in host.threads.values():
-        stack = [StackLine.of(frame, _site(host, frame)) for frame in server_frames(host, thread)]
+        stack = [StackLine.of(host, frame) for frame in server_frames(host, thread)]
         held = held_locks(host, thread)
         states.append(ThreadState(thread_name(thread), state(host, thread) + (held and f"; it holds {held}"), stack))
     for name, frames in waiting_tasks(host):
-        states.append(ThreadState(name, "waits", [StackLine.of(frame, _site(host, frame)) for frame in frames]))
+        states.append(ThreadState(name, "waits", [StackLine.of(host, frame) for frame in frames]))
     return states
 
 
@@ -186,7 +184,7 @@ def where(host: Kernel, thread: GreenThread | None) -> str:
     if thread is None:
         return ""
     stack = server_frames(host, thread)
-    return _site(host, stack[-1]) if stack else ""
+    return site_of(host, stack[-1]) if stack else ""
 
 
 def functions(host: Kernel, thread: GreenThread) -> list[str]:
@@ -280,10 +278,6 @@ def server_frames(host: Kernel, thread: GreenThread) -> list[FrameType]:
             found.append(frame)
         frame = frame.f_back
     return found[::-1]
-
-
-def _site(host: Kernel, frame: FrameType) -> str:
-    return f"{host.short_path(frame.f_code.co_filename)}:{frame.f_lineno}"
 
 
 def thread_name(thread: GreenThread | None) -> str:

@@ -23,7 +23,6 @@ from typing import Any
 
 from labrpc.base import context
 from labrpc.base.decision_ledger import Ledger
-from labrpc.base.random_streams import Streams
 from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.hosts.host_base import HostBase, HostEnd
@@ -70,14 +69,12 @@ class Host(HostBase, Scheduler):
     def begin(self, settings: frames.HostSettings, ledger: Ledger | None) -> None:
         """Becomes a host that has not been booted yet. It keeps its modules if they have been restored."""
         registry = None if self._imported is None else self.registry
-        overrides = {(stream, n): value for stream, n, value in settings.overrides}
-        streams = Streams(settings.key, overrides, path=settings.path, calm=settings.calm, ledger=ledger)
-        HostBase.__init__(self, settings, self.bundle.files, streams)
+        HostBase.__init__(self, settings, self.bundle.files, ledger)
         stalls = StallPlan(
             settings.mean_gap_steps, settings.longest_stall_ns, settings.stretch_steps, settings.changes,
             settings.locks_between_stalls, settings.stalls_calls_only,
         )  # fmt: skip
-        Scheduler.__init__(self, streams, stalls)
+        Scheduler.__init__(self, self.streams, stalls)
         self.stalls_at_locks |= settings.is_stormy
         if registry is None:
             self.loader = VirtualLoader(self, self.bundle)
@@ -238,10 +235,6 @@ class Host(HostBase, Scheduler):
             self._early_controls.append(item)
         else:
             self.spawn(f"{CALL}{item.name}", self._run_control, item)
-
-    def _run_control(self, item: frames.Control) -> None:
-        payload = self.run_control(item)
-        self.emit(frames.ControlResult(self.clock(), item.control, payload))
 
     def _set_clock(self, item: frames.SetClock) -> None:
         # The clock keeps what it has gained by drifting so far: it must not jump back when the drift ends.

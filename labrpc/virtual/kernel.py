@@ -95,12 +95,6 @@ class Kernel(CodeHost, Protocol):
 
     # -------------------------------------------------------------- diagnosis
 
-    def is_server_file(self, filename: str) -> bool:
-        """Whether the file belongs to the code under test."""
-
-    def short_path(self, filename: str) -> str:
-        """The path to show for a file of the code under test: `raft/raft.py`."""
-
     def report(self, kind: str, text: str, site: str = "", detail: str = "") -> None:
         """Sends a diagnosis of the code under test to the supervisor."""
 

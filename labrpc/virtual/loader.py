@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from types import ModuleType
 from typing import Any
 
 from labrpc.hosts.code.bundle import CodeBundle
@@ -34,8 +33,9 @@ class VirtualLoader(Loader):
         private: further modules to execute privately with preemption points.
     """
 
+    _fills = stdlib.FILLS
+
     def __init__(self, host: WatchedHost, bundle: CodeBundle, private: Sequence[str] = ()) -> None:
-        self._kernel = host
         self.watch = VariableWatch(host)
         super().__init__(
             host,
@@ -60,9 +60,6 @@ class VirtualLoader(Loader):
     def add_builtins(self, functions: Mapping[str, Callable[..., Any]]) -> None:
         """Adds or replaces functions that instrumented code calls. Must come before the first import."""
         self._server_builtins.update(functions)
-
-    def _overlay(self, full: str) -> ModuleType | None:
-        return stdlib.overlay(full, self._kernel, self.modules)
 
 
 class _Atomic:

@@ -11,12 +11,10 @@ earlier saves are still pending.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
-from typing import Any
 
 from labrpc.base.context import HostEnded
 from labrpc.base.random_streams import Stream
-from labrpc.storage.persister import Contents, LatestContents, check_save
+from labrpc.storage.persister import Contents, LatestContents, MemorySave, check_save
 from labrpc.virtual.green_thread import FOR_THE_DISK, GreenThread
 from labrpc.virtual.kernel import Kernel
 from labrpc.wire import frames
@@ -113,17 +111,13 @@ class HostPersister(LatestContents):
                 self._pending.popleft()[1].finish()
 
 
-class HostSave:
+class HostSave(MemorySave):
     """The future of an asynchronous save; see `labrpc.storage.persister.SaveFuture`."""
 
     def __init__(self, host: Kernel) -> None:
+        super().__init__()
         self._host = host
-        self._done = False
         self._waiting: list[GreenThread] = []
-        self._callbacks: list[Callable[[Any], object]] = []
-
-    def done(self) -> bool:
-        return self._done
 
     def result(self, timeout: float | None = None) -> None:
         host = self._host
@@ -138,21 +132,9 @@ class HostSave:
             if not woken and not self._done:
                 raise TimeoutError(f"the save did not complete within {timeout} s")
 
-    def add_done_callback(self, callback: Callable[[Any], object]) -> None:
-        if self._done:
-            callback(self)
-        else:
-            self._callbacks.append(callback)
-
     def finish(self) -> None:
         """Marks the save as durable and wakes the threads that wait for it."""
         self._done = True
         for thread in self._waiting:
             self._host.unpark(thread)
         self._waiting.clear()
-
-    def call_back(self) -> None:
-        """Runs the callbacks, on the running thread."""
-        for callback in self._callbacks:
-            callback(self)
-        self._callbacks.clear()

@@ -29,6 +29,7 @@ from typing import Any, TypeAlias
 
 from tester.porcupine.explain import where
 from tester.porcupine.model import Decision, Finding, Operation
+from tester.porcupine.operation_timeline import end_of
 
 __all__ = ["decide_register"]
 
@@ -141,7 +142,7 @@ class _Register:
         earliest[self.initial] = -inf
         for index, operation in enumerate(operations):
             value = self._found(index)
-            if value is not self and _end(operation) < earliest.get(value, inf):
+            if value is not self and end_of(operation) < earliest.get(value, inf):
                 return _Conflict(index)
             if value is not self and value not in earliest:
                 return _Conflict(index)
@@ -224,7 +225,7 @@ class _Register:
     def _join(self, places: dict[Any, tuple[_Chain, int]], value: Any, offset: int, index: int) -> None:
         chain, position = places[value]
         operation = self.operations[index]
-        start, end = operation.call_time, _end(operation)
+        start, end = operation.call_time, end_of(operation)
         chain.members.append((position + offset, start, end, index))
         if end < chain.first or chain.first_by < 0:
             chain.first, chain.first_by = end, index
@@ -234,7 +235,7 @@ class _Register:
     def _outlie(self, index: int) -> None:
         operation = self.operations[index]
         self.exact = False
-        self._outside.append((operation.call_time, _end(operation), index))
+        self._outside.append((operation.call_time, end_of(operation), index))
 
     def _disorder(self) -> _Conflict | None:
         """Finds an operation that returned before one at an earlier position in its chain was called."""
@@ -324,10 +325,6 @@ class _Register:
             members = sorted({(latest[index], start, index) for _, start, _, index in chain.members})
             order += [index for _, _, index in members]
         return order
-
-
-def _end(operation: Operation) -> float:
-    return inf if operation.return_time is None else operation.return_time
 
 
 def decide_register(operations: Sequence[Operation], initial: Hashable, describe: _Describe) -> Decision | None:

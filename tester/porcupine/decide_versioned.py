@@ -29,6 +29,7 @@ from typing import Any, TypeAlias
 
 from tester.porcupine.explain import where
 from tester.porcupine.model import Decision, Finding, Operation
+from tester.porcupine.operation_timeline import end_of
 
 __all__ = ["decide_versioned"]
 
@@ -194,7 +195,7 @@ class _Key:
             for index in (self._seen_by[later + 1], self._done_by[later + 1], self._high_by[later])
             if index >= 0
         ]
-        return _Conflict(min(needed_by, key=lambda index: _end(self.operations[index])), None, version + 1, "nobody")
+        return _Conflict(min(needed_by, key=lambda index: end_of(self.operations[index])), None, version + 1, "nobody")
 
     def _lift(self) -> _Conflict | None:
         times, low_by = self._low, self._low_by
@@ -331,7 +332,7 @@ def _refutation(operations: Sequence[Operation], explained: _Conflict, describe:
         explained = key.conflict
         cut = min(cut, _ends(operations, explained)[0 if repeated else -1])
     else:
-        cuts = sorted({end for each in operations if (end := _end(each)) <= cut})
+        cuts = sorted({end for each in operations if (end := end_of(each)) <= cut})
         legal, illegal = -1, len(cuts)
         while illegal - legal > 1:
             middle = (legal + illegal) // 2
@@ -345,9 +346,9 @@ def _refutation(operations: Sequence[Operation], explained: _Conflict, describe:
     culprit = max(
         (index for index in (explained.low, explained.high) if index is not None),
         key=lambda index: (
-            _end(operations[index]) == cut,
+            end_of(operations[index]) == cut,
             operations[index].return_time is not None,
-            _end(operations[index]),
+            end_of(operations[index]),
         ),
     )
     return Finding(key.order(), culprit, _sentence(operations, explained, describe))
@@ -355,12 +356,8 @@ def _refutation(operations: Sequence[Operation], explained: _Conflict, describe:
 
 def _ends(operations: Sequence[Operation], conflict: _Conflict) -> list[float]:
     """The returns that a conflict is about, in order."""
-    ends = [_end(operations[index]) for index in (conflict.low, conflict.high) if index is not None]
+    ends = [end_of(operations[index]) for index in (conflict.low, conflict.high) if index is not None]
     return sorted(end for end in ends if end < inf) or [operations[conflict.low].call_time]
-
-
-def _end(operation: Operation) -> float:
-    return inf if operation.return_time is None else operation.return_time
 
 
 def _sentence(operations: Sequence[Operation], conflict: _Conflict, describe: _Describe) -> str:

@@ -14,10 +14,11 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
+from math import inf
 from operator import attrgetter
 from typing import Any, TypeAlias
 
-__all__ = ["Operation", "Time", "Timeline"]
+__all__ = ["Operation", "Time", "Timeline", "end_of"]
 
 Time: TypeAlias = int | float
 """A time of any clock, in any unit. All times of a history are of the same clock, and none is NaN."""
@@ -41,6 +42,11 @@ class Operation:
     call_time: Time
     output: Any = None
     return_time: Time | None = None
+
+
+def end_of(operation: Operation) -> Time:
+    """When `operation` returned; infinity if it never did."""
+    return inf if operation.return_time is None else operation.return_time
 
 
 class Timeline:

@@ -33,14 +33,14 @@ _TLS_ADVICE = {
 _HUNG_UP = ("Socket closed", "reset by peer", "Broken pipe", "End of TCP stream", "Unwrap failed", "SETTINGS frame")
 
 
-def channel_options(message_bytes: int = MESSAGE_BYTES, *, may_use_proxy: bool = False) -> list[tuple[str, Any]]:
+def channel_options(*, may_use_proxy: bool = False) -> list[tuple[str, Any]]:
     """gRPC options for a connection that is not shared, and that notices when the other side is gone."""
     return [
         *PINGS,
         ("grpc.enable_http_proxy", int(may_use_proxy)),
         ("grpc.use_local_subchannel_pool", 1),
-        ("grpc.max_receive_message_length", message_bytes),
-        ("grpc.max_send_message_length", message_bytes),
+        ("grpc.max_receive_message_length", MESSAGE_BYTES),
+        ("grpc.max_send_message_length", MESSAGE_BYTES),
         ("grpc.initial_reconnect_backoff_ms", 50),
         ("grpc.min_reconnect_backoff_ms", 4_000),  # despite its name: how long it may take to connect
         ("grpc.max_reconnect_backoff_ms", 500),

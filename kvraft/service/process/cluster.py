@@ -27,7 +27,7 @@ from kvraft.service.process.survey import Survey
 from kvraft.service.process.temporary_folder import data_folder
 from labrpc.errors import UsageError
 
-__all__ = ["START_SECONDS", "Cluster", "free_ports", "last_words", "node_ports", "node_processes", "run_cluster"]
+__all__ = ["START_SECONDS", "Cluster", "last_words", "node_ports", "node_processes", "run_cluster"]
 
 REFRESH_SECONDS = 0.5
 PLAIN_SECONDS = 2.0
@@ -112,12 +112,6 @@ def _check_ports(ports: range) -> None:
         except (OSError, OverflowError) as error:
             reason = getattr(error, "strerror", None) or "it is not in 1..65535"
             raise UsageError(f"cannot show metrics on port {port}: {reason}; choose another --metrics-port") from None
-
-
-def free_ports(count: int) -> list[int]:
-    """Ports of this machine on which nobody listens now."""
-    with node_ports(count) as ports:
-        return ports
 
 
 @contextlib.contextmanager

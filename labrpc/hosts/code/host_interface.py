@@ -26,6 +26,12 @@ class CodeHost(Protocol):
     current: Any
     """The running green thread. None between threads, and always on a real host."""
 
+    def is_server_file(self, filename: str) -> bool:
+        """Whether the file belongs to the code under test."""
+
+    def short_path(self, filename: str) -> str:
+        """The path to show for a file of the code under test: `raft/raft.py`."""
+
     def output(self, text: str) -> None:
         """Writes `text`, one line that server code printed or logged, to the journal."""
 

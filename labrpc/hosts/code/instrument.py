@@ -18,7 +18,7 @@ import ast
 
 from labrpc.hosts.code.looks import Looks, Vocabulary, functions_in, is_annotating, vocabulary_of
 
-__all__ = ["instrument"]
+__all__ = ["call_node", "instrument", "order_sets"]
 
 _NO_STEP = (
     ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom, ast.Global, ast.Nonlocal,
@@ -49,28 +49,16 @@ def order_sets(tree: ast.Module) -> ast.Module:
     return ordered
 
 
-class _Touches(ast.NodeVisitor):
-    """Finds out whether an expression touches an attribute or a subscript. A lambda's body does not count yet."""
-
-    def __init__(self) -> None:
-        self.found = False
-
-    def visit_Attribute(self, node: ast.Attribute) -> None:
-        self.found = True
-
-    def visit_Subscript(self, node: ast.Subscript) -> None:
-        self.found = True
-
-    def visit_Lambda(self, node: ast.Lambda) -> None:
-        pass
-
-
-def _touch(*nodes: ast.AST | None) -> bool:
-    visitor = _Touches()
-    for node in nodes:
-        if node is not None:
-            visitor.visit(node)
-    return visitor.found
+def _touch(*nodes: ast.AST) -> bool:
+    """Whether one of `nodes` touches an attribute or a subscript. A lambda's body does not run yet."""
+    waiting = list(nodes)
+    while waiting:
+        node = waiting.pop()
+        if isinstance(node, ast.Attribute | ast.Subscript):
+            return True
+        if not isinstance(node, ast.Lambda):
+            waiting += ast.iter_child_nodes(node)
+    return False
 
 
 def _header(statement: ast.stmt) -> list[ast.AST]:
@@ -85,25 +73,23 @@ def _header(statement: ast.stmt) -> list[ast.AST]:
     return found
 
 
-def _call(name: str, at: ast.AST, *args: ast.expr) -> ast.Call:
-    call = ast.Call(ast.Name(name, ast.Load()), list(args), [])
-    ast.copy_location(call, at)
-    ast.copy_location(call.func, at)
-    return call
+def call_node(name: str, at: ast.AST, *args: ast.expr) -> ast.Call:
+    """Returns the call `name(*args)`, with the line number of `at`."""
+    return ast.copy_location(ast.Call(ast.Name(name, ast.Load()), list(args), []), at)
 
 
 def _step_before(statement: ast.stmt) -> ast.stmt:
-    return ast.copy_location(ast.Expr(_call("__step__", statement)), statement)
+    return ast.copy_location(ast.Expr(call_node("__step__", statement)), statement)
 
 
 def _split_load_and_store(statement: ast.stmt) -> None:
     if isinstance(statement, ast.AugAssign):
         if _touch(statement.target):  # Python loads the target before it evaluates the right side
-            statement.value = _call("__stepped__", statement.value, statement.value)
+            statement.value = call_node("__stepped__", statement.value, statement.value)
     elif isinstance(statement, (ast.Assign, ast.AnnAssign)) and statement.value is not None:
         targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
         if _touch(*targets) and _touch(statement.value):
-            statement.value = _call("__stepped__", statement.value, statement.value)
+            statement.value = call_node("__stepped__", statement.value, statement.value)
 
 
 class _Steps:
@@ -145,7 +131,9 @@ class _Steps:
                 result.append(_step_before(statement))
             if is_annotating(statement):
                 for item in statement.items:  # only its header is a look
-                    item.context_expr = _call("__look__", statement, _call("__look__", statement), item.context_expr)
+                    item.context_expr = call_node(
+                        "__look__", statement, call_node("__look__", statement), item.context_expr
+                    )
                 statement.body = self._block(statement.body, owed)
             else:
                 _split_load_and_store(statement)
@@ -189,23 +177,14 @@ class _Expressions(ast.NodeTransformer):
         node.returns = returns
         return node
 
-    def visit_ListComp(self, node: ast.ListComp) -> ast.AST:
-        return self._comprehension(node)
-
-    def visit_DictComp(self, node: ast.DictComp) -> ast.AST:
-        return self._comprehension(node)
-
-    def visit_GeneratorExp(self, node: ast.GeneratorExp) -> ast.AST:
-        return self._comprehension(node)
-
     def visit_SetComp(self, node: ast.SetComp) -> ast.AST:
         self._comprehension(node)
         # Not a generator expression, which would turn a StopIteration from an element into a RuntimeError.
-        return _call("__ordered_set__", node, ast.copy_location(ast.ListComp(node.elt, node.generators), node))
+        return call_node("__ordered_set__", node, ast.copy_location(ast.ListComp(node.elt, node.generators), node))
 
     def visit_Set(self, node: ast.Set) -> ast.AST:
         self.generic_visit(node)
-        return _call("__ordered_set__", node, ast.copy_location(ast.List(node.elts, ast.Load()), node))
+        return call_node("__ordered_set__", node, ast.copy_location(ast.List(node.elts, ast.Load()), node))
 
     def visit_BinOp(self, node: ast.BinOp) -> ast.AST:
         """Replaces set operators, since those between dict views make plain sets. Leaves arithmetic with numbers."""
@@ -213,7 +192,7 @@ class _Expressions(ast.NodeTransformer):
         helper = _SET_OPERATORS.get(type(node.op))
         if helper is None or _is_number(node.left) or _is_number(node.right):
             return node
-        return _call(helper, node, node.left, node.right)
+        return call_node(helper, node, node.left, node.right)
 
     def visit_AugAssign(self, node: ast.AugAssign) -> ast.AST:
         """Replaces operators like `keys &= other.keys()`, which makes a plain set if `keys` is a dict view.
@@ -225,7 +204,7 @@ class _Expressions(ast.NodeTransformer):
         if helper is None or not isinstance(node.target, ast.Name) or _is_number(node.value):
             return node
         old = ast.copy_location(ast.Name(node.target.id, ast.Load()), node.target)
-        value = _call(helper.replace("__set_", "__set_i"), node, old, node.value)
+        value = call_node(helper.replace("__set_", "__set_i"), node, old, node.value)
         return ast.copy_location(ast.Assign([node.target], value), node)
 
     def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
@@ -242,8 +221,10 @@ class _Expressions(ast.NodeTransformer):
     def _comprehension(self, node: ast.ListComp | ast.DictComp | ast.GeneratorExp | ast.SetComp) -> ast.AST:
         self.generic_visit(node)
         if self._steps:
-            node.generators[-1].ifs.insert(0, _call("__step__", node))
+            node.generators[-1].ifs.insert(0, call_node("__step__", node))
         return node
+
+    visit_ListComp = visit_DictComp = visit_GeneratorExp = _comprehension
 
 
 def _is_number(node: ast.expr) -> bool:

@@ -62,6 +62,9 @@ class Loader:
         executing: entered while a module's code is executed.
     """
 
+    _fills: Mapping[str, stdlib.Fill] = {}
+    """Makes the modules that depend on the host's clock."""
+
     def __init__(
         self,
         host: CodeHost,
@@ -134,10 +137,6 @@ class Loader:
             if name in self._bundle.modules or name == "__main__":
                 module.__dict__.clear()
         self.modules.clear()
-
-    def _overlay(self, full: str) -> ModuleType | None:
-        """A new module `full` for this host; None if Python's own will do."""
-        return stdlib.overlay(full, self._host, self.modules)
 
     # -------------------------------------------------------------- __import__
 
@@ -226,7 +225,7 @@ class Loader:
         if full == "builtins":
             self.modules[full] = self.builtins
             return self.builtins
-        overlay = self._overlay(full)
+        overlay = stdlib.overlay(full, self._host, self.modules, self._fills)
         if overlay is not None:
             self.modules[full] = overlay
             return overlay

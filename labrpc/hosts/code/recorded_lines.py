@@ -12,6 +12,8 @@ from __future__ import annotations
 
 import ast
 
+from labrpc.hosts.code.instrument import call_node
+
 __all__ = ["record_lines"]
 
 _CHANGING_METHODS = frozenset({
@@ -63,11 +65,11 @@ class _Lines(ast.NodeTransformer):
             return [node]
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and _name(node.value) in _HOOKS:
             return [node]
-        ran = ast.copy_location(ast.Expr(_call("__ran__", node, ast.Constant(f"{self._file}:{node.lineno}"))), node)
+        ran = ast.copy_location(ast.Expr(call_node("__ran__", node, ast.Constant(f"{self._file}:{node.lineno}"))), node)
         owners = sum(map(_note_owners, _targets(node)))
         if not owners:
             return [ran, node]
-        wrote = _call("__wrote__", node, ast.Constant(None), ast.Constant(owners))
+        wrote = call_node("__wrote__", node, ast.Constant(None), ast.Constant(owners))
         return [ran, node, ast.copy_location(ast.Expr(wrote), node)]
 
 
@@ -87,18 +89,18 @@ def _note_owners(target: ast.expr) -> int:
     if not isinstance(target, ast.Attribute | ast.Subscript):
         return 0
     above = _note_owners(target.value) if isinstance(target.value, ast.Subscript) else 0  # it may be a defaultdict
-    target.value = _call("__owner__", target.value, target.value)
+    target.value = call_node("__owner__", target.value, target.value)
     return above + 1
 
 
 def _recorded_call(call: ast.Call) -> ast.expr:
     name = _name(call)
     if name in _CHANGING_METHODS and isinstance(call.func, ast.Attribute):
-        return _call("__wrote__", call, call, ast.Constant(_note_owners(call.func)))
+        return call_node("__wrote__", call, call, ast.Constant(_note_owners(call.func)))
     if name in _CHANGING_FUNCTIONS and call.args and not isinstance(call.args[0], ast.Starred):
-        call.args[0] = _call("__owner__", call, call.args[0])
-        return _call("__wrote__", call, call, ast.Constant(1))
-    return _call("__made__", call, call) if name.lstrip("_")[:1].isupper() or name in _COPYING else call
+        call.args[0] = call_node("__owner__", call, call.args[0])
+        return call_node("__wrote__", call, call, ast.Constant(1))
+    return call_node("__made__", call, call) if name.lstrip("_")[:1].isupper() or name in _COPYING else call
 
 
 def _name(call: ast.Call) -> str:
@@ -108,7 +110,3 @@ def _name(call: ast.Call) -> str:
 
 def _is_ours(node: ast.expr) -> bool:
     return isinstance(node, ast.Name) and node.id == "__look__"
-
-
-def _call(name: str, at: ast.AST, *args: ast.expr) -> ast.Call:
-    return ast.copy_location(ast.Call(ast.Name(name, ast.Load()), list(args), []), at)

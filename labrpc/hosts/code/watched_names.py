@@ -12,6 +12,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 
+from labrpc.hosts.code.instrument import call_node
+
 __all__ = ["SPELLINGS", "VARIABLES", "watch_assignments"]
 
 SPELLINGS = {
@@ -47,17 +49,17 @@ class _Assignments(ast.NodeTransformer):
 
     def visit_AugAssign(self, node: ast.AugAssign) -> list[ast.stmt]:
         if any(_watched([node.target])):
-            node.value = _call("__storing__", node.value, node.value, ast.Constant(node.lineno))
+            node.value = call_node("__storing__", node.value, node.value, ast.Constant(node.lineno))
         return _with_calls(node, [node.target])
 
 
 def _with_calls(statement: ast.stmt, targets: list[ast.expr]) -> list[ast.stmt]:
     watched, line = list(_watched(targets)), ast.Constant(statement.lineno)
     for target in watched:
-        target.value = _call("__assigning__", target.value, target.value, ast.Constant(target.attr), line)
+        target.value = call_node("__assigning__", target.value, target.value, ast.Constant(target.attr), line)
     if not watched:
         return [statement]
-    return [statement, ast.copy_location(ast.Expr(_call("__assigned__", statement, line)), statement)]
+    return [statement, ast.copy_location(ast.Expr(call_node("__assigned__", statement, line)), statement)]
 
 
 def _watched(targets: list[ast.expr]) -> Iterator[ast.Attribute]:
@@ -66,7 +68,3 @@ def _watched(targets: list[ast.expr]) -> Iterator[ast.Attribute]:
             yield from _watched(target.elts)
         elif isinstance(target, ast.Attribute) and target.attr in VARIABLES:
             yield target
-
-
-def _call(name: str, at: ast.AST, *args: ast.expr) -> ast.Call:
-    return ast.copy_location(ast.Call(ast.Name(name, ast.Load()), list(args), []), at)

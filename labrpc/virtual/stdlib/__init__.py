@@ -1,6 +1,6 @@
 """The standard library that server code sees on a virtual host.
 
-    import threading --VirtualLoader--> overlay("threading", host, modules): a new module for this host
+    import threading --VirtualLoader--> FILLS["threading"]: a new module for this host
                                           over one shared implementation, which finds the host that is running
 
 The modules here depend on time, threads or randomness. `labrpc.hosts.code.stdlib` has those that are the same on real
@@ -10,19 +10,14 @@ hosts, and `labrpc.hosts.code.allowed_modules` says which modules server code ma
 from __future__ import annotations
 
 import sys as real_sys
-from collections.abc import Callable
 from types import ModuleType
 from typing import Any, cast
 
-from labrpc.hosts.code import stdlib as common
-from labrpc.hosts.code.stdlib import Modules, fcntl, os_and_sys
+from labrpc.hosts.code.stdlib import Fill, Modules, fcntl, os_and_sys
 from labrpc.virtual.kernel import Kernel
 from labrpc.virtual.stdlib import datetime, queue, randomness, threading, time
 
-__all__ = ["overlay"]
-
-_Fill = Callable[[Kernel, Modules, ModuleType], dict[str, Any]]
-"""Returns the contents of the module, which is its last argument."""
+__all__ = ["FILLS"]
 
 
 def _os(host: Kernel, modules: Modules, module: ModuleType) -> dict[str, Any]:
@@ -52,7 +47,7 @@ def _queue(host: Kernel, modules: Modules, module: ModuleType) -> dict[str, Any]
     return {"__all__": list(queue.__all__), **{name: getattr(queue, name) for name in queue.__all__}}
 
 
-_FILLS: dict[str, _Fill] = {
+FILLS: dict[str, Fill] = {
     "datetime": lambda host, modules, module: datetime.namespace(),
     "fcntl": lambda host, modules, module: _sockets().with_pipes(fcntl.namespace()),
     "os": _os,
@@ -66,13 +61,3 @@ _FILLS: dict[str, _Fill] = {
     "time": lambda host, modules, module: time.namespace(host),
     "uuid": lambda host, modules, module: randomness.uuid_namespace(host),
 }
-
-
-def overlay(name: str, host: Kernel, modules: Modules) -> ModuleType | None:
-    """A new module `name` for `host`; None if Python's own serves every host."""
-    fill = _FILLS.get(name)
-    if fill is None:
-        return common.overlay(name, host, modules)
-    module = ModuleType(name)
-    module.__dict__.update(fill(host, modules, module))
-    return module

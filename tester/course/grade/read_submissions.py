@@ -125,9 +125,9 @@ def doubtful(taken: Sequence[Taken]) -> list[str]:
     ]
 
 
-def take_folder(folder: Path, name: str = "", *, parts: Collection[str] = ()) -> Submission | Refusal:
+def take_folder(folder: Path, *, parts: Collection[str] = ()) -> Submission | Refusal:
     """Reads the current files in `folder`, even if it is a git repository with other files in its last commit."""
-    return _take(name or folder.resolve().name, lambda: FolderSource(folder), parts).result
+    return _take(folder.resolve().name, lambda: FolderSource(folder), parts).result
 
 
 def digest_of(files: Mapping[str, bytes]) -> str:

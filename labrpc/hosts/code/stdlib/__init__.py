@@ -14,7 +14,7 @@ import sys
 import typing
 import weakref
 from collections import ChainMap
-from collections.abc import Callable, MutableMapping
+from collections.abc import Callable, Mapping, MutableMapping
 from types import FunctionType, ModuleType, SimpleNamespace
 from typing import Any
 
@@ -34,12 +34,12 @@ from labrpc.hosts.code.stdlib import (
     sqlite,
 )
 
-__all__ = ["Modules", "overlay"]
+__all__ = ["Fill", "Modules", "overlay"]
 
 Modules = MutableMapping[str, ModuleType]
 """A host's modules by full name: its `sys.modules`."""
 
-_Fill = Callable[[CodeHost, Modules, ModuleType], dict[str, Any]]
+Fill = Callable[[Any, Modules, ModuleType], dict[str, Any]]
 """Returns the contents of the module, which is its last argument."""
 
 
@@ -48,7 +48,7 @@ def _atexit(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, A
     return {"register": lambda function, *args, **kwargs: function, "unregister": lambda function: None}
 
 
-def _idle(name: str, *functions: str) -> _Fill:
+def _idle(name: str, *functions: str) -> Fill:
     """Module `name` with its constants, and with `functions` that do nothing: they would affect the whole process."""
 
     def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
@@ -61,7 +61,7 @@ def _idle(name: str, *functions: str) -> _Fill:
     return fill
 
 
-def _only(name: str, advice: str, **contents: Any) -> _Fill:
+def _only(name: str, advice: str, **contents: Any) -> Fill:
     """Module `name` with nothing but `contents`."""
     return lambda host, modules, module: {**contents, "__getattr__": os_and_sys.advising(name, {}, advice)}
 
@@ -125,7 +125,7 @@ def _typing_extensions(host: CodeHost, modules: Modules, module: ModuleType) -> 
     return {"TypeIs": typing.TypeGuard, "ReadOnly": typing.Required, **_typing(host, modules, module), **newer}
 
 
-def _no_pool(name: str) -> _Fill:
+def _no_pool(name: str) -> Fill:
     """A submodule of `concurrent.futures` whose executor `name` refuses to be made.
 
     The package imports these submodules by itself, so the import must succeed.
@@ -139,7 +139,7 @@ def _no_pool(name: str) -> _Fill:
     return lambda host, modules, module: {name: Executor}
 
 
-def _missing(reason: str) -> _Fill:
+def _missing(reason: str) -> Fill:
     """A module that the standard library can do without."""
 
     def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
@@ -157,7 +157,7 @@ def _typing(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, A
     return {**vars(typing), "get_type_hints": hints}
 
 
-_FILLS: dict[str, _Fill] = {
+_FILLS: dict[str, Fill] = {
     **dict.fromkeys(("bz2", "configparser", "dbm.dumb", "glob", "lzma", "pathlib", "shutil"), _of_files),
     "_asyncio": _missing("its tasks and its running loop belong to the whole process"),
     "_warnings": _missing("it has one list of filters for the whole process"),
@@ -193,9 +193,9 @@ _FILLS: dict[str, _Fill] = {
 }  # fmt: skip
 
 
-def overlay(name: str, host: CodeHost, modules: Modules) -> ModuleType | None:
-    """A new module `name` for `host`; None if Python's own serves every host."""
-    fill = _FILLS.get(name)
+def overlay(name: str, host: CodeHost, modules: Modules, fills: Mapping[str, Fill]) -> ModuleType | None:
+    """A new module `name` for `host`; None if Python's own will do. `fills` are those of the host's clock."""
+    fill = fills.get(name) or _FILLS.get(name)
     if fill is None:
         return None
     module = ModuleType(name)

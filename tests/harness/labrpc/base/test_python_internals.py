@@ -116,6 +116,15 @@ def test_the_idle_threads_of_a_pool_end():
         assert not thread.is_alive()
 
 
+def test_a_thread_that_waits_for_an_event_is_woken():
+    thread = threading.Thread(target=threading.Event().wait, daemon=True)
+    thread.start()
+    for _ in range(6000):
+        internals.interrupt_condition_wait(sys._current_frames().get(thread.ident))
+        thread.join(0.01)
+    assert not thread.is_alive()
+
+
 @pytest.mark.parametrize("is_handled", [True, False])
 def test_python_warns_of_a_dropped_coroutine_only_if_we_do_not(is_handled):
     async def forgotten(): ...

@@ -411,7 +411,7 @@ def test_patching_the_lab_changes_one_child_only(lab):
     above = """
 real("labrpc.virtual.host").Host.call = lambda *args: 99
 real("labrpc.wire.codec").encode = None
-real("labrpc.base.random_streams").Stream.bits = lambda self, n: 0
+real("labrpc.base.random_streams").Stream.at = lambda *args: 0
 """
     assert answer(lab, "return self.ends[1].call('Server.ping', 1)", above=above) == 99
 
