@@ -62,7 +62,7 @@ def host_named(text: str) -> str:
     """The name of the host that people call `text`: `2` or `server 2`, and `c1`, `clerk 1` or `client 1`.
 
     Raises:
-        UsageError: `text` is no name of a host.
+        UsageError: `text` is not a host's name.
     """
     name = text.strip()
     found = re.fullmatch(rf"(server|{'|'.join(_LETTERS)}|) *([{''.join(CLERKS)}]?)(\d+)(\.\d+|)", name)

@@ -1,4 +1,4 @@
-"""The version of this lab, as `--version` shows it and as a node of the store tells its clients."""
+"""The version of this lab, as `--version` and the status of a store's node show it."""
 
 from __future__ import annotations
 
@@ -21,5 +21,5 @@ def lab_version() -> str:
 
 
 def version_line() -> str:
-    """The version with what else a report of a bug needs: "raftlab 0.1.0 from /path/to/lab (Python 3.11.2)"."""
+    """The line for bug reports: "raftlab 0.1.0 from /path/to/lab (Python 3.11.2)"."""
     return f"raftlab {lab_version()} from {Path(__file__).parents[2]} (Python {platform.python_version()})"

@@ -70,7 +70,10 @@ class Aliases(SourceLoader):
         return (_PACKAGE if self.is_package(path) else _MODULE).format(new=self.new_name(path)).encode()
 
 
-_ALIASES = Aliases({f"labrpc.{name}": f"labrpc.{group}.{name}" for group in _GROUPS for name in _GROUPS[group].split()})
+_ALIASES = Aliases(
+    {f"labrpc.{name}": f"labrpc.{group}.{name}" for group in _GROUPS for name in _GROUPS[group].split()}
+    | {"labrpc.code.looks": "labrpc.hosts.code.output_only"}
+)
 
 
 def install() -> None:

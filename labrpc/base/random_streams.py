@@ -3,8 +3,8 @@
 No decision depends on how many others were drawn, so overriding one changes no other. This makes it possible to shrink
 a failing run. All values are integers, so every machine draws the same. 0 is always the benign choice.
 
-    stream    randomness of the code under test and the test's own choices: never taken away
-    weather   the simulator's random faults in messages, threads and disks: shrinking takes them away
+    stream    randomness of the code under test and the test's own choices: shrinking keeps them
+    weather   the simulator's random faults in messages, threads and disks: shrinking removes them
     Events    what the test does to servers and network: shrinking leaves some out
 
 BLAKE2b derives a stream's key from its parent's key, one way. A process that has `Streams.sub("host/2")` can draw its
@@ -162,7 +162,7 @@ class Events:
         self._streams = streams.sub("event")
         self._counts: dict[str, int] = {}
         self.are_certain = False
-        """Whether all events happen, unrecorded: they are parts of a greater decision, such as a storm's step."""
+        """If set, all events happen and none is recorded. This is for events within one step of a storm."""
 
     def happens(self, kind: str, detail: str = "") -> bool:
         """Whether the next event of `kind` happens. `detail` describes it, for the ledger."""

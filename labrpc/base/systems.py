@@ -1,4 +1,4 @@
-"""What the lab can do only on Linux and macOS: everything that forks, such as servers as processes and the sandbox."""
+"""Refuses features that need `fork` on Windows, such as servers as processes and the sandbox."""
 
 from __future__ import annotations
 

@@ -24,7 +24,7 @@ class ClientEnd(Protocol):
 
 
 class AsyncClientEnd(ClientEnd, Protocol):
-    """What the ends of a host can do besides. Other ends, such as a test's own, need not."""
+    """A `ClientEnd` that coroutines can use too. All ends of a host are of this kind; a test's own need not be."""
 
     async def acall(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
         """As `call`, for a coroutine: other tasks go on while it waits."""

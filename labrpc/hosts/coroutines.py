@@ -27,11 +27,11 @@ __all__ = [
 BLOCKED_LOOP = "blocked-loop"
 """The kind of a warning."""
 
-_PATIENCE_S, _LOOK_EVERY_S = 1.0, 0.001
+_PATIENCE_S, _POLL_S = 1.0, 0.001
 """How long a handler waits for the server's own loop to run, before it takes `host_loop()`."""
 
 _UNSEEN_S = 1.0
-"""How long a task's exception may wait for somebody to take it."""
+"""How long a task's exception may stay unretrieved before the run fails."""
 
 
 def host_loop() -> Any:
@@ -76,7 +76,7 @@ def _executor(host: Any) -> Any:
 
 
 def _report_failures(host: Any, loop: Any, base: Any) -> None:
-    """Makes it fail the run if a callback on `loop` fails, or a task whose exception nobody takes."""
+    """Fails the run if a callback on `loop` raises, or if nobody retrieves the exception of a task."""
 
     class Task(base):  # type: ignore[misc]
         copy: Any = None
@@ -92,7 +92,7 @@ def _report_failures(host: Any, loop: Any, base: Any) -> None:
 
     def report_if_unseen(task: Any, traceback: TracebackType) -> None:
         is_unseen = python_internals.is_exception_unretrieved(task)
-        if task.copy is not None:  # copying counts as a look. Only `copy.result()` makes the traceback longer
+        if task.copy is not None:  # the copy has retrieved it. Only `copy.result()` extends the traceback
             error = python_internals.peek_exception(task.copy)
             is_unseen = error is None or error.__traceback__ in (None, traceback)
         if is_unseen:
@@ -118,11 +118,11 @@ def _report_failures(host: Any, loop: Any, base: Any) -> None:
 def run_on_loop(host: Any, coroutine: Coroutine[Any, Any, Any]) -> Any:
     """Runs `coroutine` on the loop that the server runs, and waits for its result. It raises what that raises."""
     asyncio, time = map(host.loader.import_module, ("asyncio", "time"))
-    for _ in range(round(_PATIENCE_S / _LOOK_EVERY_S)):
+    for _ in range(round(_PATIENCE_S / _POLL_S)):
         own = (each for each in list(host.stdlib.get("loops", ())) if each.is_running())
         if (loop := host.stdlib.get("loop") or next(own, None)) is not None:
             break
-        time.sleep(_LOOK_EVERY_S)
+        time.sleep(_POLL_S)
 
     async def outcome() -> tuple[Any, Exception | None]:
         try:
@@ -146,11 +146,11 @@ async def call_on_thread(host: Any, name: str, function: Callable[[], Any]) -> A
 
     def work() -> None:
         try:
-            tell, outcome = future.set_result, function()
+            complete, outcome = future.set_result, function()
         except Exception as error:
-            tell, outcome = future.set_exception, error
+            complete, outcome = future.set_exception, error
         if not loop.is_closed():
-            loop.call_soon_threadsafe(lambda: future.done() or tell(outcome))
+            loop.call_soon_threadsafe(lambda: future.done() or complete(outcome))
 
     threading.Thread(target=work, name=name, daemon=True).start()
     return await future

@@ -107,7 +107,7 @@ class ForkServer:
 
             with tempfile.TemporaryFile() as errors:
                 self._start(confined, bubblewrap.environment(), errors=errors)
-                if self._hears_of_its_sandbox():
+                if self._receive_sandbox_report():
                     return
                 self._connection.close()
                 self._process.wait()
@@ -121,10 +121,10 @@ class ForkServer:
             return [sys.executable, "-c", code]
 
         self._start(open_to_view, bubblewrap.environment())
-        if not self._hears_of_its_sandbox():
+        if not self._receive_sandbox_report():
             raise HarnessError("the process that forks the servers does not start; see its standard error above")
 
-    def _hears_of_its_sandbox(self) -> bool:
+    def _receive_sandbox_report(self) -> bool:
         try:
             send(self._connection, packed_library())
             data = receive(self._connection)
@@ -173,7 +173,7 @@ class ForkServer:
             return None
 
     def end_with_stack(self, pid: int) -> None:
-        """Has child `pid` write its stack to its standard error, then ends it."""
+        """Makes child `pid` write its stack to its standard error, then ends it."""
         self.signal(pid, signal.SIGUSR1)  # faulthandler writes its stack, even from inside C code
         time.sleep(0.2)
         self.end(pid, answer=True)
@@ -189,7 +189,7 @@ class ForkServer:
             self._ask("stop", pid, answer=True)
 
     def remove_at_end(self, folder: str) -> None:
-        """Has the fork server remove `folder` when this process has ended, for whatever reason."""
+        """Makes the fork server remove `folder` when this process has ended, for whatever reason."""
         self._demand("remove_at_end", folder)
 
     @property
@@ -205,7 +205,7 @@ class ForkServer:
             raise HarnessError(f"the process that forks the servers is gone: {error}") from None
 
     def _ask(self, method: str, *arguments: Any, answer: bool, files: list[int] | None = None) -> Any:
-        """Has the fork server "fork", or call a method of its `_Children`. Returns the result, if `answer` asks for it.
+        """Asks the fork server to "fork", or to call a method of its `_Children`. With `answer`, returns the result.
 
         Raises:
             OSError: the fork server is gone; its standard error says why.
@@ -214,7 +214,7 @@ class ForkServer:
             try:
                 send(self._connection, _encode((method, arguments, answer, len(files or ()))), files)
                 received = receive(self._connection) if answer else b""
-            except BaseException:  # also of Ctrl-C: else the next question would get this one's answer
+            except BaseException:  # Ctrl-C too: otherwise the next request would get this one's answer
                 self._connection.close()
                 raise
         if received is None:

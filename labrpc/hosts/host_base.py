@@ -99,10 +99,10 @@ class HostBase:
         return self.loader.import_module(name)
 
     def begin_task_step(self, task: object) -> None:
-        """No-op: the running thread goes on with this `asyncio` task. A host that records notes that."""
+        """Called when the running thread resumes this `asyncio` task. A recording host overrides it."""
 
     def begin_loop_turn(self, ready: object) -> None:
-        """No-op: the running thread's event loop begins an iteration. A virtual host watches its loops."""
+        """Called when the running thread's event loop begins an iteration. A virtual host overrides it."""
 
     def copy_of(self, message: Any) -> Any:
         """A copy of `message`, to be sent in its place."""
@@ -117,7 +117,7 @@ class HostBase:
             controls = self.import_program(item.program).boot(self)
         except (Exception, SystemExit) as error:
             if not self._report_missing(error):
-                text = f"{_outgrown(error)}it did not start: {_describe(error)}"
+                text = f"{_memory_limit_prefix(error)}it did not start: {_describe(error)}"
                 self._report_error("boot", text, error, is_import_error=isinstance(error, SyntaxError | ImportError))
             return False
         self._controls = controls
@@ -287,7 +287,7 @@ class HostBase:
         if not self._report_missing(error):
             thread = thread or "main"
             title = thread if thread.startswith(("task ", "callback ")) else f"thread {thread}"
-            text = f"{_outgrown(error)}{title} died: {_describe(error)}"
+            text = f"{_memory_limit_prefix(error)}{title} died: {_describe(error)}"
             self._report_error("error" if self.threads_may_die else "died", text, error, thread=thread)
 
     def exit(self, status: object, error: BaseException | None) -> NoReturn:
@@ -383,10 +383,10 @@ def _sendable(text: str) -> str:
     return text.encode("utf-8", "backslashreplace").decode("utf-8")
 
 
-def _outgrown(error: BaseException) -> str:
-    """What an error text begins with if a sandbox's memory limit caused the error; else ""."""
+def _memory_limit_prefix(error: BaseException) -> str:
+    """Returns a prefix for the error's text if the sandbox's memory limit caused it, else ""."""
     if isinstance(error, MemoryError) and audit_hook.is_watching():
-        return f"its process {audit_hook.DEEDS['memory']}: "
+        return f"its process {audit_hook.FORBIDDEN['memory']}: "
     return ""
 
 

@@ -79,7 +79,7 @@ def handlers_of(service: object) -> dict[str, Handler]:
 
 
 def service_name(service: object) -> str:
-    """What stands before the dot in the names of its handlers."""
+    """Returns the prefix of its handlers' names, such as "Raft" in "Raft.request_vote"."""
     name: str = getattr(type(service), "service_name", type(service).__name__)
     return name
 
@@ -172,7 +172,7 @@ def _annotated_types(function: Any, title: str) -> tuple[type | None, type | Non
 
 
 def _named_classes(function: Any) -> dict[str, Any]:
-    """The annotations, with classes for those that are just a class's name: nearly all, in a tenth of the time."""
+    """Returns the annotations, with plain class names resolved. This is ten times as fast as `get_type_hints`."""
     known = function.__globals__
     hints = dict(function.__annotations__)
     for name, hint in hints.items():

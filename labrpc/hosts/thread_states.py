@@ -1,4 +1,4 @@
-"""What the threads of a host do at one moment, in words. Virtual and real hosts describe theirs alike."""
+"""Describes what the threads of a virtual or real host are doing at one moment."""
 
 from __future__ import annotations
 
@@ -52,9 +52,9 @@ def site_of(host: CodeHost, frame: FrameType) -> str:
 
 def described(threads: Iterable[ThreadState]) -> str:
     """A block of lines for each thread. Threads that differ only in their numbers share one."""
-    alike: dict[str, list[str]] = {}
+    groups: dict[str, list[str]] = {}
     for thread in threads:
         block = "\n".join([f"  {thread.name} {thread.state}", *(f"    {line}" for line in thread.stack)])
-        alike.setdefault(_NUMBERED.sub("Thread", block), []).append(block)
-    shown = (f"{first}\n    … and {len(more)} more like it" if more else first for first, *more in alike.values())
+        groups.setdefault(_NUMBERED.sub("Thread", block), []).append(block)
+    shown = (f"{first}\n    … and {len(more)} more like it" if more else first for first, *more in groups.values())
     return "\n".join(shown) or "  no threads"

@@ -1,4 +1,4 @@
-"""What a run asks of its clock: how time passes, how an item reaches a host, and how the host's effects come back.
+"""The interface of a run's clock: how time passes, how an item reaches a host, and how the host's effects come back.
 
     Coordinator --at, deliver--> Clock --items--> hosts
     Coordinator <----happen----- Clock <-effects- hosts
@@ -49,10 +49,10 @@ class Clock(Protocol):
     def lost(self) -> Stall: ...
 
     def at(self, due: int, action: Callable[..., None], *args: Any) -> None:
-        """Calls `action(*args)` at instant `due`, after everything that was to happen then before this call."""
+        """Calls `action(*args)` at instant `due`, after the actions that are already scheduled for that instant."""
 
     def run(self, limit_ns: int) -> NoReturn:
-        """Lets one event after the other happen.
+        """Processes the events in order.
 
         Raises:
             RunLimitExceeded: the run took more than `limit_ns` of its own time.
@@ -60,7 +60,7 @@ class Clock(Protocol):
         """
 
     def interrupt(self, error: BaseException) -> None:
-        """Has `run` raise `error` as soon as the code under test can be left. For signal handlers."""
+        """Makes `run` raise `error` as soon as it is safe to leave the code under test. For signal handlers."""
 
     def start(self, settings: frames.HostSettings, disk: MemoryPersister) -> Node[Any]:
         """Makes one incarnation of a host. It does nothing before it is sent `frames.Boot`."""
@@ -69,7 +69,7 @@ class Clock(Protocol):
         """Gives `item` to a host as soon as the host can take it: not while it is busy or paused."""
 
     def dump(self, node: Node[Any], call: str = "") -> None:
-        """Has a host report its threads now, even if it is busy or paused. `call` is the overdue one, if any."""
+        """Makes a host report its threads now, even if it is busy or paused. `call` is the overdue one, if any."""
 
     def pause(self, node: Node[Any], paused: bool) -> None:
         """Stops a host, or lets it go on and gives it what has arrived meanwhile."""
@@ -87,5 +87,5 @@ class Clock(Protocol):
     def close(self) -> list[str]:
         """Drops all events and frees what the hosts held. All of them have ended.
 
-        Returns a warning for each host that goes on all the same.
+        Returns a warning for each host that still runs.
         """

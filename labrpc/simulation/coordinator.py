@@ -55,7 +55,7 @@ WARNINGS = code_rules.WARNINGS | {"error", "exit"}
 """The last two kinds come only from servers of one's own."""
 
 _NOT_ITS_FAULT = frozenset({"disk", "lab"})
-"""Kinds of report that accuse the machine or the lab, not the code under test."""
+"""Kinds of report that blame the machine or the lab, not the code under test."""
 
 _BROKEN = {
     "boot": code_rules.STARTS,
@@ -99,7 +99,7 @@ class Coordinator(EventLoop):
         self.journal = Journal()
         self.network = network or Network(streams)
         self.send = self.network.send
-        """Decides the fate of the message that the journal has just got. A test may put its own in between."""
+        """Decides the fate of the message that was just added to the journal. A test may replace this function."""
         self.is_fatal: Callable[[str, frames.Effect], bool] | None = None
         """If a test sets it: whether a host crashes in place of an effect."""
         self.disturbance = disturbance or Disturbance(streams)
@@ -116,7 +116,7 @@ class Coordinator(EventLoop):
         """If a test sets it before the first start, files survive crashes."""
         self._nodes: dict[str, Node[Any]] = {}
         """The last incarnation of each host."""
-        self._ghosts: list[Node[Any]] = []
+        self._shutting_down: list[Node[Any]] = []
         """Incarnations that were shut down and still run."""
         self._incarnations: dict[str, int] = {}
         self._crash_streams = streams.sub("crash")
@@ -181,7 +181,7 @@ class Coordinator(EventLoop):
             self.clock.at(self.clock.now, self.clock.deliver, node, item)
 
     def settings(self, name: str, incarnation: int, program: str = "") -> frames.HostSettings:
-        """Everything that makes one incarnation. Its random key does not reveal that of another."""
+        """Returns the settings of one incarnation. Its random key does not reveal that of another."""
         streams = self.streams.sub(f"host/{name}").sub(str(incarnation))
         disturbance = self.disturbance
         return frames.HostSettings(
@@ -264,7 +264,7 @@ class Coordinator(EventLoop):
         self.clock.at(self.clock.now, self.clock.deliver, node, item)
 
     def skip_to_timer(self, name: str) -> bool:
-        """As the fault "hurry", up to the host's next timer, and without an event. Returns whether it has a timer."""
+        """Makes the host's clock jump to its next timer, without a journal event. Returns whether it has a timer."""
         node = self._nodes[name]
         if node.wake is None:
             return False
@@ -289,7 +289,7 @@ class Coordinator(EventLoop):
         self.packets.stopped(node, has_power=False)
         self.rpcs.stopped(node)
         self._abandon_controls(node)
-        self._ghosts.append(node)
+        self._shutting_down.append(node)
         self.clock.at(self.clock.now, self.clock.deliver, node, frames.Control(0, "kill", encode(())))
         due = self.clock.now + SHUTDOWN_NS
         handle = Shutdown(self, name, due)
@@ -301,7 +301,7 @@ class Coordinator(EventLoop):
             handle.finish(report.text.split("\n") if report.text else [], report.detail)
             node.alive = False
             node.machine.end()
-            self._ghosts.remove(node)
+            self._shutting_down.remove(node)
 
         self._ask_for_threads(node, finish)
 
@@ -512,7 +512,7 @@ class Coordinator(EventLoop):
             self._crash(node)
 
     def _breach(self, host: str, report: frames.Diagnosis) -> str:
-        """Keeps the breach that the journal's last event tells of, and returns its warning."""
+        """Records the breach that the journal's last event reports, and returns its warning."""
         now = self.clock.now
         text = f"{host_title(host)} at {now / 1e9:.3f} s: {report.text} at {report.site}, which Figure 2 does not allow"
         facts: dict[str, Any] = {"variable": report.variable, "old": report.old, "new": report.new, "at_ns": now}
@@ -526,14 +526,14 @@ class Coordinator(EventLoop):
     # -------------------------------------------------------------- the end
 
     def close(self) -> None:
-        """Ends every host and frees what the run holds. Twice is fine.
+        """Ends every host and frees what the run holds. It may be called twice.
 
         Raises:
             UsageError: a spawned task calls it.
         """
         if not self._begin_close():
             return
-        for node in (*self._nodes.values(), *self._ghosts):
+        for node in (*self._nodes.values(), *self._shutting_down):
             if node.alive:
                 node.alive = False
                 node.machine.end()

@@ -86,14 +86,14 @@ class Disturbance:
             self._pct()
 
     def stall(self, where: str) -> None:
-        """Has threads stall often, whatever the seed has drawn.
+        """Makes threads stall often, whatever the seed has drawn.
 
         Args:
             where: "locks": where they are about to take a lock or have started a thread, and nowhere else; "steps":
                 anywhere; "calls": anywhere, but only threads in which the test calls the server.
 
         Raises:
-            UsageError: `where` is neither.
+            UsageError: `where` is none of these.
         """
         if where not in ("locks", "steps", "calls"):
             raise UsageError(f"stalls {where!r} is not one of 'locks', 'steps' and 'calls'")
@@ -108,7 +108,7 @@ class Disturbance:
             self.stalls_calls_only = where == "calls"
 
     def storm(self) -> None:
-        """Leaves messages and disks to the steps of a storm: its runs have few decisions, and so they shrink well."""
+        """Turns off random faults of messages and disks. A storm makes its own, and few decisions shrink well."""
         self.is_stormy = True
         self.longest_async_save_ns = self.longest_sync_save_ns = 0
         self.climate = Climate(is_steady=True, spread_ns=self._pick("storm/spread", (0, 0, 2 * MS, 10 * MS)))

@@ -76,13 +76,13 @@ class EventLoop:
         self._stay_if_stopped(task)
 
     def admit(self, guest: greenlet) -> None:
-        """Makes a task of `guest`, a greenlet that waits for the test's. It runs when the test first waits."""
+        """Adds `guest`, a greenlet that waits for the test's greenlet, as a task. It runs when the test first waits."""
         task = HarnessTask()
         task.greenlet = guest
         self.clock.at(self.clock.now, self._resume, task, 0)
 
     def stop_other_tasks(self) -> None:
-        """All tasks but the running one do nothing more, except that a call to a host still returns to its task."""
+        """Stops all tasks but the running one. A pending call to a host still returns to its task."""
         self._stopped.update({self._main, *self._tasks} - {self._task})
 
     def _stay_if_stopped(self, task: HarnessTask) -> None:
@@ -96,7 +96,7 @@ class EventLoop:
         return self.spawn_after(0, function)
 
     def spawn_after(self, ns: int, function: Callable[[], Any]) -> HarnessTask:
-        """As `spawn`, from `ns` later on. A listener of the journal may call it, too."""
+        """As `spawn`, but starts the task after `ns`. A listener of the journal may call it, too."""
         task = HarnessTask()
         task.greenlet = greenlet(lambda *_: self._run_task(task, function), parent=self._hub)
         self._tasks[task] = None
@@ -204,7 +204,7 @@ class EventLoop:
         return self._failure
 
     def interrupt(self, error: BaseException) -> bool:
-        """Ends the run with `error` as soon as the code under test can be left. For signal handlers.
+        """Ends the run with `error` as soon as it is safe to leave the code under test. For signal handlers.
 
         Returns False, and does nothing, if the run is over.
         """
@@ -239,5 +239,5 @@ class EventLoop:
 
 
 def _is_harness(module: dict[str, Any]) -> bool:
-    """Whether a module with these globals is below the test: one of ours, or one that asks pytest to hide its lines."""
+    """Whether the module with these globals belongs to labrpc, or asks pytest to hide its lines."""
     return module.get("__name__", "").startswith("labrpc.") or "__tracebackhide__" in module

@@ -178,7 +178,7 @@ class Network:
             kind, detail = "reliable" if value else "unreliable", ""
         if value == _SETTINGS[setting] or self.events.happens(kind):
             super().__setattr__(setting, value)
-            self._tell(kind, detail)
+            self._notify(kind, detail)
 
     def duplicate(self, per_thousand: int) -> None:
         """Delivers `per_thousand` of 1000 messages twice from now on."""
@@ -188,10 +188,10 @@ class Network:
         if per_thousand and not self.events.happens("duplication", str(per_thousand)):
             return
         self._duplicates_per_thousand = per_thousand
-        self._tell("duplication", f"{per_thousand} of 1000")
+        self._notify("duplication", f"{per_thousand} of 1000")
 
     def lag(self, host: int | str, seconds: float, *, to: int | str | None = None) -> None:
-        """Makes all that `host` sends from now on, or sends `to` one host, `seconds` late. 0 ends this."""
+        """Delays all messages from `host` by `seconds`, or only those `to` one host. 0 ends the delay."""
         link = self.name_of(host), None if to is None else self.name_of(to)
         self._set_time(self._lags, link, "lag", "->".join(filter(None, link)), seconds)
 
@@ -204,10 +204,10 @@ class Network:
             raise UsageError(f"{kind} takes 0 or more seconds, not {seconds}")
         if not seconds:
             times.pop(key, None)
-            self._tell(f"end of {kind}", hosts)
+            self._notify(f"end of {kind}", hosts)
         elif self.events.happens(kind, f"{hosts} {seconds:g} s"):
             times[key] = round(seconds * 1e9)
-            self._tell(kind, f"{hosts} {seconds:g} s")
+            self._notify(kind, f"{hosts} {seconds:g} s")
 
     # -------------------------------------------------------------- closing links
 
@@ -311,13 +311,13 @@ class Network:
         """Stops `host`: it does nothing, and messages for it wait. Time goes on elsewhere."""
         if not self.events.happens("pause", self.name_of(host)):
             return
-        self._tell("pause", self.name_of(host))
+        self._notify("pause", self.name_of(host))
         for listener in self.pause_listeners:
             listener(self.name_of(host), True)
 
     def resume(self, host: int | str) -> None:
         """Ends `pause`. The host finds the messages that have arrived, and its timers overdue."""
-        self._tell("resume", self.name_of(host))
+        self._notify("resume", self.name_of(host))
         for listener in self.pause_listeners:
             listener(self.name_of(host), False)
 
@@ -334,7 +334,7 @@ class Network:
         change = f"{self.name_of(host)} offset {offset:g} s, drift {drift:g}"
         if (offset or drift) and not self.events.happens("clock", change):
             return
-        self._tell("clock", change)
+        self._notify("clock", change)
         for listener in self.clock_listeners:
             listener(self.name_of(host), round(offset * 1e9), round(drift * 1e6))
 
@@ -438,9 +438,9 @@ class Network:
 
     def _changed(self, kind: str, detail: str) -> None:
         self._faulty = bool(self._isolated or self._cut or self._group or self._deleted)
-        self._tell(kind, detail)
+        self._notify(kind, detail)
 
-    def _tell(self, kind: str, detail: str) -> None:
+    def _notify(self, kind: str, detail: str) -> None:
         for listener in self.listeners:
             listener(kind, detail)
 

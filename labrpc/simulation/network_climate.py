@@ -2,7 +2,7 @@
 
     Climate (who is slow, how much is lost) --> Network --> each message's fate, drawn
 
-In the default profile all links are alike, and an unreliable network has the same figures as in the Go
+In the default profile all links are the same, and an unreliable network has the same figures as in the Go
 labs, so that their timing advice to students carries over.
 """
 

@@ -28,7 +28,7 @@ __all__ = ["Packets"]
 _FIRST_PAUSE_NS = 200_000_000
 _MOST_DOUBLINGS = 3
 _CONNECT_LIMIT_NS, _SEND_LIMIT_NS = 127_000_000_000, 924_000_000_000
-"""After so long Linux gives up, by default; see tcp_syn_retries and tcp_retries2 in tcp(7)."""
+"""Linux's default time-outs; see tcp_syn_retries and tcp_retries2 in tcp(7)."""
 
 
 class _Flow:

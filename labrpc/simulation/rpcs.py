@@ -113,7 +113,7 @@ class Rpcs:
             self._finish(rpc, frames.Reply(rpc.call, payload))
 
     def message_of(self, action: Callable[..., None], args: tuple[Any, ...]) -> int:
-        """The number of the message that arrives by this event of the clock; 0: none. `args[0]` is its `Rpc`."""
+        """Returns the number of the message that this clock event delivers, or 0. `args[0]` is its `Rpc`."""
         return int(args[0].message if action == self._arrive else args[2] if action == self._reply_arrives else 0)
 
     def drop(self, rpc: Rpc, message: int, reason: str) -> None:
@@ -122,7 +122,7 @@ class Rpcs:
         self._lose(rpc, closed=reason != "lost")
 
     def _lose(self, rpc: Rpc, *, closed: bool) -> None:
-        """Tells the caller, after a while, that no reply will come."""
+        """Notifies the caller, after a delay, that no reply will come."""
         delay = self._network.notice(rpc.source.name, rpc.target, rpc.link_number, closed=closed)
         self._clock.at(self._clock.now + delay, self._finish, rpc, frames.Reply(rpc.call, None))
 

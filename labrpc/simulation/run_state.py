@@ -1,4 +1,4 @@
-"""What a run keeps of each incarnation of a host and of each RPC in flight."""
+"""The coordinator's state for each incarnation of a host and each RPC in flight."""
 
 from __future__ import annotations
 

@@ -157,10 +157,10 @@ class DiskPersister(LatestContents):
         return save
 
     def close(self) -> None:
-        """Makes all saves durable and gives the directory back. Closing twice is fine.
+        """Makes all saves durable and unlocks the directory. Closing twice is fine.
 
         Raises:
-            OSError: a save failed, now or earlier. The directory is given back all the same.
+            OSError: a save failed, now or earlier. The directory is unlocked anyway.
             UsageError: a callback calls this.
         """
         if self.is_calling_back():
@@ -253,9 +253,9 @@ class DiskPersister(LatestContents):
                 save._failed = True
             self._writing, self._pending = [], []
             self._progress.notify_all()
-            told = self._error("saving failed")
+            reported = self._error("saving failed")
         if self._on_failure is not None:
-            self._call(self._on_failure, told)
+            self._call(self._on_failure, reported)
 
     def _call(self, callback: Callable[[Any], object], argument: object) -> None:
         """Calls `callback`. An exception in it must not end the writer."""

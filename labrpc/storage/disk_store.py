@@ -1,4 +1,4 @@
-"""A raft state and a snapshot in a directory, through any crash: opening and committing. One thread at a time.
+"""Stores a raft state and a snapshot in a directory, so that they survive any crash. It is not thread-safe.
 
 The directory holds a `labrpc.storage.durable_log`. Each record of the log is a whole raft state, so only the last one
 counts.
@@ -105,10 +105,10 @@ class DiskStore:
         self._sound = True
 
     def close(self) -> None:
-        """Gives the directory back. If no operation failed, confirms the last commit durably.
+        """Unlocks the directory. If no operation failed, confirms the last commit durably.
 
         Raises:
-            OSError: of the file system; the last commit is durable all the same, and the directory is given back.
+            OSError: of the file system; the last commit is durable all the same, and the directory is unlocked.
         """
         try:
             if self._sound:

@@ -1,4 +1,4 @@
-"""A log and its snapshots in a directory, through any crash: opening, appending, beginning a new log.
+"""Stores a log and its snapshots in a directory, so that they survive any crash.
 
     lock          held while the directory is open; never removed
     format        which format this is; there from the first opening on: a lost log is not taken for a fresh start
@@ -42,7 +42,7 @@ class DurableLog:
 
     Args:
         files: the directory. This object closes it, also if opening fails.
-        owner: who writes such directories, as errors call it.
+        owner: the name of the class that owns the directory, for error messages.
         format_text: the contents of the file `format`.
 
     Attributes:
@@ -236,7 +236,7 @@ class DurableLog:
         return file
 
     def close(self) -> None:
-        """Gives the directory back. It makes nothing durable."""
+        """Unlocks the directory. It makes nothing durable."""
         log, self._log = self._log, None
         try:
             if log is not None:

@@ -58,7 +58,7 @@ class GreenThread:
         self.cpu_steps = 0
         """Preemption points that it has passed since it last blocked."""
         self.free_steps = 0
-        """What its looks have cost since then, in preemption points. They take no virtual time, but may be a spin."""
+        """What its output has cost since then, in preemption points. It takes no virtual time, but may be a spin."""
         self.parks = 0
         """How many times it has blocked."""
         self.turns = 0

@@ -94,7 +94,7 @@ class Host(HostBase, Scheduler):
         self._stall = self._race = frames.Disturb("stall", 0)
         self._stalled: set[str] = set()
         """The functions that `_stall` or `_race` has struck so far."""
-        self._hurried_ns = 0
+        self._jumped_ns = 0
         """How far its virtual time is ahead of the run's."""
         self._offset_ns = 0
         """How far the host's clock is ahead of virtual time, in ns, with all drift up to `_drift_since`."""
@@ -251,7 +251,7 @@ class Host(HostBase, Scheduler):
         elif item.kind == "race":
             self._race, self._stalled, self.is_racing = item, set(), bool(item.ns)
         else:
-            self._hurried_ns += item.ns
+            self._jumped_ns += item.ns
 
     def _packet(self, item: frames.Packet) -> None:
         from labrpc.virtual.sockets.stack import stack_of  # not above: most runs need no sockets
@@ -389,7 +389,7 @@ class Host(HostBase, Scheduler):
         return self._stall.ns
 
     def race_stall(self, thread: GreenThread) -> int:
-        """One in eight places is chosen, by the number of steps since the thread's last wait. A look takes none."""
+        """One in eight places is chosen, by the number of steps since the thread's last wait. Output takes none."""
         if (thread.cpu_steps + self._race.choice) * _GOLDEN >> 29 & 7:
             return 0
         self._note_stall("".join(diagnosis.functions(self, thread)[-1:]))
@@ -406,14 +406,14 @@ class Host(HostBase, Scheduler):
             where = f"{diagnosis.thread_name(thread)} at {diagnosis.where(self, thread)}"
             stream = lock_pin_of(self.streams, thread) if at_lock else pin_of(self.streams, thread)
             number = thread.meetings if at_lock else thread.cpu_steps
-            ledger.record(stream, number, length, at=self.clock() - self._hurried_ns, detail=where)
+            ledger.record(stream, number, length, at=self.clock() - self._jumped_ns, detail=where)
 
     def on_turn(self, thread: GreenThread, overtaken: int) -> None:
         ledger = self.streams.ledger
         if ledger is not None:
             names = [diagnosis.thread_name(each) for each in (thread, *list(self.ready)[-overtaken:])]
             stream = turn_of(self.streams, thread)
-            ledger.record(stream, thread.turns, overtaken, at=self.clock() - self._hurried_ns, detail="\n".join(names))
+            ledger.record(stream, thread.turns, overtaken, at=self.clock() - self._jumped_ns, detail="\n".join(names))
 
     def on_spin(self, thread: GreenThread) -> None:
         seconds = (thread.cpu_steps + thread.free_steps) * STEP_NS / 1e9

@@ -74,10 +74,10 @@ class Kernel(CodeHost, Protocol):
     def charge(self, steps: int) -> None:
         """Charges the running thread CPU time, in preemption points, for work that has none of its own."""
 
-    def begin_look(self) -> None:
-        """From now on the running thread takes no time and is not preempted, until `end_look` or until it waits."""
+    def begin_untimed(self) -> None:
+        """From now on the running thread takes no time and is not preempted, until `end_untimed` or until it waits."""
 
-    def end_look(self) -> None: ...
+    def end_untimed(self) -> None: ...
 
     # -------------------------------------------------------------- randomness, numbers and effects
 

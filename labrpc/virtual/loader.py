@@ -46,7 +46,7 @@ class VirtualLoader(Loader):
                 **_SERVER_BUILTINS,
                 **self.watch.builtins(),
                 "hash": _hash_function(host),
-                "__look__": _Look(host),
+                "__untimed__": _Untimed(host),
                 "__step__": _step_function(host),
                 "__stepped__": _stepped_function(host),
             },
@@ -79,22 +79,22 @@ class _Atomic:
             thread.atomic -= 1
 
 
-class _Look:
-    """Makes a look of a statement, as in `with __look__: …`, or of an expression, as in `__look__(__look__(), …)`."""
+class _Untimed:
+    """Stops virtual time in a statement, `with __untimed__: …`, or an expression, `__untimed__(__untimed__(), …)`."""
 
     def __init__(self, host: Kernel) -> None:
         self._host = host
 
     def __enter__(self) -> None:
-        self._host.begin_look()
+        self._host.begin_untimed()
 
     def __exit__(self, kind: object, error: object, trace: object) -> None:
-        self._host.end_look()
+        self._host.end_untimed()
 
     def __call__(self, *begun: Any) -> Any:
         if not begun:
-            return self._host.begin_look()
-        self._host.end_look()
+            return self._host.begin_untimed()
+        self._host.end_untimed()
         return begun[1]
 
 

@@ -193,9 +193,9 @@ class ProcessMachine:
         status = self._fork_server.end(self.pid, patience_s=_PATIENCE_S, answer=True)
         if status is None:
             self._fail("its process closed its connection to the test but did not end")
-        deed = audit_hook.deed_in(self._written()) if status == audit_hook.EXIT_STATUS else ""
-        if deed:
-            self._fail(f"its process {deed}")
+        operation = audit_hook.operation_in(self._written()) if status == audit_hook.EXIT_STATUS else ""
+        if operation:
+            self._fail(f"its process {operation}")
         self._fail(f"its process died ({describe_status(status)})", is_of_the_machine=True)
 
     def _fail_hung(self) -> NoReturn:

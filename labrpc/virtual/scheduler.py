@@ -117,10 +117,10 @@ class Scheduler:
         "interrupted",
         "is_racing",
         "left",
-        "looks",
         "now",
         "ready",
         "threads",
+        "untimed_depth",
     )  # fmt: skip
 
     def __init__(self, streams: Streams, stalls: StallPlan) -> None:
@@ -138,9 +138,9 @@ class Scheduler:
         """Whether a debugger's prompt is open. Code evaluated there is not part of the run and cannot wait."""
         self.left = _STEPS_OUTSIDE_THREADS
         """Preemption points until something is due: a stall, or the end of the quantum."""
-        self.looks = 0
-        """How many looks the running thread is inside; see `begin_look`."""
-        self._left_after_look = 0
+        self.untimed_depth = 0
+        """How many output-only statements the running thread is inside; see `begin_untimed`."""
+        self._left_after_untimed = 0
         self.stdlib: dict[str, Any] = {}
         """State that modules of the standard library keep for this host, by name."""
         self._budget = self.left
@@ -183,21 +183,21 @@ class Scheduler:
 
     def charge(self, steps: int) -> None:
         """Charges the running thread for work without preemption points of its own, such as copying a message."""
-        if not self.looks:
+        if not self.untimed_depth:
             self.left -= steps
 
-    def begin_look(self) -> None:
-        """From now on the running thread takes no time and is not preempted, until `end_look` or until it waits."""
-        if not self.looks:
-            self._left_after_look, self.left = self.left, 0
-            self._budget -= self._left_after_look
-        self.looks += 1
+    def begin_untimed(self) -> None:
+        """From now on the running thread takes no time and is not preempted, until `end_untimed` or until it waits."""
+        if not self.untimed_depth:
+            self._left_after_untimed, self.left = self.left, 0
+            self._budget -= self._left_after_untimed
+        self.untimed_depth += 1
 
-    def end_look(self) -> None:
-        if self.looks == 1:
-            self.left += self._left_after_look
-            self._budget += self._left_after_look
-        self.looks -= self.looks > 0
+    def end_untimed(self) -> None:
+        if self.untimed_depth == 1:
+            self.left += self._left_after_untimed
+            self._budget += self._left_after_untimed
+        self.untimed_depth -= self.untimed_depth > 0
 
     def _settle(self) -> None:
         used = self._budget - self.left
@@ -213,7 +213,7 @@ class Scheduler:
         gap = self._gap_steps if self._pins is None else self._pins.steps_to_next(self.current)
         left = gap if gap < self._quantum_steps else self._quantum_steps
         self.left = self._budget = left if left > 0 and not self.is_racing else 0
-        self.looks = 0
+        self.untimed_depth = 0
 
     def slow_step(self) -> None:
         """Does what is due at a preemption point: a stall, the end of the quantum, or the end of the host."""
@@ -223,11 +223,11 @@ class Scheduler:
             return
         if self.ended:
             self._refuse()
-        if self.looks and thread.free_steps * STEP_NS <= SPIN_LIMIT_NS and not self.interrupted:
+        if self.untimed_depth and thread.free_steps * STEP_NS <= SPIN_LIMIT_NS and not self.interrupted:
             thread.free_steps += 1
             self.left = 0
             return
-        self.looks = 0
+        self.untimed_depth = 0
         self._settle()
         if thread.atomic:
             self._step_in_import(thread)
@@ -282,7 +282,7 @@ class Scheduler:
         few steps, which stalls at random steps seldom hit.
         """
         thread = self.current
-        if thread is None or thread.atomic or self.looks or self.ended or getcurrent() is not thread.greenlet:
+        if thread is None or thread.atomic or self.untimed_depth or self.ended or getcurrent() is not thread.greenlet:
             return
         thread.meetings += 1
         if length := self.ordered_stall(thread):

@@ -52,7 +52,7 @@ _MESSAGE, _TUPLE, _BIG_INT, _ENUM, _DICT, _COLUMNS, _OBJECT = 1, 2, 3, 4, 5, 6, 
 
 _NATIVE = frozenset({type(None), bool, float, str, bytes})
 _MOSTLY_NATIVE = _NATIVE | {int}  # but for ints of more than 64 bits
-_ALIKE = frozenset({type(None), bool, int, str, bytes})  # values of one of these types that are equal look alike
+_BY_VALUE = frozenset({type(None), bool, int, str, bytes})  # equal values of one such type are interchangeable
 _LOW, _HIGH = -(2**63), 2**64
 _LEVELS = 100  # what `encode` takes, `decode` must manage on any stack: it needs three frames a level
 _LONGEST_INT = 2_048
@@ -90,9 +90,9 @@ class WireType:
 
 @functools.cache  # by name: every server that boots registers the same messages anew
 def _map_type(fields: tuple[str, ...]) -> Callable[..., msgspec.Struct]:
-    """To the encoder the same as `dict(zip(fields, values))`, in a quarter of the time.
+    """Returns a struct type that encodes like `dict(zip(fields, values))`, but four times as fast.
 
-    Entries are most of what is encoded.
+    This matters because most encoded values are log entries.
     """
     return msgspec.defstruct("Map", fields)
 
@@ -114,7 +114,7 @@ class Registry:
     """The classes known to one host (or, outside hosts, to this process), by the names under which they travel.
 
     Args:
-        find: returns what has a qualified name in a module of the host. It raises `ImportError` or `AttributeError`.
+        find: looks up a qualified name in a module of the host. It raises `ImportError` or `AttributeError`.
     """
 
     def __init__(self, find: Callable[[str, str], Any] | None = None) -> None:
@@ -129,7 +129,7 @@ class Registry:
         self.types[name] = thing
 
     def named(self, thing: Any) -> str:
-        """The name under which a class or function travels, if it is no `@message`.
+        """The name under which a class or function travels, if it is not marked `@message`.
 
         Raises:
             LookupError: no host could find it by that name.
@@ -148,27 +148,27 @@ class Registry:
     def intern_keys(self) -> None:
         """From now on equal keys of decoded dicts are the same object.
 
-        Otherwise that depends on a cache of the whole process, and the length of a pickle on that.
+        Otherwise a process-wide cache decides which keys are shared, and that changes the length of a pickle.
         """
         self.decoder = _Interning(self.decoder)
 
     def _extension(self, code: int, data: memoryview) -> Any:
         if code == _MESSAGE:
             name, fields = self.decoder.decode(data)
-            if self._is_stranger(name):
+            if self._stays_a_record(name):
                 return Record(name, fields)
             cls = self.types.get(name) or self._known(name)
             try:
                 return cls(**fields)
             except RecursionError:
                 raise
-            except Exception as error:  # also what its __post_init__ makes of fields that it did not expect
+            except Exception as error:  # its __post_init__ may raise anything for unexpected fields
                 raise CodecError(f"message {name} does not fit its class: {error}") from None
         if code == _COLUMNS:
             return self._rows(*_checked_columns(self.decoder.decode(data)))
         if code == _ENUM:
             name, member = self.decoder.decode(data)
-            if self._is_stranger(name):
+            if self._stays_a_record(name):
                 return EnumRecord(name, member)
             cls = self._known(name)
             if not issubclass(cls, enum.Enum):
@@ -187,7 +187,7 @@ class Registry:
         return _builtin(code, data, self.decoder)
 
     def _rows(self, name: str, columns: dict[str, Sequence[Any]]) -> list[Any]:
-        if self._is_stranger(name):
+        if self._stays_a_record(name):
             return _records(name, columns)
         cls = self._known(name)
         try:
@@ -200,7 +200,7 @@ class Registry:
         except Exception as error:
             raise CodecError(f"message {name} does not fit its class: {error}") from None
 
-    def _is_stranger(self, name: str) -> bool:
+    def _stays_a_record(self, name: str) -> bool:
         return self.takes_strangers and name not in self.types and self._found(name) is None
 
     def _known(self, name: str) -> Any:
@@ -210,7 +210,7 @@ class Registry:
         return cls
 
     def _found(self, name: str) -> Any:
-        """Looks for what travels as `module:name`, and registers it; None if there is none."""
+        """Finds and registers the class or function `module:name`. Returns None if there is none."""
         module, _, inner = name.partition(":")
         try:
             if inner and self._find is not None:
@@ -500,7 +500,7 @@ def _common_fields(records: Sequence[Record]) -> tuple[str, ...]:
 
 
 def _locate(value: Any, culprit: Any, levels: int = _LEVELS) -> str | None:
-    """The way from `value` to `culprit`, such as `.entries[3].command`; None if it is not found."""
+    """The path from `value` to `culprit`, such as `.entries[3].command`; None if it is not found."""
     if value is culprit:
         return ""
     parts: Iterable[tuple[str, Any]] = ()
@@ -607,14 +607,14 @@ def _shared_records(name: str, columns: dict[str, Sequence[Any]]) -> list[Record
 
 
 def _keys(column: Sequence[Any]) -> tuple[Sequence[Any], Any]:
-    """What tells the items of `column` apart, and their type if they have one.
+    """Returns a cache key for each item of `column`, and the items' type if they share one.
 
-    Equal parts are the same object, so that its id will do. The cached record keeps it alive.
+    Equal parts are the same object, so their id serves as the key. The cached record keeps it alive.
     """
     kinds = set(map(type, column))
-    if len(kinds) == 1 and kinds <= _ALIKE:
+    if len(kinds) == 1 and kinds <= _BY_VALUE:
         return column, kinds.pop()
-    if kinds <= _ALIKE:
+    if kinds <= _BY_VALUE:
         return list(zip(map(type, column), column, strict=True)), None
     return list(map(id, column)), id
 
@@ -631,8 +631,7 @@ _record_body_decoder = Decoder(tuple[str, dict[str, Any]], ext_hook=_record_exte
 _enum_decoder: Decoder[Any] = Decoder(tuple[str, str | int])
 _process_registry = Registry()
 _shared: dict[tuple[Any, ...], dict[tuple[Any, ...], Record]] = {}
-"""The cache of `_shared_records`: (name of a type, its fields, the types in their columns) -> what tells a record from
-others -> the record."""
+"""The cache of `_shared_records`: (type name, fields, types of the columns) -> key -> record."""
 
 
 def _registry() -> context.MessageTypes:

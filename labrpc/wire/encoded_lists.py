@@ -28,7 +28,7 @@ class EncodedLists:
     """One host's lists.
 
     Args:
-        fields_of: the attributes from which objects of a class are encoded; None if that takes more than to read them.
+        fields_of: returns the attributes that are encoded for a class; None if they are not plain attributes.
     """
 
     def __init__(self, fields_of: _Fields) -> None:

@@ -45,7 +45,7 @@ class _Frame(msgspec.Struct, array_like=True, tag=True, gc=False):
 
 
 class HostSettings(msgspec.Struct, array_like=True):
-    """What makes one incarnation of a host: who it is, its random streams and how it is disturbed.
+    """The settings of one incarnation of a host: its name, its random streams and how it is disturbed.
 
     `key`, `path` and `calm` are for its `Streams`, and so are `overrides`, which are (stream, decision, value) triples.
     `stretch_steps`, `changes`, `locks_between_stalls` and `stalls_calls_only` are for its `StallPlan`. A host
@@ -218,7 +218,7 @@ class Output(_Frame):
 
 
 LEAST_OUTPUT = 48
-"""The bytes that a short piece of output counts as. So all output fits into the effects that one step may have."""
+"""Each piece of output counts as at least this many bytes. This keeps a step within its limit of effects."""
 LONGEST_PATH = 200
 
 

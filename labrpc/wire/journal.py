@@ -241,7 +241,7 @@ class Journal:
         return list(self._subscribers)
 
     def subscribe(self, listener: Callable[[Any], None], kinds: Iterable[type], *, first: bool = False) -> None:
-        """Has `listener` called with each event of these `kinds` as it is appended, before the `listeners`.
+        """Calls `listener` with each event of these `kinds` as it is appended, before the `listeners`.
 
         With `first` it comes before earlier subscribers too, so it also gets an event at which they end the run.
         """

@@ -23,11 +23,11 @@ EVERYWHERE = frozenset(
         "uuid:UUID",
     }
 )
-"""The names that any process may decode. None of these runs foreign code, or makes much of a few bytes."""
+"""The names that any process may decode. None of these runs foreign code, or builds a large object from a few bytes."""
 
 _OF_ONE_HOST = frozenset({"threading", "_thread", "queue", "_queue", "concurrent", "labrpc"})
 _NEW = "+"
-"""Before a name: the object is made without its constructor."""
+"""A prefix of a class's name: make the object without calling its constructor."""
 
 
 class CannotTravel(Exception):

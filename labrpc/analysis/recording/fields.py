@@ -1,4 +1,4 @@
-"""Keeps a shadow of a host's objects, and so finds out which field a write has changed, whatever it is called.
+"""Keeps a shadow copy of a host's objects, and compares with it to find the field that a write has changed.
 
     Raft --.log--> Log --.entries--> list --[3]--> Entry --.term--> 2
     a part         a part            the field Log.entries, and its item [3].term
@@ -33,7 +33,7 @@ class _Shadow:
         self.contents: Any = [] if kind == SEQUENCE else {}
         self.below: dict[Any, _Shadow] = {}
         self.name = ""
-        """Of a part; "" for what lies within a field."""
+        """The part's name; "" if this object is inside a field."""
 
 
 class Fields:
@@ -64,7 +64,7 @@ class Fields:
         return bool(shadows)
 
     def adopt(self, value: object) -> None:
-        """Makes a part of `value`. It takes the place of an earlier one of its class that no other part holds."""
+        """Tracks `value` as a part. It replaces an earlier part of its class, unless another part holds that one."""
         if id(value) in self._shadows or self._values.kind(value) != OBJECT:
             return
         earlier = self._parts.get(type(value).__name__)
@@ -85,10 +85,10 @@ class Fields:
                 if inner is None or inner:
                     self._report(shadow, key, inner or [])
             elif len(items) <= _MOST_ITEMS:
-                items += (self._step(shadow, key) + each for each in self._told(shadow, before, value, inner))
+                items += (self._step(shadow, key) + each for each in self._describe(shadow, before, value, inner))
         return items
 
-    def _told(self, shadow: _Shadow, before: Any, value: Any, inner: list[str] | None) -> list[str]:
+    def _describe(self, shadow: _Shadow, before: Any, value: Any, inner: list[str] | None) -> list[str]:
         if inner is not None:
             return inner
         if value is _GONE or shadow.kind == SET:
@@ -97,7 +97,7 @@ class Fields:
         return [] if before is not _GONE and text == self._values.text(before, 100) else [f" = {text}"]
 
     def _follow(self, parent: _Shadow, key: Any, value: Any) -> list[str] | None:
-        """Follows what `parent` now has at `key`. Returns the changed items if that only replaces its like."""
+        """Tracks the new value at `key`. Returns the changed items if the old value had the same type, else None."""
         known = parent.below.get(key)
         if known is not None and type(known.value) is type(value) and not self._part_of(value):
             return self._replace(known, value)
@@ -161,11 +161,11 @@ class Fields:
         text = self._values.text(value)
         if items or text != self._texts.get(field):
             self._texts[field] = text
-            told = [f"{attribute}{each}" for each in items[:_MOST_ITEMS]] + ["…"] * (len(items) > _MOST_ITEMS)
-            self._changed(field, text, ", ".join(told))
+            shown = [f"{attribute}{each}" for each in items[:_MOST_ITEMS]] + ["…"] * (len(items) > _MOST_ITEMS)
+            self._changed(field, text, ", ".join(shown))
 
     def _is_data(self, value: Any) -> bool:
-        """Not so a tool, a list of tools, or a part, which has fields of its own."""
+        """Whether to show `value` as a field. Tools, lists of tools and parts are not shown."""
         kind = self._values.kind(value)
         if kind == SEQUENCE and type(value) in (list, tuple) and value:
             return any(self._values.kind(each) != TOOL for each in islice(value, _DEEPEST))
@@ -183,7 +183,7 @@ def _ancestors(shadow: _Shadow | None) -> list[_Shadow]:
 
 
 def _differences(old: Any, new: Any) -> Iterable[tuple[Any, Any, Any]]:
-    """(key, old value, new value) where they are not the same object. The search itself runs in C."""
+    """Returns (key, old value, new value) for each key whose object has changed. The loops run in C."""
     if type(new) is list:
         keys = [*compress(count(), map(is_not, old, new)), *range(min(len(old), len(new)), max(len(old), len(new)))]
         return [(n, old[n] if n < len(old) else _GONE, new[n] if n < len(new) else _GONE) for n in keys]

@@ -40,7 +40,7 @@ class Recorder:
     """Makes the hosts of one cluster, and collects what they record; see `StepMachines`.
 
     Args:
-        begin: from when on to record, in ns.
+        begin: when the recording starts, in ns.
         most_events: the length of the journal at which the recording ends.
     """
 
@@ -55,7 +55,7 @@ class Recorder:
         self.events = 0
         self.is_over = False
         self.digest = ""
-        """The journal's hash at `most_events`, once it has so many."""
+        """The journal's hash at `most_events`, or "" while the journal is shorter."""
         self.pending: dict[int, tuple[frames.Effect, Origin]] = {}
         """id -> an effect that has not happened yet, with its origin."""
         self.sites: dict[tuple[CodeType, int], str] = {}
@@ -96,7 +96,7 @@ class Recorder:
         journal.subscribe(on_event, journal.kinds, first=True)
 
     def _stopped(self, event: Stopped) -> None:
-        """A host runs ahead of its effects. What it did after the instant of its crash has not happened."""
+        """Drops the changes that the host made after the time of its crash. A host runs ahead within a step."""
         changes = self.recording.changes
         recent = changes[-_MOST_MADE:]
         changes[-_MOST_MADE:] = (
@@ -133,9 +133,7 @@ class _RecordingHost(Host):
     def step(self, now: int, limit: int, inbox: list[frames.InboxItem]) -> Step:
         recorder = self._recorder
         self._is_shut_down |= any(type(item) is frames.Control and not item.control for item in inbox)
-        self._is_on = now - self._hurried_ns >= recorder.recording.begin and not (
-            recorder.is_over or self._is_shut_down
-        )
+        self._is_on = now - self._jumped_ns >= recorder.recording.begin and not (recorder.is_over or self._is_shut_down)
         if self._is_on and self._early_parts:
             self.now = max(self.now, now)
             for part in self._early_parts.values():
@@ -172,14 +170,14 @@ class _RecordingHost(Host):
             self._owners[self.current] = pending
         if self.ended or not (self._is_on or self._starting):
             return value
-        self.begin_look()  # a key's `__hash__` may have preemption points
+        self.begin_untimed()  # a key's `__hash__` may have preemption points
         try:
             for owner in owners:
                 self._look_at(owner)
         except RecursionError:
             pass
         finally:
-            self.end_look()
+            self.end_untimed()
         return value
 
     def _look_at(self, owner: object) -> None:
@@ -217,13 +215,13 @@ class _RecordingHost(Host):
                 key = code, frame.f_lasti
                 stack.append(sites.get(key) or sites.setdefault(key, f"{files[code.co_filename]}:{frame.f_lineno}"))
             frame = frame.f_back
-        at = self.clock() - self._hurried_ns
+        at = self.clock() - self._jumped_ns
         return Origin(at, self.name, self.running_name(), tuple(stack), self._trail_number, len(self._trail))
 
     # -------------------------------------------------------------- effects
 
     def call(self, target: str, method: str, args: Any, timeout: float | None) -> Any | None:
-        self._will_carry(args, frames.Call, self._call_count + 1)
+        self._note_origin(args, frames.Call, self._call_count + 1)
         return super().call(target, method, args, timeout)
 
     def copy_of(self, message: Any) -> Any:
@@ -240,26 +238,26 @@ class _RecordingHost(Host):
             reply = handler(argument)
             if type(reply) is CoroutineType:
                 reply = run_on_loop(self, reply)
-            self._will_carry(reply, frames.Answer, item.call)
+            self._note_origin(reply, frames.Answer, item.call)
             return reply
 
         return noting, argument
 
     def run_control(self, item: frames.Control) -> bytes:
         payload = super().run_control(item)
-        self._will_carry(None, frames.ControlResult, item.control)
+        self._note_origin(None, frames.ControlResult, item.control)
         return payload
 
     def apply(self, message: Any) -> None:
         super().apply(message)
-        self._will_carry(message, frames.Apply, id(self._effects[-1]))
+        self._note_origin(message, frames.Apply, id(self._effects[-1]))
 
     def emit(self, effect: frames.Effect) -> None:
         if type(effect) in (frames.Save, frames.Diagnosis):
-            self._will_carry(None, type(effect), id(effect))
+            self._note_origin(None, type(effect), id(effect))
         super().emit(effect)
 
-    def _will_carry(self, value: object, kind: type, number: int) -> None:
+    def _note_origin(self, value: object, kind: type, number: int) -> None:
         """Notes the origin of an effect: where `value` was made, or else where the thread is or has just been."""
         if not self._is_on:
             return
@@ -278,7 +276,7 @@ class _RecordingHost(Host):
                 self._recorder.pending[id(effect)] = effect, origin
 
     def note_read(self) -> None:
-        """The origin of a start is where the code first reads its disk."""
+        """Records the first line that reads the disk as the origin of the host's start."""
         origin = self._origin() if self._is_on else None
         if origin is not None and origin.stack:
             self._recorder.recording.origins.setdefault(self._start, origin)

@@ -12,7 +12,7 @@ from typing import Any
 __all__ = ["MAPPING", "OBJECT", "PLAIN", "SEQUENCE", "SET", "TOOL", "PlainValues"]
 
 PLAIN, SEQUENCE, MAPPING, SET, OBJECT, TOOL = range(6)
-"""Kinds of values. A tool is no data: a lock, a thread, a queue, a function."""
+"""Kinds of values. A tool is anything that is not data, such as a lock, a thread, a queue or a function."""
 
 _SCALARS = (bool, int, float, str, bytes, bytearray, type(None))
 _MOST_ITEMS = 8
@@ -67,7 +67,7 @@ class PlainValues:
         return attributes
 
     def text(self, value: Any, room: int = 200) -> str:
-        """`value` as Python would write it, in about `room` characters. Of a long list the end is shown."""
+        """`value` as Python would write it, in about `room` characters. A long list shows only its end."""
         kind, base = self._classes.get(type(value)) or self._learn(type(value))
         if kind == PLAIN:
             return _scalar(value, base)
@@ -103,7 +103,7 @@ _KINDS: dict[type, int] = {
 
 
 def _within(parts: Iterable[str], count: int, room: int) -> list[str]:
-    """The first of `count` parts, as many as fit, and how many more there are."""
+    """Returns as many of the `count` parts as fit into `room`, then the number of the others."""
     shown = []
     for part in islice(parts, _MOST_ITEMS):
         shown.append(part)

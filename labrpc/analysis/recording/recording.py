@@ -14,7 +14,7 @@ class Origin(Struct, array_like=True, gc=False):
 
     Attributes:
         stack: the sites of its calls, the innermost first.
-        trail, step: which of `Recorder.trails` is its incarnation's, and how long that was.
+        trail, step: the index of its incarnation in `Recorder.trails`, and the length of that trail at the time.
     """
 
     at: int
@@ -44,7 +44,7 @@ class Recording(Struct):
     """One cluster's run.
 
     Attributes:
-        changes: each host's are in the order in which it made them.
+        changes: the changes of all fields, in order for each host.
         origins: the number of an event in the journal -> where its message or value was made, or its save was called.
         sources: short path -> text, of the files under test.
         begin: nothing is recorded before this time. Fields that are older begin with the value that they had then.

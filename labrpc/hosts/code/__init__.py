@@ -1,4 +1,4 @@
-"""What virtual and real hosts have in common in how they treat the code under test.
+"""Compiles and loads the code under test, for both virtual and real hosts.
 
 bundle.py      compiles it once, with preemption points from instrument.py and calls from watched_names.py
 coverage.py    adds probes to it, if a search wants to know which branches have run

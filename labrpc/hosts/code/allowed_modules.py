@@ -72,12 +72,12 @@ SIMULATED = frozenset(
     pprint queue random sched secrets statistics sys threading time traceback typing uuid warnings _py_warnings
     """.split()  # noqa: SIM905 - a table of words
 )
-"""Modules of which a host always has its own. For the others a project may ask for the process's."""
+"""Modules that are always simulated. A project may ask for the real version of any other module."""
 
 FOR_PROJECTS = frozenset(
     {"codeop", "dbm", "dbm.dumb", "fcntl", "glob", "importlib.metadata", "mmap", "shelve", "subprocess"}
 )
-"""Further modules, mostly replaced, that only a project may import: for files that last, and for its libraries."""
+"""Further modules, mostly replaced, that only a project may import: for durable files, and for its libraries."""
 
 _THREADS = "use threading, queue and concurrent.futures.ThreadPoolExecutor"
 _POOL = "a server is one process; use ThreadPoolExecutor"

@@ -23,8 +23,8 @@ from labrpc.errors import UsageError
 from labrpc.hosts.code.coverage import Coverage, add_probes
 from labrpc.hosts.code.disk_cache import cached
 from labrpc.hosts.code.instrument import instrument, order_sets
-from labrpc.hosts.code.looks import Vocabulary, vocabulary_of
 from labrpc.hosts.code.outline import Outline, helpers_of, outline_of
+from labrpc.hosts.code.output_only import Vocabulary, vocabulary_of
 from labrpc.hosts.code.project import Project, is_within, modules_in
 from labrpc.hosts.code.recorded_lines import record_lines
 from labrpc.hosts.code.watched_names import watch_assignments
@@ -51,7 +51,7 @@ class ModuleCode(NamedTuple):
         return marshal.loads(self.code) if isinstance(self.code, bytes) else self.code
 
     def own_copy(self) -> CodeType | None:
-        """The code with inline caches of its own. Hosts that share them have different classes, and always miss."""
+        """Returns a copy with its own inline caches. Shared caches always miss, since each host has its own classes."""
         return _placed(self.code, self.code.co_filename) if isinstance(self.code, CodeType) else self.unpacked()
 
 
@@ -62,8 +62,8 @@ class CodeBundle:
         modules: code by full module name.
         files: for each file of the server packages, by full path, the short path to show.
         sources: their texts, by full path, for tracebacks in processes that cannot read the files.
-        under_test: the packages of which a host never gets the process's own copy, even if they are missing here.
-        project: what it was made of, if not of a solution of the lab.
+        under_test: the packages that hosts import only from this bundle, even if it lacks them.
+        project: the user's project that it was built from; None for a solution of the lab.
     """
 
     def __init__(
@@ -84,7 +84,7 @@ class CodeBundle:
         self.imports: dict[str, list[tuple[str, int, bool, bool]]] = {}
         """Full path -> (module, line, whether it is used, whether it is nested) of its imports from elsewhere."""
         self.twins: frozenset[str] = frozenset()
-        """The names that more than one class marked `@message` has."""
+        """The names that several `@message` classes share."""
         self.coverage: Coverage | None = None
         """The probes in the server packages, if they have any. Only hosts in this process can run such code."""
         self.dataclasses: dict[Any, Any] = {}
@@ -207,7 +207,7 @@ class CodeBundle:
 
 
 def _vocabularies(outlines: Mapping[str, Outline]) -> dict[str, Vocabulary]:
-    """By package, of it and of all that it imports. So a run of Raft does not depend on the store's code."""
+    """Returns each package's vocabulary. It covers only what the package imports, so kvraft cannot affect raft."""
     packages: dict[str, list[Outline]] = {}
     for name, outline in outlines.items():
         packages.setdefault(name.partition(".")[0], []).append(outline)
@@ -269,8 +269,8 @@ def _placed(code: CodeType, path: str) -> CodeType:
 
 @functools.cache
 def _instrumenter() -> bytes:
-    """The source of what changes the code under test."""
-    names = "instrument.py", "looks.py", "watched_names.py", "recorded_lines.py", "coverage.py"
+    """The source of the AST passes, as a part of the cache key."""
+    names = "instrument.py", "output_only.py", "watched_names.py", "recorded_lines.py", "coverage.py"
     return b"".join(Path(__file__).with_name(name).read_bytes() for name in names)
 
 
@@ -299,7 +299,7 @@ def library_code(name: str, *, instrumented: bool, ordered: bool) -> ModuleCode:
 
 
 def _with_ordered_sets(source: bytes, path: Path) -> CodeType:
-    """It is kept on disk, since `asyncio` alone takes a second."""
+    """Compiles a library module with ordered sets. The result is cached on disk: `asyncio` alone takes a second."""
     code = cached(lambda: marshal.dumps(_code_of(source, path, order_sets)), source, bytes(path), _instrumenter())
     return cast(CodeType, marshal.loads(code))
 

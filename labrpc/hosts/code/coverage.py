@@ -36,7 +36,7 @@ class Lines(NamedTuple):
 
 
 class Coverage:
-    """The probes of one bundle. They are numbered from 0, alike in every process that compiles the same code."""
+    """The probes of one bundle. They are numbered from 0. The same code gets the same numbers in every process."""
 
     def __init__(self) -> None:
         self.hits = bytearray()

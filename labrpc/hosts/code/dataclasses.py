@@ -45,9 +45,9 @@ def shared_module() -> ModuleType:
 
 
 def _take_pythons_markers(module: ModuleType) -> None:
-    """Gives the copy Python's own objects for those that mark fields, also as defaults of its functions.
+    """Makes the copy use the real module's sentinels, such as `MISSING`, also in the defaults of its functions.
 
-    Libraries such as msgspec compare these by identity. With others they would see a class without fields.
+    Libraries such as msgspec compare these by identity. Otherwise they would see a class without fields.
     """
     names, missing = vars(module), module.MISSING
     classes = [each for each in names.values() if isinstance(each, type) and each.__module__ == module.__name__]
@@ -111,19 +111,19 @@ def _once(process: Callable[..., Any]) -> Callable[..., Any]:
     def process_class(cls: Any, *options: Any) -> Any:
         host: Any = context.here()
         module = None if host is None else host.loader.modules.get(getattr(cls, "__module__", None))
-        likeness = _likeness(cls, options) if module is not None else None
-        if likeness is None:
+        key = _cache_key(cls, options) if module is not None else None
+        if key is None:
             return process(cls, *options)
         known = host.loader.dataclasses
         owner = _Owner(cls, module.__dict__)
-        added = known.get(likeness)
+        added = known.get(key)
         if added is None:
             before = dict(vars(cls))
             made = process(cls, *options)
             if made is cls:  # with slots=True the result is another class, which is not cached
                 copier, nothing = _Copier(owner, _NO_OWNER), object()
                 new = [(name, value) for name, value in vars(cls).items() if before.get(name, nothing) is not value]
-                known[likeness] = [(name, copier.copy(value)) for name, value in new]
+                known[key] = [(name, copier.copy(value)) for name, value in new]
             return made
         copier = _Copier(_NO_OWNER, owner)
         for name, value in added:
@@ -133,8 +133,8 @@ def _once(process: Callable[..., Any]) -> Callable[..., Any]:
     return process_class
 
 
-def _likeness(cls: Any, options: tuple[Any, ...]) -> Any:
-    """A key that is equal for classes that `dataclass` treats alike; None for a class that the cache cannot handle."""
+def _cache_key(cls: Any, options: tuple[Any, ...]) -> Any:
+    """A key that is equal for classes that get the same methods; None if the cache cannot handle the class."""
     if type(cls) is not type or cls.__bases__ != (object,) or not _FLAGS.issuperset(map(type, options)):
         return None
     contents = vars(cls)

@@ -35,9 +35,9 @@ __all__ = ["Definitions"]
 _CONSTANTS = frozenset({type(None), type(...), type(NotImplemented), bool, int, float, complex, str, bytes})
 _TABLES = frozenset({list, dict, set, OrderedSet})
 _BASES = _CONSTANTS | {object, tuple}
-"""What a class may inherit from, so that all that can change in its objects is in their `__dict__`."""
+"""The allowed base classes. With these, all mutable state of an object is in its `__dict__`."""
 _field_of_a_tuple = type(attrgetter("field")(typing.NamedTuple("_Sample", [("field", int)])))
-"""Not read through `vars`: that does not hold the class, so the garbage collector might empty it first."""
+"""The type of a named tuple's fields. `vars` would not keep the sample class alive while it is read."""
 _FIXED = (
     BuiltinFunctionType, GenericAlias, GetSetDescriptorType, MemberDescriptorType, ModuleType, UnionType,
     MethodDescriptorType, WrapperDescriptorType, _field_of_a_tuple,
@@ -57,10 +57,10 @@ _defaults = attrgetter("__defaults__")
 
 
 class Definitions:
-    """What `modules` hold now. What they import from elsewhere counts as fixed.
+    """A snapshot of the contents of `modules`. Objects that they import from elsewhere count as immutable.
 
     Args:
-        libraries: further modules. Their names are restored, but what these stand for counts as fixed.
+        libraries: further modules. Their names are restored, but the values count as immutable.
     """
 
     def __init__(self, modules: Iterable[ModuleType], libraries: Iterable[ModuleType] = ()) -> None:
@@ -73,7 +73,7 @@ class Definitions:
         self._functions: list[FunctionType] = []
         self._seen: set[int] = set()
         self.are_known = all(self._is_space_known(module) for module in own)
-        """Whether they hold nothing that could change without a trace."""
+        """Whether every change of the modules can be detected."""
         self._empty = [table for table in self._tables if not table]
         """Most are the attributes of functions."""
         self._tables = list(filter(None, self._tables))
@@ -170,7 +170,7 @@ def _are_same(found: Collection[Any], expected: Collection[Any]) -> bool:
 
 
 def _restore_class(cls: type, names: dict[str, Any]) -> None:
-    """Gives `cls` the attributes `names` again, past any metaclass. `names` gains its caches, and takes its order."""
+    """Resets the attributes of `cls` to `names`, bypassing any metaclass. Then copies them back, with caches."""
     space = vars(cls)
     for name in space.keys() - names.keys() - _CACHES:
         type.__delattr__(cls, name)
@@ -182,7 +182,7 @@ def _restore_class(cls: type, names: dict[str, Any]) -> None:
 
 
 def _is_pythons(name: str, value: Any) -> bool:
-    """Whether Python itself, or a decorator, keeps `value` under `name`, and code under test has no business there."""
+    """Whether this attribute belongs to Python or to a decorator, not to the code under test."""
     return name in _KEPT_BY_PYTHON or (
         name.startswith("__") and name.endswith("__") and type(value) is not FunctionType
     )

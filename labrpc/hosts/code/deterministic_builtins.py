@@ -289,7 +289,7 @@ _LONGEST_CACHED = 100
 
 @functools.lru_cache(maxsize=4096)
 def _digest_of_name(name: str, key: bytes) -> int:
-    """Objects that hash by their name ask for the same few over and over."""
+    """A cached `_digest`, since the same few names are hashed again and again."""
     return _digest(name.encode("utf-8", "surrogatepass"), key)
 
 

@@ -1,4 +1,4 @@
-"""Keeps what is slow to derive from source code, so that the next process need not parse that code again.
+"""Caches results that are slow to derive from source code, so that the next process need not parse that code again.
 
     $XDG_CACHE_HOME/raftlab, %LOCALAPPDATA%/raftlab, or ~/.cache/raftlab      it may be removed at any time
 
@@ -20,13 +20,13 @@ __all__ = ["cache_folder", "cached"]
 _FILES = 4096
 _LARGEST = 1 << 18
 """Bytes of the largest result that is kept."""
-_SEAL_BYTES = 32
+_CHECKSUM_BYTES = 32
 _WRITES_A_CLEANING = 64
-"""On average."""
+"""The average number of writes between two removals of old files."""
 
 
 def cached(make: Callable[[], bytes], *inputs: bytes) -> bytes:
-    """What `make` returns. It may depend on `inputs` and on this Python only."""
+    """Returns `make()`, from the cache if possible. The result must depend only on `inputs` and Python's version."""
     python = f"{sys.version} {sys.flags.optimize}".encode()
     key = hashlib.sha256(b"".join(hashlib.sha256(each).digest() for each in (python, *inputs))).digest()
     folder = cache_folder()
@@ -35,12 +35,12 @@ def cached(make: Callable[[], bytes], *inputs: bytes) -> bytes:
     file = folder / key[:12].hex()
     with contextlib.suppress(OSError):
         kept = file.read_bytes()
-        if kept[:_SEAL_BYTES] == _seal(key, kept[_SEAL_BYTES:]):  # not so while another process writes it
-            return kept[_SEAL_BYTES:]
+        if kept[:_CHECKSUM_BYTES] == _checksum(key, kept[_CHECKSUM_BYTES:]):  # false while another process writes it
+            return kept[_CHECKSUM_BYTES:]
     result = make()
     if len(result) <= _LARGEST:
         with contextlib.suppress(OSError):
-            file.write_bytes(_seal(key, result) + result)
+            file.write_bytes(_checksum(key, result) + result)
             if not key[-1] % _WRITES_A_CLEANING:
                 _remove_oldest(folder)
     return result
@@ -54,12 +54,12 @@ def _remove_oldest(folder: Path) -> None:
             os.unlink(entry)
 
 
-def _seal(key: bytes, result: bytes) -> bytes:
+def _checksum(key: bytes, result: bytes) -> bytes:
     return hashlib.sha256(key + result).digest()
 
 
 def cache_folder() -> Path | None:
-    """The cache's folder, if it is this user's alone: it holds code that will be executed."""
+    """Returns the cache's folder. None unless only this user can access it, since it holds executable code."""
     try:
         home = os.environ.get("XDG_CACHE_HOME") or os.environ.get("LOCALAPPDATA") or Path.home() / ".cache"
         folder = Path(home, "raftlab")

@@ -4,7 +4,7 @@ An AST pass inserts a call to `__step__()` before each statement that touches an
 each loop body, and into each comprehension. Statements that load and store get `__stepped__(value)` in between, so that
 `self.x += 1` can lose an update as it can on real threads. Line numbers stay, so tracebacks show the real source.
 
-Statements that only show something (`labrpc.hosts.code.looks`) get none, and run in a `with __look__:`, where the
+Output-only statements (see `output_only.py`) get none, and run in a `with __untimed__:`, where the
 preemption points of what they call take no time. So adding one to look at a failing run does not change the run.
 
 `__del__` gets no preemption points, since the garbage collector may call it anywhere.
@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import ast
 
-from labrpc.hosts.code.looks import Looks, Vocabulary, functions_in, is_annotating, vocabulary_of
+from labrpc.hosts.code.output_only import OutputOnly, Vocabulary, functions_in, is_annotating, vocabulary_of
 
 __all__ = ["call_node", "instrument", "order_sets"]
 
@@ -37,7 +37,7 @@ _SET_OPERATORS: dict[type[ast.operator], str] = {
 
 def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Module:
     """Adds preemption points and ordered sets to `tree`, in place. `vocabulary` is that of its whole program."""
-    steps = _Steps(Looks(tree, vocabulary or vocabulary_of(functions_in(tree))))
+    steps = _Steps(OutputOnly(tree, vocabulary or vocabulary_of(functions_in(tree))))
     tree = _Expressions(steps=True).visit(tree)
     tree.body = steps.definitions(tree.body)
     return ast.fix_missing_locations(tree)
@@ -95,14 +95,14 @@ def _split_load_and_store(statement: ast.stmt) -> None:
 class _Steps:
     """Inserts preemption points between statements."""
 
-    def __init__(self, looks: Looks) -> None:
-        self._looks = looks
+    def __init__(self, output_only: OutputOnly) -> None:
+        self._output_only = output_only
 
     def definitions(self, statements: list[ast.stmt]) -> list[ast.stmt]:
         """The body of a module or a class. Its own statements run once, at import, and need no preemption points."""
         for statement in statements:
             self._descend(statement)
-        return [_looking(each) if each in self._looks else each for each in statements]
+        return [_untimed(each) if each in self._output_only else each for each in statements]
 
     def _descend(self, statement: ast.stmt) -> None:
         """Instruments the blocks inside `statement`."""
@@ -117,8 +117,8 @@ class _Steps:
         for name in _BODIES:
             body = getattr(statement, name, None)
             if body:
-                # A loop body needs a preemption point: before its first statement that is no look, if there is one.
-                owed = self._first_deed(body) or body[0] if loop and name == "body" else None
+                # A loop body needs a preemption point: if possible before a statement that is not output-only.
+                owed = self._first_timed(body) or body[0] if loop and name == "body" else None
                 setattr(statement, name, self._block(body, owed))
         for part in (*getattr(statement, "handlers", ()), *getattr(statement, "cases", ())):
             part.body = self._block(part.body)
@@ -130,33 +130,33 @@ class _Steps:
             if statement is owed or self._wants_step(statement):
                 result.append(_step_before(statement))
             if is_annotating(statement):
-                for item in statement.items:  # only its header is a look
+                for item in statement.items:  # only its header is output-only
                     item.context_expr = call_node(
-                        "__look__", statement, call_node("__look__", statement), item.context_expr
+                        "__untimed__", statement, call_node("__untimed__", statement), item.context_expr
                     )
                 statement.body = self._block(statement.body, owed)
             else:
                 _split_load_and_store(statement)
                 self._descend(statement)
-            result.append(_looking(statement) if statement in self._looks else statement)
+            result.append(_untimed(statement) if statement in self._output_only else statement)
         return result
 
-    def _first_deed(self, statements: list[ast.stmt]) -> ast.stmt | None:
-        """The first statement that is no look, also inside blocks that only annotate."""
-        deeds = (each for each in statements if each not in self._looks)
+    def _first_timed(self, statements: list[ast.stmt]) -> ast.stmt | None:
+        """The first statement that is not output-only, also inside blocks that only annotate."""
+        timed = (each for each in statements if each not in self._output_only)
         return next(
-            filter(None, (self._first_deed(each.body) if is_annotating(each) else each for each in deeds)), None
+            filter(None, (self._first_timed(each.body) if is_annotating(each) else each for each in timed)), None
         )
 
     def _wants_step(self, statement: ast.stmt) -> bool:
-        if isinstance(statement, _NO_STEP) or statement in self._looks or is_annotating(statement):
+        if isinstance(statement, _NO_STEP) or statement in self._output_only or is_annotating(statement):
             return False
         return _touch(*_header(statement))
 
 
-def _looking(statement: ast.stmt) -> ast.stmt:
-    look = ast.copy_location(ast.Name("__look__", ast.Load()), statement)
-    return ast.copy_location(ast.With([ast.withitem(look)], [statement]), statement)
+def _untimed(statement: ast.stmt) -> ast.stmt:
+    name = ast.copy_location(ast.Name("__untimed__", ast.Load()), statement)
+    return ast.copy_location(ast.With([ast.withitem(name)], [statement]), statement)
 
 
 class _Expressions(ast.NodeTransformer):

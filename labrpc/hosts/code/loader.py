@@ -3,7 +3,7 @@
     CodeBundle --Loader: exec under this host's builtins--> this host's own modules
 
 A new incarnation gets new modules, so nothing survives a crash but what was saved, and two servers share nothing, not
-even a class attribute. In these modules `import threading`, `time`, `random` and their like give the host's versions;
+even a class attribute. In these modules `import threading`, `time`, `random` and so on give the host's versions;
 pytest and everything else keep the real ones.
 
 `labrpc.virtual.loader` and `labrpc.real.loader` add what depends on the clock.
@@ -89,7 +89,7 @@ class Loader:
         self.dataclasses = bundle.dataclasses
         self.twins = bundle.twins
         self.copies_code = False
-        """Whether the modules will be used for so long that code of their own pays; see `ModuleCode.own_copy`."""
+        """Whether to copy the modules' code, which pays off if they are reused; see `ModuleCode.own_copy`."""
         shared = {**vars(builtins), **_imports(self._import_trusted), "open": _open}
         self._trusted_builtins = shared
         self._library_builtins = {**shared, **(library_builtins or {})}
@@ -116,12 +116,12 @@ class Loader:
         return self._import(name, {}, ("",), 0, trusted=False)
 
     def has_own(self, module: str) -> bool:
-        """Whether this host's classes of `module` are others than the process's."""
+        """Whether this host has its own copies of the classes of `module`."""
         own = (*self._bundle.under_test, "datetime", "pathlib")
         return module in self._bundle.modules or module.partition(".")[0] in own
 
     def find(self, module: str, name: str) -> Any:
-        """What has the qualified `name` in `module`, as this host's code sees it.
+        """Returns the object with the qualified `name` in `module`, as this host's code sees it.
 
         Raises:
             ImportError, AttributeError: there is no such thing.

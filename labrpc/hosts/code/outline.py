@@ -1,6 +1,6 @@
-"""What must be known of each file of the code under test before any is compiled: its imports, messages and functions.
+"""Lists the imports, messages and functions of a file under test. Compiling any file needs these for all files.
 
-source --parse, once for each text--> Outline --> helper modules, refused imports, looks, messages of one name
+source --parse once--> Outline --> helper modules, refused imports, output-only statements, messages of one name
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import NamedTuple
 import msgspec
 
 from labrpc.hosts.code.disk_cache import cached
-from labrpc.hosts.code.looks import Function, functions_in
+from labrpc.hosts.code.output_only import Function, functions_in
 from labrpc.hosts.code.project import is_installed, modules_in
 
 __all__ = ["Import", "Outline", "helpers_of", "may_be_a_helper", "outline_of"]
@@ -112,5 +112,5 @@ def _imports(nodes: list[ast.AST], top: set[ast.stmt], variables: set[str]) -> I
 
 @functools.cache
 def _reader() -> bytes:
-    """The source of what makes outlines."""
-    return b"".join(Path(__file__).with_name(name).read_bytes() for name in ("outline.py", "looks.py"))
+    """The source of the modules that make outlines, as a part of the cache key."""
+    return b"".join(Path(__file__).with_name(name).read_bytes() for name in ("outline.py", "output_only.py"))

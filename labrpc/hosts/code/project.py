@@ -1,4 +1,4 @@
-"""Code under test that is no solution of the lab: the modules of somebody's own project."""
+"""Describes a user's own project as code under test, in place of a solution of the lab."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ __all__ = ["Project", "is_installed", "is_within", "modules_in"]
 
 
 class Project(NamedTuple):
-    """What hosts load of a project.
+    """The modules of a project that hosts load.
 
     Attributes:
         sources: (name, file or folder) of the modules and packages under test. Each host has its own copy of them.
@@ -39,7 +39,7 @@ def modules_in(name: str, place: Path) -> Iterator[tuple[str, Path]]:
 
 
 def is_installed(place: Path) -> bool:
-    """Whether it lies in an environment, which may be a folder of the project."""
+    """Whether `place` is among installed packages. A virtual environment may be inside the project's folder."""
     return not {"site-packages", "dist-packages"}.isdisjoint(place.parts)
 
 

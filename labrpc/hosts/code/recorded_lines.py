@@ -4,7 +4,7 @@
     self.log.append(entry)   -->   __ran__("raft/raft.py:89"); __wrote__(__owner__(self.log).append(entry), 1)
     return Reply(term)       -->   __ran__("raft/raft.py:90"); return __made__(Reply(term))
 
-`__owner__` notes an object that is about to change, and `__wrote__` looks at the last so many of them. All return their
+`__owner__` notes an object that is about to change, and `__wrote__` examines the last n of them. All return their
 first argument, so everything is evaluated once and in Python's order. None of these calls is a preemption point.
 """
 
@@ -42,7 +42,7 @@ class _Lines(ast.NodeTransformer):
     def visit(self, node: ast.AST) -> ast.AST | list[ast.stmt]:
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
             return self._definition(node)
-        if isinstance(node, ast.With) and _is_ours(node.items[0].context_expr):  # a look changes nothing
+        if isinstance(node, ast.With) and _is_ours(node.items[0].context_expr):  # an output-only statement
             return node
         self.generic_visit(node)
         if not self._is_in_function:
@@ -83,7 +83,7 @@ def _targets(node: ast.stmt) -> list[ast.expr]:
 
 
 def _note_owners(target: ast.expr) -> int:
-    """Has the objects noted that a store into `target` changes. Returns their number."""
+    """Wraps each object that a store into `target` changes in `__owner__`. Returns their number."""
     if isinstance(target, ast.Tuple | ast.List):
         return sum(map(_note_owners, target.elts))
     if not isinstance(target, ast.Attribute | ast.Subscript):
@@ -109,4 +109,4 @@ def _name(call: ast.Call) -> str:
 
 
 def _is_ours(node: ast.expr) -> bool:
-    return isinstance(node, ast.Name) and node.id == "__look__"
+    return isinstance(node, ast.Name) and node.id == "__untimed__"

@@ -14,7 +14,7 @@ Where the kernel refuses namespaces, a child may not open any file:
 
     modules_in_memory.py  lets it import modules nevertheless
     own_user.py           gives a child of root an ordinary user of its own, and an empty root folder
-    landlock.py           has the kernel refuse it all files once more
+    landlock.py           makes the kernel deny it all files, as a second layer
 
 The supervisor checks everything that a child sends; see `labrpc.virtual.untrusted_child`. docs/sandbox.md lists threats
 and answers.

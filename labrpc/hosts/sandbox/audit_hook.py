@@ -1,9 +1,9 @@
 """An audit hook that ends a child at once when it tries something forbidden, such as opening a socket.
 
-    audit event --> a line that names the deed, and the stack, on standard error --> exit status 120
+    audit event --> a line that names the operation, and the stack, on standard error --> exit status 120
 
-The hook is no security boundary. Code that makes system calls without Python's functions is stopped by the kernel, but
-the error is less exact.
+The hook is not a security boundary. Code that makes system calls without Python's functions is stopped by the kernel,
+but the error is less exact.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ import os
 import sys
 from typing import Any
 
-__all__ = ["DEEDS", "EXIT_STATUS", "deed_in", "end", "is_watching", "watch"]
+__all__ = ["EXIT_STATUS", "FORBIDDEN", "end", "is_watching", "operation_in", "watch"]
 
 EXIT_STATUS = 120
 
-DEEDS = {
+FORBIDDEN = {
     "process": "tried to start a process",
     "thread": "tried to start a thread of the operating system",
     "socket": "tried to open a socket",
@@ -26,7 +26,7 @@ DEEDS = {
     "gc": "looked for the harness's objects in memory",
     "memory": "used more than 1 GiB of memory",
 }
-"""The deeds that end a child, by the word that it writes on standard error."""
+"""The forbidden operations that end a child, by the word that it writes on standard error."""
 
 _EVENTS = {
     "process": "os.exec os.fork os.forkpty os.posix_spawn os.spawn os.startfile os.system pty.spawn subprocess.Popen",
@@ -36,21 +36,21 @@ _EVENTS = {
     "c": "ctypes.dlopen ctypes.dlsym ctypes.call_function ctypes.cdata ctypes.string_at ctypes.create_string_buffer",
     "gc": "gc.get_objects gc.get_referrers gc.get_referents",
 }
-_DEED_OF = {event: deed for deed, events in _EVENTS.items() for event in events.split()}
+_OPERATION_OF = {event: operation for operation, events in _EVENTS.items() for event in events.split()}
 
-_MARK = b"raftlab-deed "
+_MARK = b"raftlab-operation "
 
 _watching = False
 
 
 def watch() -> None:
-    """Installs the hook. It cannot be removed: from now on this process ends when it does one of `DEEDS`."""
-    deed_of, leave = _DEED_OF.get, end
+    """Installs the hook. It cannot be removed: from now on this process ends when it does one of `FORBIDDEN`."""
+    operation_of, leave = _OPERATION_OF.get, end
 
     def hook(event: str, arguments: tuple[Any, ...]) -> None:
-        deed = deed_of(event)
-        if deed is not None:
-            leave(deed)
+        operation = operation_of(event)
+        if operation is not None:
+            leave(operation)
 
     global _watching
     _watching = True
@@ -62,16 +62,16 @@ def is_watching() -> bool:
     return _watching
 
 
-def end(deed: str) -> None:
-    """Ends this process because of `deed`, one of `DEEDS`."""
-    os.write(2, _MARK + deed.encode() + b"\n")
+def end(operation: str) -> None:
+    """Ends this process because of `operation`, one of `FORBIDDEN`."""
+    os.write(2, _MARK + operation.encode() + b"\n")
     faulthandler.dump_traceback(2, all_threads=False)
     os._exit(EXIT_STATUS)
 
 
-def deed_in(written: str) -> str:
-    """Finds what `end` has written in the standard error of a process. Returns a text of `DEEDS`, or ""."""
+def operation_in(written: str) -> str:
+    """Finds what `end` has written in the standard error of a process. Returns a text of `FORBIDDEN`, or ""."""
     for line in reversed(written.splitlines()):
         if line.startswith(_MARK.decode()):
-            return DEEDS.get(line[len(_MARK) :], "")
+            return FORBIDDEN.get(line[len(_MARK) :], "")
     return ""

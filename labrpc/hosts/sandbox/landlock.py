@@ -16,13 +16,13 @@ __all__ = ["refuse_everything"]
 _CREATE_RULES, _RESTRICT_SELF = 444, 446
 _ASK_VERSION = 1
 _FILE_RIGHTS = (0, 13, 14, 15, 15, 16)
-"""How many rights on files each version knows, from version 1 on; the last one's hold for later versions."""
+"""How many rights on files each version knows, from version 1 on; later versions use the last number."""
 _ALL_TCP, _ALL_SCOPES = 0b11, 0b11
 _TCP_SINCE, _SCOPES_SINCE = 4, 6
 
 
 def refuse_everything() -> None:
-    """From now on, and for good, this process can open no file. What it has open it keeps.
+    """Permanently forbids this process to open files. Files that are open stay usable.
 
     Raises:
         OSError: the kernel has no Landlock, or this process may still gain privileges.

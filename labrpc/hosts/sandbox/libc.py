@@ -14,7 +14,7 @@ _CLONE = {"x86_64": 56, "aarch64": 220}
 
 @functools.cache
 def _libc() -> ctypes.PyDLL:
-    """It keeps the interpreter's lock: `clone` must not let another thread run. Windows has no such library."""
+    """Loads the C library, which Windows lacks. Calls keep the GIL, so that no other thread runs during `clone`."""
     library = ctypes.PyDLL(None, use_errno=True)
     library.syscall.restype = ctypes.c_long
     return library

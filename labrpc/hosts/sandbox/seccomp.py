@@ -71,7 +71,7 @@ def unavailable() -> str:
 
 
 def refuse_the_rest(*, has_files: bool) -> None:
-    """From now on, and for good, this process has only the calls above.
+    """Permanently restricts this process to the system calls listed above.
 
     Args:
         has_files: whether it may open and change files. Only for a process that sees no files of others.

@@ -26,7 +26,7 @@ class Disks:
         files: path -> contents of the files that each host finds at its first start.
 
     Raises:
-        UsageError: `files` are no files, or do not fit into `disk_size`.
+        UsageError: `files` has an invalid path or content, or does not fit into `disk_size`.
     """
 
     def __init__(

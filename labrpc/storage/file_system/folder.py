@@ -204,7 +204,7 @@ class Folder(OpenFiles):
     # -------------------------------------------------------------- paths
 
     def _place(self, path: Any, dir_fd: int | None, *, creates: bool = False) -> tuple[Inode, str, Inode | None]:
-        """The directory that `path` leads to, its last name, and what has that name.
+        """Resolves `path`. Returns its parent directory, its last component, and its inode if it exists.
 
         Args:
             creates: whether the caller wants to create something there.

@@ -259,7 +259,7 @@ class OpenFiles:
         return len(data)
 
     def _change(self, action: str, inode: Inode, path: str = "", **fields: Any) -> None:
-        """Changes the tree, and tells the coordinator unless the file has no name."""
+        """Changes the tree, and notifies the coordinator unless the file has no name."""
         fields.setdefault("time_ns", self._now())
         change = DiskChange(0, action, inode.number, path or inode.path, **fields)
         has_name = inode.links
@@ -268,7 +268,7 @@ class OpenFiles:
             self._emit(change)
 
     def _show(self, inode: Inode, begin: int, end: int) -> None:
-        """Shows the changed bytes to mappings, and to the copy of files that do not survive."""
+        """Passes changed bytes on to memory maps, and to the coordinator's copy if the files are not durable."""
         for mapping in self._mapped() if self.mappings else ():
             mapping._load(inode, begin, end - begin)
         if not self.survives and inode.links:

@@ -1,4 +1,4 @@
-"""The files of one host as the coordinator keeps them: across crashes, and with what a loss of power may take back.
+"""The coordinator's copy of one host's files. It survives crashes, and tracks the changes that are not synced.
 
 A loss of power keeps what POSIX promises, and no more:
 
@@ -141,7 +141,7 @@ class ServerDisk:
             writes = self._writes.pop(inode, None)
             if writes and (decision := losses.draw(path, odds=2)):
                 draws = None if losses.is_total else Stream("", decision.value, None)
-                losses.tell(decision, _lose_data(path, inode, writes, draws))
+                losses.record(decision, _lose_data(path, inode, writes, draws))
         self._tree = Tree.decode(self._tree.encode())  # counts the links anew
         self._writes, self._namings = {}, []
         return losses.sentences
@@ -165,7 +165,7 @@ class ServerDisk:
             counts[cause] += 1
             causes |= {(directory, name): cause for directory, name, _, _ in naming.entries}
         for (decision, what), count in counts.items():
-            losses.tell(decision, f"{what} is undone{_and_later(count - 1)}: its directory was not synced")
+            losses.record(decision, f"{what} is undone{_and_later(count - 1)}: its directory was not synced")
 
 
 class _Losses:
@@ -182,11 +182,11 @@ class _Losses:
         """None if `subject` survives. In a partial loss it is lost in one of `odds` cases."""
         self._seen[subject] += 1
         number = zlib.crc32(f"{subject} {self._seen[subject]}".encode())
-        value = self._stream.at(number, _BOUND, harmless=_BOUND)  # `tell` records it, with its sentence
+        value = self._stream.at(number, _BOUND, harmless=_BOUND)  # `record` records it, with its sentence
         return _Decision(number, value) if value >= (1 if self.is_total else _BOUND - _BOUND // odds) else None
 
-    def tell(self, decision: _Decision, sentence: str) -> None:
-        """Says what `decision` has lost."""
+    def record(self, decision: _Decision, sentence: str) -> None:
+        """Records the description of what `decision` has lost."""
         self.sentences.append(sentence)
         if self._ledger is not None:
             self._ledger.record(self._stream.name, *decision, detail=sentence)
@@ -226,7 +226,7 @@ def _lose_data(path: str, inode: Inode, writes: list[_Write], draws: Stream | No
 
 
 def _lose_sectors(path: str, inode: Inode, changes: list[DiskChange], draws: Stream, whole: bytes) -> str:
-    """Gives the file its latest size, but lets about every second sector miss the writes from a drawn one on."""
+    """Gives the file its latest size. About half of its sectors lose a random write and all later ones."""
     touched: dict[int, list[int]] = {}
     for place, change in enumerate(changes):
         for sector in _sectors(change):
@@ -274,7 +274,7 @@ _NAMINGS = {
     "remove": "the removal of {0}",
     "rename": "the rename of {0} to {1}",
 }
-_DEEDS = {
+_ACTIONS = {
     "create": "creates {path}",
     "link": "links {target} to {path}",
     "remove": "removes {path}",
@@ -288,6 +288,6 @@ _DEEDS = {
 
 
 def in_words(change: DiskChange) -> str:
-    """What a host does by `change`: `renames /a to /b`."""
+    """Describes `change`, as in `renames /a to /b`."""
     sizes = {"size": _bytes(change.number), "length": _bytes(len(change.data))}
-    return _DEEDS[change.action].format(path=change.path, target=change.target, number=change.number, **sizes)
+    return _ACTIONS[change.action].format(path=change.path, target=change.target, number=change.number, **sizes)

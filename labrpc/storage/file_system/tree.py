@@ -33,7 +33,7 @@ class Inode:
         self.links = 0
         """How many entries name it."""
         self.parent, self.name = self, ""
-        """Where it was entered last. The root is its own parent."""
+        """The directory and the name of its latest link. The root is its own parent."""
 
     @property
     def path(self) -> str:
@@ -63,7 +63,7 @@ class Tree:
         self.root = Inode(1, DIRECTORY)
         self.root.links = 1
         self.inodes = {1: self.root}
-        """Those that have a name, by number."""
+        """The inodes that have a name, by number."""
         self.last_number = 1
         """Numbers are never used again: a loss of power may bring a removed file back."""
         self._enter(self.root, "tmp", self._new(DIRECTORY))
@@ -105,7 +105,7 @@ class Tree:
             unvisited += ((f"{path}/{name}", inode.entries[name]) for name in sorted(inode.entries, reverse=True))
 
     def encode(self) -> bytes:
-        """All that can be reached from the root."""
+        """Encodes all inodes that can be reached from the root."""
         inodes = {inode.number: inode for _, inode in self.walk()}
         rows = [
             (number, each.mode, each.mtime_ns, each.data, {name: child.number for name, child in each.entries.items()})
@@ -132,7 +132,7 @@ class Tree:
         return inode
 
     def _enter(self, directory: Inode, name: str, inode: Inode | None) -> None:
-        """Has `name` in `directory` stand for `inode`, or for nothing."""
+        """Links `name` in `directory` to `inode`. None removes the name."""
         old = directory.entries.pop(name, None)
         if inode is not None:
             directory.entries[name] = inode

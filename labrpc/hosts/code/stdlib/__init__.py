@@ -93,7 +93,7 @@ def _importlib(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str
 
 
 def _metadata(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """What is installed. An entry point loads the host's own copy of its module."""
+    """`importlib.metadata` for a host. An entry point loads the host's own copy of its module."""
     real = importlib.import_module("importlib.metadata")
 
     def own(point: Any) -> Any:
@@ -120,7 +120,7 @@ class WeakSet(weakref.WeakSet[Any]):
 
 
 def _typing_extensions(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """The host's `typing`, and what newer versions add to it that does nothing at run time."""
+    """The host's `typing`, with those names of newer versions that have no effect at run time."""
     newer = {"override": lambda method: method, "deprecated": lambda *args, **kwargs: lambda thing: thing}
     return {"TypeIs": typing.TypeGuard, "ReadOnly": typing.Required, **_typing(host, modules, module), **newer}
 

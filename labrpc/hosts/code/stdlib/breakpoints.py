@@ -1,4 +1,4 @@
-"""`breakpoint()` and `pdb.set_trace()` on a host: the host says what happens there, or leaves it to Python's own."""
+"""`breakpoint()` and `pdb.set_trace()` on a host: the host handles them, or leaves them to Python's debugger."""
 
 from __future__ import annotations
 

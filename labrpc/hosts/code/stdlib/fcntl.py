@@ -16,7 +16,7 @@ F_GETFD, F_SETFD, F_GETFL, F_SETFL, F_SETLK, F_SETLKW = 1, 2, 3, 4, 6, 7
 F_RDLCK, F_WRLCK, F_UNLCK = 0, 1, 2
 FD_CLOEXEC = 1
 F_FULLFSYNC = 51
-"""Of macOS, for code that asks `sys.platform`."""
+"""A constant of macOS, for code that checks `sys.platform`."""
 
 _KINDS = {LOCK_SH: "shared", LOCK_EX: "exclusive", LOCK_UN: ""}
 _SETTABLE = O_APPEND | O_NONBLOCK

@@ -38,7 +38,7 @@ __all__ = [
 
 _EXECUTED = ("bz2", "configparser", "dbm.dumb", "genericpath", "glob", "lzma", "os", "pathlib", "posixpath", "shutil")
 _MISSING = ("_winapi", "fcntl", "grp", "nt", "pwd", "tarfile", "zipfile")
-"""Modules by which those would reach the real system."""
+"""Modules that are hidden from `_EXECUTED`, because they would reach the real system."""
 
 _OF_OS = (
     "fdopen", "makedirs", "removedirs", "renames", "supports_dir_fd", "supports_fd", "supports_follow_symlinks", "walk",
@@ -67,13 +67,13 @@ def namespace(name: str) -> dict[str, Any]:
 
 @functools.cache
 def os_functions() -> dict[str, Any]:
-    """What a host's `os` has for files."""
+    """The file functions and constants of a host's `os`."""
     return {**_SYSTEM, **{name: getattr(_module("os"), name) for name in _OF_OS}}
 
 
 @functools.cache
 def path_functions() -> dict[str, Any]:
-    """What a host's `os.path` has for files."""
+    """The functions of a host's `os.path` that access files."""
     return {name: getattr(_module("os").path, name) for name in _OF_PATH}
 
 

@@ -1,4 +1,4 @@
-"""`open`, and the way from any function on files to the running host's folder.
+"""`open` for hosts. It also routes every system call on files to the running host's folder.
 
     open("log", "a") --> TextIOWrapper --> BufferedWriter --> FileIO --system calls--> Folder
 

@@ -213,7 +213,7 @@ class mmap(bytearray):
                 self._folder.store(self._inode, self._offset + begin, self[begin:end])
 
     def _store(self) -> None:
-        """Makes one write of it all: the order of the stores is unknown, so no crash may come between them."""
+        """Writes all changes to the file at once. Their order is unknown, so no crash may come between them."""
         if self._fd < 0 or self._is_private or not self._is_writable:
             return
         data, offset = self._inode.data, self._offset

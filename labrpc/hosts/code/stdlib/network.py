@@ -1,4 +1,4 @@
-"""What the standard library's network modules need on any host, and what keeps them from the real network."""
+"""Adapts `asyncio` and the other network modules to a host, and keeps them off the real network."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _PURE = """
 
 
 def socket_constants() -> dict[str, Any]:
-    """What `socket` has that only computes."""
+    """The constants, types and pure functions of `socket`."""
     import os
     import socket
 
@@ -32,7 +32,7 @@ def socket_constants() -> dict[str, Any]:
 
 
 def refusing(advice: str) -> type:
-    """A class of which no object can be made."""
+    """Returns a class whose constructor raises `UsageError` with `advice`."""
 
     class Refused:
         def __init__(self, *args: object, **kwargs: object) -> NoReturn:
@@ -48,7 +48,7 @@ def subprocess_namespace() -> dict[str, Any]:
 
 
 def _adapt_tasks(host: Any, module: ModuleType) -> None:
-    """`all_tasks()` must not depend on addresses, and the host learns which task runs."""
+    """Makes the order of `all_tasks()` independent of addresses, and notifies the host of each step of a task."""
     for value in vars(module).values():
         if isinstance(value, weakref.WeakSet):
             value.data = OrderedSet()  # type: ignore[attr-defined]
@@ -67,4 +67,4 @@ AFTER_IMPORT: dict[str, Callable[[Any, ModuleType], None]] = {
     "asyncio.tasks": _adapt_tasks,
     "urllib.request": lambda host, module: vars(module).update(getproxies=dict),  # not those of this machine
 }
-"""What is done to a host's own copy of a module."""
+"""Module name -> the function that adapts a host's copy after its import."""

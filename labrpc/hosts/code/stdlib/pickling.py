@@ -20,7 +20,7 @@ _PROTOCOL = 4
 
 
 def _own(module: str, name: str) -> Any:
-    """A pickle names the host's own classes and functions by a call of this one."""
+    """Finds a class or function of the host. Pickles refer to these through a call of this function."""
     return current_host().loader.find(module, name)
 
 

@@ -35,7 +35,7 @@ def server_builtins(step: Callable[[], bool], stepped: Callable[[Any], Any]) -> 
     return {
         **vars(builtins),
         **set_operators,
-        "__look__": mock.MagicMock(),
+        "__untimed__": mock.MagicMock(),
         "__step__": step,
         "__stepped__": stepped,
         "set": OrderedSet,

@@ -17,7 +17,7 @@ from labrpc.errors import UsageError
 from labrpc.hosts import fork_server as fork_server_module
 from labrpc.hosts.fork_server import ForkServer, shared_fork_server
 from labrpc.hosts.sandbox import bubblewrap, own_user, seccomp
-from labrpc.hosts.sandbox.audit_hook import DEEDS, deed_in
+from labrpc.hosts.sandbox.audit_hook import FORBIDDEN, operation_in
 from labrpc.hosts.sandbox.confinement import PROTECTIONS
 from tester.clusters.run import Options, protections
 from tester.course.grade.grading_options import sandbox
@@ -235,6 +235,6 @@ def test_a_sandbox_is_for_processes_on_the_virtual_clock(options):
 
 
 def test_a_deed_is_one_of_those_that_are_known():
-    assert deed_in("x\nraftlab-deed process\nmore") == DEEDS["process"]
-    assert deed_in("raftlab-deed \x1b[2J evil") == ""
-    assert deed_in("") == ""
+    assert operation_in("x\nraftlab-operation process\nmore") == FORBIDDEN["process"]
+    assert operation_in("raftlab-operation \x1b[2J evil") == ""
+    assert operation_in("") == ""
