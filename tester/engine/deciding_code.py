@@ -30,6 +30,9 @@ LEFT_OUT = frozenset(
     {
         # Gradings, mutants and correct designs run on the virtual clock only.
         "labrpc.real",
+        # They start the commands `tester` and `pytest`.
+        "raftlab.main",
+        "raftlab.__getattr__",
         # It only names modules by their earlier paths.
         "tester.base.old_paths",
         # They choose which runs to make, store them, or look them up.
