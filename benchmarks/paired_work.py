@@ -24,8 +24,8 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
+from tester.histories import jepsen
 from tester.histories.any_history import read_any
-from tester.histories.jepsen import Reading, understand
 from tester.mapreduce_cluster import MapReduceCluster
 from tester.raft_cluster import RaftCluster
 from tester.service_cluster import KVCluster, ReplicatedKVCluster, RSMCluster
@@ -36,6 +36,8 @@ from benchmarks.__main__ import rpc_seconds
 from raft import LogEntry
 from tester.porcupine import check_operations
 from tester.run import Options, Run
+
+JepsenOptions = getattr(jepsen, "JepsenOptions", None) or jepsen.Reading  # as older commits call it
 
 TESTS = Path(__file__).parent.parent / "tests" / "harness" / "tester"
 CLUSTERS = {
@@ -106,8 +108,8 @@ def _generated(kind: str, **options: Any) -> tuple[Any, Any]:
 def _reading(form: str) -> Measured:
     forms = runpy.run_path(str(TESTS / "judge" / "histories" / "written_forms.py"))
     data = forms["written"](form, forms["events_of"](_generated("cas", operations=290, values=5)[1]))
-    reading = Reading(failed_cas_compared=True)
-    return _timed(lambda: len(understand(read_any(io.BytesIO(data)), "cas-register", reading).operations), 100)
+    reading = JepsenOptions(failed_cas_compared=True)
+    return _timed(lambda: len(jepsen.understand(read_any(io.BytesIO(data)), "cas-register", reading).operations), 100)
 
 
 def reading_edn(folder: Path) -> Measured:
