@@ -30,6 +30,9 @@ class LogWire(RaftWire):
         self.following = self.judge(UpToDate, LogMatching, EntriesSaved, Commitment, Following)
         self.logs = self.group.trace.logs
 
+    def lose_saves(self) -> None:
+        self.has_disks, self.holders = True, set()
+
     def forgets_entries(self, server: int, args: Record, compacted: int) -> bool:
         self.probed += 1
         self.compacted = compacted

@@ -7,6 +7,7 @@ import pytest
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Dropped, Faulted
 from tester.judge.answers import NEWER_TERM, VOTE_STAYS, Answers
+from tests.harness.tester.judge.twins import nearly_breaks
 from tests.harness.tester.judge.wire import MS, RaftWire
 from tests.harness.verdicts import breaks
 
@@ -18,6 +19,9 @@ class Wire(RaftWire):
         super().__init__()
         self.saved = saved
         self.judge(Answers)
+
+    def lose_saves(self) -> None:
+        self.saved = 5
 
     def saved_term(self, server: int, method: str, args: Record) -> int | None:
         return self.saved
@@ -155,6 +159,7 @@ def it_stands_and_has_only_saved_that(wire: Wire) -> None:
     ],
     ids=lambda newer_term: newer_term.__name__,
 )
+@nearly_breaks(VOTE_STAYS)
 def test_a_server_that_enters_a_newer_term_while_it_answers_may_refuse_in_the_old_one(newer_term):
     wire = Wire()
     wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6)
@@ -181,6 +186,7 @@ def refuses_its_vote_much_later() -> Wire:
     return wire
 
 
+@nearly_breaks(VOTE_STAYS)
 def test_a_server_whose_timer_fires_while_it_answers_may_refuse_in_the_old_term():
     wire = refuses_its_vote_much_later()
     wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 7, success=False)
@@ -192,6 +198,7 @@ def test_a_late_refusal_is_named_when_the_server_turns_out_to_be_in_the_old_term
         wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 6)
 
 
+@nearly_breaks(VOTE_STAYS)
 def test_a_crash_may_have_lost_the_term_in_which_a_server_refused():
     wire = refuses_its_vote_much_later()
     wire.answer_append(wire.deliver(wire.heartbeat(0, 1, 6)), 1, 0, 6, incarnation=2)
@@ -204,6 +211,7 @@ def gives_its_vote_again(wire: Wire) -> None:
 
 def refuses_others(wire: Wire) -> None:
     wire.answer_vote(wire.asked(0, 1, 6), 1, 0, 6)
+    wire.answer_vote(wire.asked(2, 1, 6), 1, 2, 6, granted=False)
     wire.answer_vote(wire.asked(2, 1, 6), 1, 2, 6, granted=False)
 
 
@@ -248,7 +256,7 @@ def has_crashed_since(wire: Wire) -> None:
 
 def sends_messages_of_another_shape(wire: Wire) -> None:
     wire.send(1, 0, "request_vote", wire.deliver(wire.send(0, 1, "request_vote", round=3)), round=2)
-    wire.send(1, 0, "request_vote", wire.asked(0, 1, 6), term="five")
+    wire.send(1, 0, "request_vote", wire.asked(0, 1, 6), term="5")
     wire.send(1, 0, "ask_around", wire.deliver(wire.send(0, 1, "ask_around", term=6)), term=5)
 
 
@@ -262,6 +270,18 @@ def sends_messages_of_another_shape(wire: Wire) -> None:
         finds_its_leaders_message_after_a_pause,
         answers_late_what_it_disregarded,
         refuses_a_pre_vote,
+        sends_messages_of_another_shape,
+    ],
+    ids=lambda behaviour: behaviour.__name__,
+)
+@nearly_breaks(NEWER_TERM)
+def test_when_a_correct_raft_may_answer_in_an_older_term(behaviour):
+    behaviour(Wire())
+
+
+@pytest.mark.parametrize(
+    "behaviour",
+    [
         gives_its_vote_again,
         refuses_others,
         is_in_a_newer_term_when_it_is_asked_again,
@@ -270,9 +290,9 @@ def sends_messages_of_another_shape(wire: Wire) -> None:
         refuses_before_it_can_vote,
         is_offered_a_shorter_log,
         has_crashed_since,
-        sends_messages_of_another_shape,
     ],
     ids=lambda behaviour: behaviour.__name__,
 )
-def test_what_a_correct_raft_may_do_breaks_no_rule(behaviour):
+@nearly_breaks(VOTE_STAYS)
+def test_how_a_correct_raft_may_answer_a_second_vote_request(behaviour):
     behaviour(Wire())

@@ -9,6 +9,7 @@ import pytest
 from tester.judge.log_matching import TERMS_RISE
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 from tests.harness.tester.judge.log_wire import LogWire as Wire
+from tests.harness.tester.judge.twins import nearly_breaks
 from tests.harness.verdicts import breaks
 
 
@@ -33,6 +34,7 @@ def test_a_leader_has_what_it_has_sent_when_it_is_asked_for_its_vote():
         voted(wire, term=4, last=(1, 3))
 
 
+@nearly_breaks(UP_TO_DATE)
 def test_votes_for_logs_that_are_up_to_date_or_not_known_to_be_behind_break_no_rule():
     wire = Wire()
     wire.replicate(0, 3, (4, 2), (3, "a"), to=[1])
@@ -134,5 +136,6 @@ def took_a_part_of_the_entries(wire: Wire) -> None:
     ],
     ids=lambda behaviour: behaviour.__name__,
 )
+@nearly_breaks(OFFERS_ITS_LOG)
 def test_with_what_log_a_correct_raft_may_stand(behaviour):
     behaviour(Wire())

@@ -6,7 +6,8 @@ import pytest
 
 from labrpc.wire.journal import Booted, Dropped, Faulted, Saved, Saving
 from tester.judge.election_timers import NEW_TIMEOUT, STARTS_AS_FOLLOWER, TIMER_RESET, ElectionTimers
-from tests.harness.tester.judge.wire import MS, RaftWire
+from tests.harness.tester.judge.twins import nearly_breaks
+from tests.harness.tester.judge.wire import MS, OTHER_FIELDS, RaftWire
 from tests.harness.verdicts import breaks, golden
 
 
@@ -272,7 +273,7 @@ def asks_for_pre_votes(wire: Wire) -> None:
 
 
 def sends_messages_of_another_shape(wire: Wire) -> None:
-    request = wire.deliver(wire.send(0, 1, "append_entries", round=5))
+    request = wire.deliver(wire.send(0, 1, "append_entries", term="5"))
     wire.send(1, 0, "append_entries", request, term=5, success=True)
     wire.observe(Dropped(wire.now, wire.heartbeat(0, 1, 5), "lost"))
     wire.ask_vote(1, 2, 6)
@@ -303,8 +304,12 @@ def sends_messages_of_another_shape(wire: Wire) -> None:
     ],
     ids=lambda behaviour: behaviour.__name__,
 )
+@nearly_breaks(NEW_TIMEOUT, STARTS_AS_FOLLOWER, TIMER_RESET)
 def test_what_a_correct_raft_may_do_breaks_no_rule(behaviour):
-    behaviour(Wire())
+    wire = Wire()
+    behaviour(wire)
+    for warning in set(wire.warnings) - {OTHER_FIELDS}:  # after a single reset, the rule only warns
+        wire.rules.fail(TIMER_RESET, warning)
 
 
 # ------------------------------------------------------------------ who should have stood

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -15,7 +16,9 @@ from tester.clusters.run import Options, Run
 from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_LEADER, ONE_VOTE, TRUE_ROLE, Elections
 from tester.judge.progress import LEADER_IN_TIME
 from tester.judge.saved_first import OWN_VOTE_SAVED, TERM_SAVED, VOTE_SAVED, TermsSaved, VotesSaved
+from tester.judge.throwaway_server import ThrowawayServer
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
+from tests.harness.tester.judge.twins import nearly_breaks
 from tests.harness.tester.judge.wire import RaftWire
 from tests.harness.verdicts import breaks
 
@@ -99,6 +102,7 @@ def test_a_leader_that_asked_nobody_is_named():
         Wire(3, paper_only=True).heartbeat(0, 1, 7)
 
 
+@nearly_breaks(MAJORITY)
 def test_a_leader_with_a_majority_of_votes_is_fine():
     wire = Wire(paper_only=True)
     for voter in (1, 2):
@@ -106,6 +110,7 @@ def test_a_leader_with_a_majority_of_votes_is_fine():
     wire.heartbeat(0, 1, 7)
 
 
+@nearly_breaks(MAJORITY)
 def test_a_vote_by_the_second_answer_to_a_duplicated_request_counts():
     """The voter's log was ahead at first. A new leader has cut it by the time the second copy arrives."""
     wire = Wire(3, paper_only=True)
@@ -169,12 +174,15 @@ def votes_in_messages_of_its_own(wire: Wire) -> None:
     [says_that_it_leads_before_it_sends_anything, does_not_know_that_it_is_deposed, votes_in_messages_of_its_own],
     ids=lambda behaviour: behaviour.__name__,
 )
+@nearly_breaks(TRUE_ROLE)
 def test_what_a_correct_leader_may_say_breaks_no_rule(behaviour):
     behaviour(Wire(paper_only=True))
 
 
 def test_a_single_server_may_say_that_it_leads():
     Wire(1, paper_only=True).rules.on_state("0", 1)
+    with breaks(TRUE_ROLE, 0, term=1):
+        Wire(2, paper_only=True).rules.on_state("0", 1)
 
 
 # ------------------------------------------------------------------ what a correct Raft may do
@@ -221,7 +229,8 @@ def a_restart_in_the_same_term(wire: Wire) -> None:
 
 def messages_of_another_shape(wire: Wire) -> None:
     wire.send(0, 1, "request_vote", round=3)
-    wire.send(0, 1, "append_entries", term="seven")
+    wire.heartbeat(2, 1, 7)
+    wire.send(0, 1, "append_entries", term="7")
     wire.send(0, 1, "request_vote", term=3, candidate="zero")
     wire.observe(Sent(0, 900, 0, "0", 1, "1", "Raft.append_entries", b"\xc1"))
     wire.observe(Sent(0, 901, 0, "0", 1, "1", "KV.get", b""))
@@ -232,6 +241,8 @@ def lost_and_late_votes(wire: Wire) -> None:
     wire.observe(Dropped(0, lost, "lost"))
     vote = wire.answer_vote(wire.ask_vote(0, 3, 7), 3, 0, 7)
     wire.deliver(vote)
+    wire.answer_vote(wire.ask_vote(4, 2, 7), 2, 4, 7)
+    wire.answer_vote(wire.ask_vote(4, 3, 7), 3, 4, 7, granted=False)
 
 
 @pytest.mark.parametrize(
@@ -249,10 +260,12 @@ def lost_and_late_votes(wire: Wire) -> None:
     ],
     ids=lambda behaviour: behaviour.__name__,
 )
+@nearly_breaks(ONE_VOTE, ONE_LEADER, TERM_SAVED)
 def test_what_a_correct_raft_may_do_breaks_no_rule(behaviour):
     behaviour(Wire())
 
 
+@nearly_breaks(OWN_VOTE_SAVED)
 def test_a_leader_with_a_majority_besides_itself_needs_no_vote_of_its_own():
     wire = Wire(saved=True)
     votes = [wire.answer_vote(wire.ask_vote(0, voter, 7), voter, 0, 7) for voter in (1, 2, 3)]
@@ -295,7 +308,9 @@ def test_a_raft_that_calls_nobody_is_told_what_comes_next(tmp_path):
 def test_saving_synchronously_under_the_lock_is_as_good(tmp_path):
     solution = changed_reference(tmp_path, SAVE, "self.persister.save(encode(state), snapshot)")
     for seed in range(10):
-        elect(solution, seed)
+        with patch.object(ThrowawayServer, "ask", autospec=True, side_effect=ThrowawayServer.ask) as probe:
+            elect(solution, seed)
+        assert probe.called
 
 
 @pytest.mark.slow
@@ -370,6 +385,7 @@ def test_probing_leaves_no_trace_in_the_run(monkeypatch):
 # ------------------------------------------------------------------ candidates that ask before they have saved
 
 
+@nearly_breaks(ONE_VOTE)
 def test_a_candidacy_lost_in_a_crash_may_be_followed_by_a_vote_for_another():
     wire = Wire()
     wire.ask_vote(2, 1, 7)
@@ -377,8 +393,10 @@ def test_a_candidacy_lost_in_a_crash_may_be_followed_by_a_vote_for_another():
     wire.answer_vote(request, 2, 0, 7, incarnation=2)
 
 
+@nearly_breaks(TERM_SAVED)
 def test_a_candidacy_that_a_crash_took_back_leaves_the_server_in_its_old_term():
     wire = Wire()
+    wire.heartbeat(2, 1, 6)
     wire.ask_vote(2, 1, 7)
     wire.heartbeat(2, 1, 6, incarnation=2)
 

@@ -12,6 +12,8 @@ from tester.judge.following import FOLLOWS, KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM
 from tester.judge.log_matching import ONE_ENTRY, SAME_PREFIX
 from tester.judge.saved_first import ENTRIES_SAVED
 from tests.harness.tester.judge.log_wire import LogWire as Wire
+from tests.harness.tester.judge.twins import nearly_breaks
+from tests.harness.tester.judge.wire import OTHER_FIELDS
 from tests.harness.verdicts import breaks
 
 
@@ -48,6 +50,7 @@ def test_a_server_that_rejects_the_leader_of_its_own_term_is_named():
         wire.send(1, 0, "append_entries", heartbeat, term=3, success=False)
 
 
+@nearly_breaks(FOLLOWS)
 def test_a_server_may_reject_the_leader_of_an_older_term_and_what_it_has_compacted():
     wire = Wire()
     wire.send(1, 0, "append_entries", wire.append(0, 3, (0, 0), target=1), term=4, success=False)
@@ -58,8 +61,11 @@ def test_a_server_may_reject_the_leader_of_an_older_term_and_what_it_has_compact
 
 def test_a_follower_may_reject_what_came_before_it_had_the_entries():
     rejected(Wire(), delivered=False)
+    with breaks(KEEPS_ACKNOWLEDGED, 1, term=3, index=5):
+        rejected(Wire(), delivered=True)
 
 
+@nearly_breaks(KEEPS_ACKNOWLEDGED)
 def test_in_another_term_a_follower_may_have_lost_what_it_acknowledged():
     rejected(Wire(), term=4)
 
@@ -76,6 +82,7 @@ def test_a_follower_may_reject_what_begins_below_its_commit_index(previous):
         wire.refuse(wire.append(0, 3, (3, 3), target=1), 1, 3)
 
 
+@nearly_breaks(KEEPS_ACKNOWLEDGED)
 def test_a_follower_may_reject_what_follows_an_entry_that_it_may_have_compacted():
     wire = Wire()
     for follower in (1, 2, 3):
@@ -139,6 +146,7 @@ def test_figure_8_an_older_entry_committed_by_counting_is_named():
         wire.apply(0, 2)
 
 
+@nearly_breaks(OWN_TERM, ON_A_MAJORITY)
 def test_figure_8_with_an_entry_of_its_own_term_it_may_be_applied():
     wire = Wire()
     wire.replicate(0, 2, (1, 1), (2, "b"), to=[1])
@@ -230,6 +238,7 @@ def replies_that_accept_a_part(wire: Wire) -> None:
 
 @pytest.mark.parametrize("has_disks", [True, False], ids=["with disks", "nothing saved"])
 @pytest.mark.parametrize("early", [True, False], ids=["before the refusal", "after the refusal"])
+@nearly_breaks(ON_A_MAJORITY)
 def test_the_second_copy_of_a_refused_append_may_be_taken(has_disks, early):
     wire = Wire(has_disks=has_disks)
     wire.replicate(0, 1, (1, 1), (1, "b"), to=[2])
@@ -250,6 +259,7 @@ def refused_by_one_of_a_majority(wire: Wire) -> Wire:
     return wire
 
 
+@nearly_breaks(ON_A_MAJORITY)
 def test_a_server_may_keep_entries_that_it_has_refused():
     wire = refused_by_one_of_a_majority(Wire())
     wire.holders = {0, 1, 2}
@@ -293,6 +303,7 @@ def test_a_number_in_a_reply_is_no_acknowledgement():
         wire.apply(0, 2)
 
 
+@nearly_breaks(ON_A_MAJORITY)
 def test_what_a_leader_has_sent_stays_known_while_it_repairs_another_log():
     wire = Wire()
     wire.holders = {0, 1, 2}
@@ -311,6 +322,7 @@ def test_a_server_that_hides_its_newer_term_is_named():
 
 @pytest.mark.parametrize("previous", [(0, 0), (1, 1)], ids=["at index 0", "after what it has acknowledged"])
 @pytest.mark.parametrize("first", ["older", "newer"], ids=["the older arrives first", "the newer arrives first"])
+@nearly_breaks(KEEPS_ACKNOWLEDGED, TELLS_ITS_TERM)
 def test_a_server_that_enters_a_newer_term_while_it_answers_may_refuse_in_the_old_one(previous, first):
     wire = Wire()
     wire.holders = {1}
@@ -361,17 +373,17 @@ def test_entries_may_be_a_tuple():
 def test_who_sends_other_messages_is_told_that_nobody_judges_them():
     wire = Wire()
     messages_of_another_shape(wire)
-    assert wire.warnings == [
-        "Raft.append_entries has other fields than the handout's, so nobody judged the rules of logs and commitment"
-    ]
+    assert wire.warnings == [OTHER_FIELDS]
 
 
 def messages_of_another_shape(wire: Wire) -> None:
+    wire.append(0, 1, (0, 0), (1, "a"))
     wire.send(0, 1, "append_entries", term=1, batch=[])
     wire.apply(0, 7)
 
 
 def rejections_and_newer_terms(wire: Wire) -> None:
+    wire.saved = False
     request = wire.append(0, 1, (5, 1), (1, "a"), target=1)
     wire.send(1, 0, "append_entries", request, term=1, success=False, conflict_index=3)
     wire.send(2, 0, "append_entries", wire.append(0, 1, (5, 1), (1, "a")), term=4, success=False)
@@ -394,12 +406,18 @@ def rejections_and_newer_terms(wire: Wire) -> None:
     ],
     ids=lambda behaviour: behaviour.__name__,
 )
+@nearly_breaks(ON_A_MAJORITY, ENTRIES_SAVED)
 def test_what_a_correct_raft_may_do_breaks_no_rule(behaviour):
     behaviour(Wire())
 
 
 def test_a_single_server_is_not_judged_by_acknowledgements():
-    Wire(servers=1).apply(0, 1)
+    alone, one_of_two = Wire(servers=1), Wire(servers=2)
+    for wire in (alone, one_of_two):
+        wire.append(0, 1, (0, 0), (1, "a"))
+    alone.apply(0, 1)
+    with breaks(ON_A_MAJORITY, 0, index=1):
+        one_of_two.apply(0, 1)
 
 
 # ------------------------------------------------------------------ what the judge knows of logs
@@ -416,6 +434,7 @@ def test_the_best_log_is_the_one_with_the_newest_last_entry():
 
 
 @pytest.mark.parametrize("nothing", [0, -1, None, [], ""])
+@nearly_breaks(ON_A_MAJORITY)
 def test_a_field_for_refusals_leaves_a_success_an_acknowledgement(nothing):
     wire = Wire()
     for follower in (1, 2):
@@ -437,6 +456,7 @@ def test_a_leader_that_does_not_learn_from_refusals_is_named():
     assert wire.following.refused_in_a_row("2") is None
 
 
+@nearly_breaks(ON_A_MAJORITY)
 def test_a_refused_append_that_arrives_again_may_have_been_taken():
     wire = Wire(3, has_disks=False)
     request = wire.append(0, 1, (0, 0), (1, "a"), target=1)

@@ -7,6 +7,7 @@ import pytest
 from tester.judge.commitment import COMMIT_AFTER_CHECK
 from tester.judge.following import CONSISTENCY_CHECK, KEEPS_ITS_LOG
 from tests.harness.tester.judge.log_wire import LogWire as Wire
+from tests.harness.tester.judge.twins import nearly_breaks
 from tests.harness.verdicts import breaks
 
 
@@ -110,6 +111,7 @@ def lost_its_log_in_a_crash(wire: Wire) -> None:
     ],
     ids=lambda behaviour: behaviour.__name__,
 )
+@nearly_breaks(KEEPS_ITS_LOG)
 def test_what_a_correct_raft_may_have_cut(behaviour):
     """Server 1 has acknowledged indices 1 to 3 of term 1 beforehand."""
     wire = Wire()
@@ -125,6 +127,7 @@ def test_who_accepts_what_does_not_follow_its_log_is_named():
         wire.accept(wire.append(2, 3, (3, 2), target=1), 1, 3)
 
 
+@nearly_breaks(CONSISTENCY_CHECK)
 def test_who_answers_the_message_with_the_entry_later_is_not_accused():
     """A server that saves in batches may answer the second of two messages first."""
     wire = Wire()
@@ -142,6 +145,7 @@ def test_who_believes_such_an_append_and_applies_its_own_entry_is_named():
         wire.apply(1, 3)
 
 
+@nearly_breaks(CONSISTENCY_CHECK)
 def test_what_follows_another_leaders_entry_may_be_accepted():
     wire = Wire()
     wire.replicate(0, 1, (0, 0), *[(1, n) for n in range(3)], to=[1])

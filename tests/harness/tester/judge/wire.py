@@ -8,10 +8,15 @@ from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Delivered, Journal, Sent
 from tester.judge.raft_check import RaftGroup
 
-__all__ = ["MS", "RaftWire"]
+__all__ = ["MS", "OTHER_FIELDS", "RaftWire"]
 
 MS = 1_000_000
 """Nanoseconds in a millisecond."""
+
+OTHER_FIELDS = (
+    "Raft.append_entries has other fields than the handout's, so nobody judged the rules of logs and commitment"
+)
+"""The warning that `RaftWire.heartbeat` causes."""
 
 
 class RaftWire:
@@ -25,8 +30,13 @@ class RaftWire:
         self.count = 0
         self.warnings: list[str] = []
         self.journal = Journal()
-        self.observe = self.journal.append
         self.group = RaftGroup(self, self, servers, group)  # type: ignore[arg-type]
+
+    def observe(self, event: Any) -> None:
+        self.journal.append(event)
+
+    def lose_saves(self) -> None:
+        """From now on the disks answer that they lack what they are asked for."""
 
     def judge(self, *kinds: Any, **options: Any) -> Any:
         """Makes a check of each kind listen; returns the last."""
