@@ -148,7 +148,7 @@ class RaftCluster(Cluster):
         All servers, if their messages show no leader.
         """
         known = self._judge.trace.servers.items()
-        leading = sorted(int(name) for name, each in known if 0 < each.led[0] == each.heard)
+        leading = sorted(int(name) for name, each in known if 0 < each.led[0] == each.highest_term)
         return leading or list(range(self.n))
 
     def no_leader(self) -> None:

@@ -92,7 +92,11 @@ class Answers(Check):
             self._votes[name, reply.target, term] = given
             self._voted_at.setdefault((name, term), min(vote.message.arrivals, default=0))
             return
-        if self._votes.get((name, reply.target, term)) != given or server.leaders_term >= term or server.heard > term:
+        if (
+            self._votes.get((name, reply.target, term)) != given
+            or server.leaders_term >= term
+            or server.highest_term > term
+        ):
             return
         if (self.probe.saved_term(int(name), VOTE, vote.message.body) or 0) > term:
             return

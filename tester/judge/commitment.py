@@ -98,7 +98,7 @@ class Commitment(Check):
             for append in self.logs.unanswered.values():
                 if append.term == term:
                     received[append.message.target] = max(append.last, received.get(append.message.target, 0))
-            received[leadership.leader] = leadership.last_sent
+            received[self.trace.leaders[term].source] = leadership.last_sent
             ends = sorted(received.values(), reverse=True)
             if len(ends) > half and ends[half] >= first:
                 for entry in dict.fromkeys((ends[half], int(first))):
@@ -114,8 +114,9 @@ class Commitment(Check):
 
     def _is_everywhere(self, index: int) -> bool:
         """Whether one leader has brought `index` to every server. Then its term does not matter (§5.4.2)."""
-        for leadership in self.logs.terms.values():
-            reached = {leadership.leader, *(server for server, last in leadership.received.items() if last >= index)}
+        for led, leadership in self.logs.terms.items():
+            leader = self.trace.leaders[led].source
+            reached = {leader, *(server for server, last in leadership.received.items() if last >= index)}
             terms = [term for known, term in self.logs.entries if known == index] if len(reached) == self.size else []
             if any(all(self.holds(server, index, term) for server in sorted(reached)) for term in terms):
                 self.logs.committed = max(self.logs.committed, index)

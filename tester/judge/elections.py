@@ -28,8 +28,6 @@ class Elections(Check):
         self._candidacies: dict[tuple[str, int], int] = {}
         """(server, term) -> the last incarnation in which it was a candidate. It then had voted for itself, but may not
         have saved that vote."""
-        self._leaders: dict[int, str] = {}
-        """term -> its leader."""
         self._started: set[tuple[int, int]] = set()
         """(term, index) of each command that a leader has taken."""
         self._reads_all_votes = True
@@ -41,7 +39,7 @@ class Elections(Check):
         Raises:
             InvariantViolation: another server leads that term, or another command has that index.
         """
-        leader = self._leaders.get(term)
+        leader = self.trace.leader_of(term)
         if leader is None:
             return
         if leader != server:
@@ -66,7 +64,7 @@ class Elections(Check):
         """
         says = f"server {server} says that it leads term {term}"
         hint = "does get_state read term and role under one lock?"
-        leader = self._leaders.get(term, server)
+        leader = self.trace.leader_of(term) or server
         if leader != server:
             self.fail(TRUE_ROLE, f"{says}, which server {leader} leads ({hint})", server, leader, term=term)
         if votes := self._too_few_votes(server, term):
@@ -93,22 +91,21 @@ class Elections(Check):
             self._two_votes(server, term, earlier, vote.candidate, event)
         # A crash may have lost the server's vote for itself. That is harmless unless the vote made it the leader.
         incarnation = self._candidacies.get((server, term))
-        is_bound = incarnation == self.servers[server].incarnation or self._leaders.get(term) == server
+        is_bound = incarnation == self.servers[server].incarnation or self.trace.leader_of(term) == server
         if incarnation is not None and is_bound and vote.candidate != int(server):
             self._two_votes(server, term, int(server), vote.candidate, 0)
 
     def on_append(self, append: Append) -> None:
         server, term = append.message.source, append.term
-        leader = self._leaders.get(term)
-        if leader is None:
-            self._leaders[term] = server
+        first = self.trace.leaders[term]
+        if first is append.message:
             if votes := self._too_few_votes(server, term):
                 text = (
                     f"server {server} leads term {term} with {votes} of {self.size} votes "
                     "(§5.2: a candidate becomes leader by the votes of a majority)"
                 )
                 self.fail(MAJORITY, text, server, term=term, votes=votes)
-        elif leader != server:
+        elif (leader := first.source) != server:
             text = f"servers {leader} and {server} both lead term {term} (§5.2: at most one leader per term)"
             self.fail(ONE_LEADER, text, server, leader, term=term)
 

@@ -59,7 +59,7 @@ class Following(Check):
             return
         times = before[2] + 1 if before[:2] == (reply.target, append.previous) else 1
         self._in_a_row[server] = reply.target, append.previous, times
-        may_have_left_term = self.servers[server].heard > append.term
+        may_have_left_term = self.servers[server].highest_term > append.term
         may_be_behind_commit = append.previous < self.logs.told_committed[server]
         if reply.reply_to in self.logs.outdated or not (may_have_left_term or may_be_behind_commit):
             self._check_follows(server, append)
@@ -84,7 +84,7 @@ class Following(Check):
         """All logs agree at index 0. Only an append with an old term may be rejected there."""
         if append.is_snapshot or append.previous or self.logs.compacted[server]:
             return
-        newer = self.servers[server].heard
+        newer = self.servers[server].highest_term
         if newer > append.term:
             text = (
                 f"server {server} refused an append of term {append.term} and said that it is in that term, but it is "

@@ -15,7 +15,6 @@ from labrpc.base.host_names import host_order
 from tester.base.text import seconds
 from tester.judge.clerk_rules import is_about
 from tester.judge.trace.clerk_run import ClerkRun, Exchange
-from tester.judge.trace.leaders import who_led_instead
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Reading
 from tester.porcupine import KvOutput, Operation
@@ -67,7 +66,7 @@ class OperationStory:
             return Answerer()
         server, at = told[-1].source, told[-1].sent
         restored, index = ("", None) if since is None else self._restored(server, since, at)
-        clause = " and ".join(filter(None, (who_led_instead(self._run, server, at), restored)))
+        clause = " and ".join(filter(None, (self._run.who_led_instead(server, at), restored)))
         return Answerer(server, f"server {server}, which {clause}" if clause else f"server {server}", index)
 
     def _restored(self, server: str, since: int, until: int) -> tuple[str, int | None]:

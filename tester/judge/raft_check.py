@@ -9,7 +9,7 @@ from labrpc.errors import InvariantViolation
 from labrpc.simulation.coordinator import Coordinator
 from tester.base.text import seconds
 from tester.judge.durability import DurabilityProbe
-from tester.judge.trace.raft_trace import Listener, RaftTrace
+from tester.judge.trace.raft_trace import RaftTrace, TraceListener
 
 __all__ = ["Check", "RaftGroup"]
 
@@ -20,10 +20,11 @@ class RaftGroup:
     def __init__(self, coordinator: Coordinator, probe: DurabilityProbe, size: int, name: str = "") -> None:
         self.coordinator, self.probe, self.size, self.name = coordinator, probe, size, name
         self.prefix = name and f"{name}."
-        self.trace = RaftTrace(coordinator.journal, size, self.prefix, coordinator.warnings.append)
+        self.trace = RaftTrace(size, self.prefix, coordinator.warnings.append)
+        self.trace.follow(coordinator.journal)
 
 
-class Check(Listener):
+class Check(TraceListener):
     """Checks a property on the trace of a Raft. No correct Raft can fail it."""
 
     def __init__(self, group: RaftGroup) -> None:
@@ -55,5 +56,5 @@ class Check(Listener):
         latest = self.logs.latest
         if self.logs.compacted[server] >= index or latest is None or not self.probe.has_saved_any():
             return True
-        newest = max(each.heard for each in self.servers.values())
+        newest = max(each.highest_term for each in self.servers.values())
         return self.probe.has_entry(int(server), index, term, latest.message.body, newest) is not False

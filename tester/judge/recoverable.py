@@ -97,7 +97,7 @@ class Recoverable(Check):
         """A leader that applies an entry while it still saves must not have counted its own copy too early."""
         (term, _), index = self.servers[server].led, message.index or 0
         if (
-            term != self.servers[server].heard
+            term != self.servers[server].highest_term
             or index <= self.logs.compacted[server]
             or not self.probe.is_saving(server)
         ):
@@ -123,7 +123,7 @@ class Recoverable(Check):
         if append is None:
             return None
         index, term, is_sure = self._entries.get(server, (0, 0, False)) if append.entries else (0, 0, False)
-        newest = max(each.heard for each in self.servers.values())
+        newest = max(each.highest_term for each in self.servers.values())
         found = self.probe.recover(int(server), append.message.body, index, term, newest, self._applied.is_opaque, anew)
         if found.term is not None and found.term < self._terms[server]:
             return "term", f"come back in term {found.term}, though it has acted in term {self._terms[server]}", None

@@ -58,8 +58,6 @@ class VotesSaved(Check):
         super().__init__(group)
         self._candidacies: dict[str, Vote] = {}
         """Each server's latest vote request."""
-        self._led: set[int] = set()
-        """The terms that have a leader."""
 
     def on_vote(self, vote: Vote) -> None:
         if vote.is_whole and not vote.is_pre_vote:
@@ -79,9 +77,8 @@ class VotesSaved(Check):
 
     def on_append(self, append: Append) -> None:
         server, term = append.message.source, append.term
-        if term in self._led:
+        if self.trace.leaders[term] is not append.message:
             return
-        self._led.add(term)
         vote = self._candidacies.get(server)
         if vote is None or vote.term != term or len(self.trace.won[server, term]) > self.size // 2:
             return  # with the others' votes alone it would have won, too
@@ -114,7 +111,7 @@ class EntriesSaved(Check):
         server = reply.source
         if not append.entries or not append.accepted or append.reply_term != append.term:
             return
-        if self.servers[server].heard > append.term or append.said_besides():
+        if self.servers[server].highest_term > append.term or append.said_besides():
             return
         self._acknowledgements[server] += 1
         is_probed = self._acknowledgements[server].bit_count() == 1

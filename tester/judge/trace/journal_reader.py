@@ -2,7 +2,7 @@
 
     journal events --read--> Reading --> terminal timeline, HTML page, Perfetto trace, reports
 
-What belongs to a protocol of the lab is added by `raft_roles` and `shard_holdings`, if the run has its messages.
+What belongs to a protocol of the lab is added by `raft_history` and `shard_holdings`, if the run has its messages.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
-from labrpc.base.host_names import host_order, is_clerk
+from labrpc.base.host_names import group_of, host_order, is_clerk
 from labrpc.virtual.untrusted_child import harmless
 from labrpc.wire.journal import (
     Annotated,
@@ -35,7 +35,8 @@ from tester.judge.trace.annotations import End, OpenAnnotations
 from tester.judge.trace.faults import NOT_DRAWN, Fault, fault_of
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import apply_msg, message_body, value_of
-from tester.judge.trace.raft_roles import RaftRoles
+from tester.judge.trace.raft_history import RaftHistory
+from tester.judge.trace.raft_trace import RaftTrace
 from tester.judge.trace.run_elements import (
     LEFT_OUT,
     RAFT,
@@ -75,7 +76,7 @@ class Reader:
 
     def __init__(self) -> None:
         self._reading = Reading()
-        self._roles = RaftRoles(self._reading)
+        self._traces: dict[str, RaftTrace] = {}
         self._holdings = ShardHoldings(self._reading)
         self._open_bands: dict[tuple[Fault, tuple[str, ...]], Band] = {}
         """(fault, its hosts) -> the band that has not ended."""
@@ -105,6 +106,15 @@ class Reader:
         self._reading.events += 1
         self._reading.end = max(self._reading.end, event.at)
         self._take[type(event)](event)
+        if host := getattr(event, "host", ""):
+            self.trace_of(host).take(event, host)
+
+    def trace_of(self, host: str) -> RaftTrace:
+        """The tracker of the group that `host` belongs to."""
+        group = group_of(host)
+        if group not in self._traces:
+            self._traces[group] = RaftHistory(self._reading, group).trace
+        return self._traces[group]
 
     @property
     def unpruned(self) -> int:
@@ -122,7 +132,8 @@ class Reader:
         reading.begin = min([reading.begin, *(each.sent for each in reading.messages.values())])
         reading.calls = [call for call in reading.calls if call.end is None or call.end_order > first]
         reading.bands = [band for band in reading.bands if band.end_order is None or band.end_order > first]
-        reading.roles = [span for span in reading.roles if span.end >= reading.begin]
+        self._end_roles()
+        reading.roles = [span for span in reading.roles if span.end >= min(reading.begin, reading.end)]
         before = {each.lane: each for each in reading.progress if each.order <= first}
         reading.progress = [*before.values(), *(each for each in reading.progress if each.order > first)]
 
@@ -131,14 +142,24 @@ class Reader:
         reading = self._reading
         own = replace(reading, roles=[*map(replace, reading.roles)], holdings=[*map(replace, reading.holdings)])
         own.intervals = [*reading.intervals]
-        shared = self._take, self._open_bands, self._open_calls, self._roles.logs
+        shared = self._take, self._open_bands, self._open_calls, self._traces
         return copy.deepcopy(self, {id(reading): own, **{id(each): each for each in shared}}).finish(end)
 
     def finish(self, end: int = 0) -> Reading:
         """The reading of a run that ends with its last event, or at `end` ns if that is later."""
         reading = self._reading
         reading.end = max(reading.end, end)
-        reading.servers = sorted(self._roles.finish(), key=host_order)
+        reading.servers.sort(key=host_order)
+        self._end_roles()
+        has_groups = any(map(group_of, reading.servers))
+        without_raft = {name for name in reading.servers if not reading.has_raft or (has_groups and not group_of(name))}
+        for span in reading.roles:
+            if span.role != "-" and span.lane in without_raft:
+                span.role = ""
+        without_log = without_raft - {each.lane for each in reading.progress if each.last_index}
+        reading.progress = [each for each in reading.progress if each.lane not in without_log]
+        last = {span.lane: span for span in reading.roles}
+        reading.roles = [span for span in reading.roles if span.end > span.start or span is last[span.lane]]
         self._holdings.finish()
         for band in self._open_bands.values():
             band.end = reading.end
@@ -148,6 +169,11 @@ class Reader:
         reading.roles.sort(key=lambda span: (span.start, span.end))
         reading.clerks.sort(key=host_order)
         return reading
+
+    def _end_roles(self) -> None:
+        starts: dict[str, int] = {}
+        for span in reversed(self._reading.roles):
+            span.end, starts[span.lane] = starts.get(span.lane, self._reading.end), span.start
 
     def _annotated(self, event: Annotated) -> None:
         self._note(event.at, event.host, "annotate", event.text, event.tag)
@@ -173,15 +199,15 @@ class Reader:
             text = f"{event.text} at {event.site}" if event.site else event.text
             self._note(event.at, event.host, "report", text, event.kind)
 
-    # -------------------------------------------------------------- lives
+    # -------------------------------------------------------------- starts and stops
 
     def _booted(self, event: Booted) -> None:
         self._annotations.take(event)
+        hosts = self._reading.clerks if is_clerk(event.host) else self._reading.servers
+        if event.host not in hosts:
+            hosts.append(event.host)
         if is_clerk(event.host):
-            if event.host not in self._reading.clerks:
-                self._reading.clerks.append(event.host)
             return
-        self._roles.booted(event)
         text = "starts" if event.incarnation == 1 else f"restarts (incarnation {event.incarnation})"
         note = self._note(event.at, event.host, "boot", text, value=event.incarnation)
         note.state_size, note.snapshot_size = event.raft_state_size, event.snapshot_size
@@ -190,8 +216,6 @@ class Reader:
         self._end_intervals(self._annotations.take(event))
         kind, text = ("crash", "crashes") if event.how == "crash" else ("shutdown", "is shut down")
         self._note(event.at, event.host, kind, text, value=event.incarnation)
-        if not is_clerk(event.host):
-            self._roles.stopped(event)
 
     # -------------------------------------------------------------- messages
 
@@ -204,7 +228,7 @@ class Reader:
         self._reading.messages[event.message] = message
         self._reading.services.add(message.service)
         if message.service == RAFT:
-            self._roles.sent(event, body)
+            self.trace_of(event.source).take(event, event.source)
         elif message.service == STORE:
             self._holdings.sent(message)
         elif body is None:
@@ -214,7 +238,10 @@ class Reader:
         message = self._reading.messages.get(event.message)
         if message is not None:
             if message.service == RAFT:
-                self._roles.delivered(event.at, message)
+                trace = self.trace_of(message.target)
+                if not message.arrivals:
+                    message.receiver_term = trace.servers[message.target.rpartition(".")[2]].term or 0
+                trace.take(event, message.target)
             message.arrivals.append(event.at)
             message.arrival_orders.append(self._reading.events)
 
@@ -222,6 +249,7 @@ class Reader:
         message = self._reading.messages.get(event.message)
         if message is not None:
             message.dropped, message.reason, message.drop_order = event.at, event.reason, self._reading.events
+            self.trace_of(message.source).take(event, message.source)
 
     # -------------------------------------------------------------- disk, service, test
 
@@ -230,7 +258,6 @@ class Reader:
         text = f"saves {event.raft_state_size} bytes{snapshot}"
         note = self._note(event.at, event.host, "save", text, value=event.number)
         note.state_size, note.snapshot_size = event.raft_state_size, event.snapshot_size
-        self._roles.saving(event)
 
     def _saved(self, event: Saved) -> None:
         self._note(event.at, event.host, "saved", f"save {event.number} is durable", value=event.number)
@@ -243,7 +270,6 @@ class Reader:
         else:
             kind, text = "apply", f"applies {index}: {_shown(applied.content)}"
         self._note(event.at, event.host, kind, text, value=index)
-        self._roles.applied(event, index)
 
     def _controlled(self, event: Controlled) -> None:
         args = value_of(event.payload)
@@ -258,14 +284,13 @@ class Reader:
         call = self._open_calls.pop(event.control, None)
         if call is not None:
             call.end, call.result, call.end_order = event.at, value_of(event.payload), self._reading.events
-            match call.name, call.result:
-                case "start", (int(index), int(term), True):
-                    self._roles.logs.started(event.at, call.host, index, term)
 
     # -------------------------------------------------------------- faults
 
     def _faulted(self, event: Faulted) -> None:
         kind, detail, order = event.kind, event.detail, self._reading.events
+        if detail in self._reading.servers:
+            self.trace_of(detail).take(event, detail)
         for (fault, hosts), band in list(self._open_bands.items()):
             is_ended = kind in fault.ended_by or (kind == fault.kind and detail != band.detail)
             if is_ended and fault.split(detail)[0] in (hosts, ()):

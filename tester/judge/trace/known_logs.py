@@ -15,12 +15,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import takewhile
 from operator import is_
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple
 
 from labrpc.wire.codec import Record
-from tester.judge.trace.raft_exchanges import Append
+from labrpc.wire.journal import Booted, Saved, Saving
+from tester.judge.trace.raft_exchanges import Append, Vote
+from tester.judge.trace.server_trace import ServerTrace
 
 __all__ = ["Entry", "KnownLogs", "Leadership", "LogEnd"]
+
+_LONGEST = 1_000_000
+"""A higher index is a mistake of the code under test, and is not drawn."""
 
 
 class Entry(NamedTuple):
@@ -45,8 +50,7 @@ class LogEnd(NamedTuple):
 class Leadership:
     """One term: the entries that its leader has sent, and up to which index each server has acknowledged them."""
 
-    def __init__(self, leader: str) -> None:
-        self.leader = leader
+    def __init__(self) -> None:
         self.first_own_index: float = math.inf
         """The lowest index at which the leader has sent an entry of its own term. All later entries have that term."""
         self.match_index: dict[str, int] = {}
@@ -97,15 +101,79 @@ class _Follower:
     """(the last term in which it acknowledged entries, the highest index that it acknowledged then)."""
 
 
-class _Server(Protocol):
-    incarnation: int
-    leaders_term: int
+class _WholeLog:
+    """A server's log as Figure 2 says it must be. If the code damages it, that shows when the server next sends it."""
+
+    def __init__(self) -> None:
+        self.terms = [0]
+        """The term at each index; 0 if no message has named it."""
+        self.edits: list[tuple[int, list[int], int]] = []
+        """The changes that no listener has taken yet; see `LogEdit`."""
+        self.durable = 0
+        """The index up to which a crash leaves the entries."""
+        self._saves: list[tuple[Saving, int]] = []
+        """The pending saves, each with the last index that it holds."""
+        self._saved_from = -1
+        """When the latest durable save began, in ns."""
+        self._before_crash = [0]
+        self._snapshot_index = self._snapshot_size = 0
+
+    def take(self, event: Any, applied_index: int) -> None:
+        """Follows saves and restarts. A snapshot of a new size is assumed to hold all that the server has applied."""
+        if type(event) is Saving:
+            self._saves.append((event, len(self.terms) - 1))
+            if 0 < event.snapshot_size != self._snapshot_size:
+                self.has_snapshot(applied_index, event.snapshot_size)
+        elif type(event) is Saved:
+            while self._saves and self._saves[0][0].number <= event.number:
+                save, last = self._saves.pop(0)
+                self.durable, self._saved_from = max(self.durable, last), save.at
+        elif type(event) is Booted and len(self.terms) > 1:
+            self._before_crash, self._saves = [*self.terms], []
+            if event.snapshot_size != self._snapshot_size:
+                self._snapshot_index = self._snapshot_size = 0
+            self._edit(max(self.durable, self._snapshot_index) + 1 if event.raft_state_size else 1, [])
+
+    def appends(self, index: int, term: int, since: int) -> None:
+        """Adds the entry of a call of `start`, which the saves since that call hold."""
+        self.has_entries(index, [term])
+        self._saves = [(save, max(last, index) if save.at >= since else last) for save, last in self._saves]
+        if self._saved_from >= since:
+            self.durable = max(self.durable, index)
+
+    def has_snapshot(self, index: int, size: int) -> None:
+        if self._snapshot_index < index < _LONGEST:
+            self._snapshot_index, self._snapshot_size = index, size
+            self._edit(len(self.terms), [])
+
+    def has_entries(self, first: int, terms: list[int], leaders: Sequence[int] = (), *, is_end: bool = False) -> None:
+        """Puts `terms` at index `first`. Later entries stay, unless one conflicts or this `is_end` of the log."""
+        own, end = self.terms, first + len(terms)
+        if not 0 <= first < _LONGEST:
+            return
+        if not first:
+            terms = [0, *terms[1:]]
+        elif own[first : first + 1] != terms[:1]:  # §5.3: logs that agree at an entry agree before it
+            same = next((log for log in (leaders, self._before_crash) if log[first : first + 1] == terms[:1]), own)
+            first, terms = 0, [*same[:first], *[0] * (first - len(same)), *terms]
+        if own[first:end] != terms or (is_end and len(own) > end):
+            pairs = list(zip(own[first:end], terms, strict=False))
+            is_end |= any(0 != old != new for old, new in pairs)
+            equal = next((n for n, (old, new) in enumerate(pairs) if old != new), len(pairs))
+            self._edit(first + equal, terms[equal:] + ([] if is_end else own[end:]))
+
+    def _edit(self, first: int, terms: list[int]) -> None:
+        first = min(first, len(self.terms))
+        self.terms[first:] = terms
+        self.durable = min(self.durable, first - 1)
+        self._saves = [(save, min(last, first - 1)) for save, last in self._saves]
+        self.edits.append((first, terms, self._snapshot_index))
 
 
 class KnownLogs:
     """The logs of `size` servers. `RaftTrace` keeps it up to date, and `servers` too."""
 
-    def __init__(self, size: int, servers: Mapping[str, _Server]) -> None:
+    def __init__(self, size: int, servers: Mapping[str, ServerTrace]) -> None:
         self._size, self._servers = size, servers
         self._followers: dict[str, _Follower] = defaultdict(_Follower)
         self.terms: dict[int, Leadership] = {}
@@ -117,6 +185,8 @@ class KnownLogs:
         """The latest append that is not a snapshot."""
         self.ends: dict[str, LogEnd] = defaultdict(LogEnd)
         """server -> the last entry that it has sent or acknowledged."""
+        self.whole: dict[str, _WholeLog] = defaultdict(_WholeLog)
+        """server -> its log, entry by entry. Empty while the trace follows a live journal."""
         self.compacted: dict[str, int] = defaultdict(int)
         """server -> the index up to which it may have discarded its log: it has applied it, or was sent a snapshot."""
         self.told_committed: dict[str, int] = defaultdict(int)
@@ -169,14 +239,15 @@ class KnownLogs:
     # -------------------------------------------------------------- events
 
     def sent(self, append: Append) -> bool:
-        """Takes note of a leader's message. Returns False if its fields are not the paper's."""
+        """Records a leader's message. Returns False if its fields are not the paper's."""
         self.news = []
         if not append.is_whole:
             return False
         leader, entries = append.message.source, append.entries
         leadership = self.terms.get(append.term)
         if leadership is None:
-            leadership = self.terms[append.term] = Leadership(leader)
+            leadership = self.terms[append.term] = Leadership()
+        self._extends(leader, append, append.last)
         if append.is_snapshot:
             self.may_compact(append.message.target, append.last)
             return True
@@ -201,7 +272,7 @@ class KnownLogs:
         return True
 
     def arrived(self, append: Append) -> None:
-        """Takes note of a copy of `append` that has reached its target."""
+        """Records a copy of `append` that has reached its target."""
         message = append.message
         if len(message.arrivals) > 1:
             if append.entries:
@@ -216,13 +287,14 @@ class KnownLogs:
             self.promised[message.number] = follower.acknowledged[1]
 
     def answered(self, append: Append, server: str) -> None:
-        """Takes note of the reply that `server` has sent."""
+        """Records the reply that `server` has sent."""
         follower = self._followers[server]
         follower.answered_term = max(append.reply_term, follower.answered_term)
         self.outdated.discard(append.message.number)
         if append.accepted and append.reply_term == append.term:
             self.terms[append.term].reaches(server, append.last)
             said = append.said_besides()
+            self._extends(server, append, append.previous if said else append.last)
             if not said:
                 follower.acknowledged = max(follower.acknowledged, (append.term, append.last))
                 if not append.is_snapshot:
@@ -234,9 +306,29 @@ class KnownLogs:
                 self.ends.pop(server, None)  # it may have taken less than it was sent
         self._may_have_cut(server, append)
 
+    def offered(self, vote: Vote) -> None:
+        """Records where a candidate's log ends, unless the request is a late one of an election that is over."""
+        name = vote.message.source
+        if self.whole and vote.offers_log and (self._servers[name].role, self._servers[name].term) == ("C", vote.term):
+            self.whole[name].has_entries(vote.last_index, [vote.last_term], is_end=True)
+
     def may_compact(self, server: str, index: int) -> None:
-        """Takes note that `server` may discard its log up to `index`."""
+        """Records that `server` may discard its log up to `index`."""
         self.compacted[server] = max(index, self.compacted[server])
+
+    def _extends(self, name: str, append: Append, last: int) -> None:
+        """Puts `append` up to index `last` into a whole log, unless the server has gone on to a newer term."""
+        if not self.whole or self._servers[name].said > append.term:
+            return
+        server, log, leader = self._servers[name], self.whole[name], append.message.source
+        terms = [term for index, term in append.terms if index <= last]
+        if terms:
+            log.has_entries(last + 1 - len(terms), terms, self.whole[leader].terms)
+        if append.is_snapshot:
+            log.has_snapshot(last, append.size)
+        elif name != leader:
+            log.durable = max(log.durable, last)
+            server.commit_index = max(server.commit_index, min(append.commit, last))
 
     def _names_an_entry(self, value: Any, index: int) -> bool:
         """Whether `value` is the (term, index) of an entry at `index` or later."""

@@ -14,7 +14,20 @@ from typing import Any
 from labrpc.wire.codec import Record
 from tester.judge.trace.run_elements import Message
 
-__all__ = ["APPEND", "INSTALL", "METHODS", "VOTE", "Append", "Exchange", "Snapshot", "Vote", "exchange_of", "term_of"]
+__all__ = [
+    "APPEND",
+    "INSTALL",
+    "METHODS",
+    "VOTE",
+    "Append",
+    "Exchange",
+    "Snapshot",
+    "Vote",
+    "exchange_of",
+    "pre_vote_term",
+    "senders_term",
+    "term_of",
+]
 
 VOTE, APPEND, INSTALL = METHODS = "Raft.request_vote", "Raft.append_entries", "Raft.install_snapshot"
 
@@ -25,6 +38,7 @@ class Exchange:
     """A request of `term`, and its reply if there is one. If the network duplicates a request, there may be two."""
 
     is_whole: bool
+    is_pre_vote = False
     reply: Message | None = None
     reply_term = 0
 
@@ -157,6 +171,30 @@ def term_of(message: Message) -> int:
     """The term in a message; -1 if it has none."""
     term = message.body.fields.get("term") if isinstance(message.body, Record) else None
     return term if type(term) is int else -1
+
+
+def pre_vote_term(message: Message) -> int:
+    """The term for which `message` requests a pre-vote, by a flag or by the name of its RPC; 0 if it requests none."""
+    if message.reply_to or message.body is None or not (message.body.fields.get("pre_vote") or _is_pre_vote(message)):
+        return 0
+    return max((_int(value) for name, value in message.body.fields.items() if "term" in name), default=0)
+
+
+def senders_term(message: Message, term: int, exchange: Exchange | None) -> int:
+    """`term`, the term in `message`, if its sender has surely entered it; else -1.
+
+    A pre-vote names a future term, and a reply that grants it may repeat that term. Any request that is not in the
+    paper may be a pre-vote.
+    """
+    if exchange is not None and not exchange.is_pre_vote:
+        return term
+    may_repeat = message.method == VOTE or _is_pre_vote(message)
+    is_grant = any(value is True for name, value in message.body.fields.items() if name != "pre_vote")
+    return term if message.reply_to and not (may_repeat and is_grant) else -1
+
+
+def _is_pre_vote(message: Message) -> bool:
+    return "prevote" in message.method.lower().replace("_", "")
 
 
 def _entry_term(entry: Any) -> int:

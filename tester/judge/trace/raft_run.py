@@ -1,6 +1,7 @@
 """A finished run as Raft sees it: requests with their answers, the lives of servers, and what they applied.
 
-A request that lacks the paper's fields is left out.
+It indexes a `Reading`, whose roles and logs come from `RaftTrace`. It leaves out pre-votes, and requests that lack
+the paper's fields.
 """
 
 from __future__ import annotations
@@ -13,10 +14,14 @@ from functools import cached_property
 from itertools import accumulate, pairwise
 from typing import Any, NamedTuple
 
-from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of, term_of
-from tester.judge.trace.run_elements import Call, Message, Note, Reading
+from labrpc.base.host_names import group_of
+from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
+from tester.judge.trace.run_elements import Call, Message, Note, Reading, RoleSpan
 
 __all__ = ["Arrival", "Life", "RaftRun"]
+
+_STILL_LEADS_NS = 200_000_000
+"""How long after its last message a server surely leads, if no election starts: it need send only heartbeats."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,21 +122,32 @@ class RaftRun:
             found[append.message.source, append.term].append(append)
         return dict(found)
 
-    @cached_property
-    def _left(self) -> dict[tuple[str, int], int]:
-        """(server, term) -> when it left that term or stopped, in ns."""
-        left: dict[tuple[str, int], int] = {}
-        current: dict[str, int] = {}
-        for span in self.reading.roles:
-            before = current.get(span.lane)
-            if before is not None and (span.term > before or span.role == "-"):
-                left.setdefault((span.lane, before), span.start)
-            current[span.lane] = span.term
-        return left
+    def roles_of(self, server: str) -> list[RoleSpan]:
+        return [span for span in self.reading.roles if span.lane == server]
 
     def time_in_term(self, server: str, term: int) -> int:
-        """When `server` left `term`, in ns; the run's end if it did not."""
+        """When `server` left `term` or stopped, in ns; the run's end if it did not."""
         return self._left.get((server, term), self.reading.end)
+
+    @cached_property
+    def _left(self) -> dict[tuple[str, int | None], int]:
+        changes = [pair for server in self.servers for pair in pairwise(self.roles_of(server))]
+        return {(old.lane, old.term): old.end for old, new in changes[::-1] if new.term != old.term or new.role == "-"}
+
+    def who_led_instead(self, server: str, at: int) -> str:
+        """Who led at `at` ns, as a clause about `server`; "" if `server` did, or if that is not known."""
+        begun = [span for span in self.reading.roles if span.start <= at and group_of(span.lane) == group_of(server)]
+        leaders = [span for span in begun if span.role == "L"]
+        newest = max(leaders, key=lambda span: span.term or 0, default=None)
+        if newest is None or newest.lane == server:
+            return ""
+        # A candidate of a newer term may have won, and not have sent anything yet.
+        rivals = {span.lane for span in begun if span.role == "C" and (span.term or 0) > (newest.term or 0)}
+        has_ended = newest.end < at and newest is not self.roles_of(newest.lane)[-1]
+        if has_ended or server in rivals or at - newest.last_append > (0 if rivals else _STILL_LEADS_NS):
+            return ""
+        has_led = any(span.lane == server for span in leaders)
+        return f"did not lead {'any more' if has_led else 'then'} (server {newest.lane} did)"
 
     def saves_before(self, life: Life) -> tuple[list[Note], set[int]]:
         """The saves that the server began in its life before `life`, and the numbers of those that were durable."""
@@ -140,12 +156,6 @@ class RaftRun:
         saves = [note for note in self.notes(life.server, "save") if start < note.order < life.order]
         ended = {note.value for note in self.notes(life.server, "saved") if start < note.order < life.order}
         return saves, ended
-
-    def term_before(self, server: str, order: int) -> tuple[int, int, int] | None:
-        """The highest term of which `server` sent a message before event `order`: (term, time in ns, event)."""
-        sent = [each for each in self.sent_by(server) if each.order < order and term_of(each) >= 0]
-        best = max(sent, key=term_of, default=None)
-        return None if best is None else (term_of(best), best.sent, best.order)
 
     @cached_property
     def conversations(self) -> dict[tuple[str, str, int], list[Append]]:
@@ -157,18 +167,8 @@ class RaftRun:
 
     def grants(self) -> set[tuple[str, int]]:
         """(server, term) if it gave its vote to somebody else in that term."""
-        votes = (exchange_of(request, reply) for request, reply in self.answers)
+        votes = (exchange_of(request, reply) for request, reply in self.answers if request.sender_term >= 0)
         return {(vote.message.target, vote.term) for vote in votes if isinstance(vote, Vote) and vote.granted}
-
-    def best_log(self, server: str, order: int) -> tuple[int, int]:
-        """(term, index) of the most up-to-date last entry that `server` is known to have had before event `order`."""
-        known = [
-            (each.last_term, each.last_index)
-            for each in self.reading.progress
-            if each.lane == server and each.order < order
-        ]
-        known += [(term, index) for call, index, term in self.starts if call.host == server and call.order < order]
-        return max(known, default=(0, 0))
 
     def unanswered(self, server: str, peer: str, order: int) -> int | None:
         """When `server` sent `peer` its latest request before event `order`, in ns, if that got no answer by then."""
@@ -224,14 +224,8 @@ class RaftRun:
 
     def replaced_by(self, append: Append) -> bool:
         """Whether the receiver of `append` is known to have had another entry in the place of one of its entries."""
-        server, sent = append.message.target, append.message.order
-        had: dict[int, int] = {}
-        for each in self.appends:
-            if each.message.order >= sent:
-                break
-            if not each.is_snapshot and server in (each.message.source, each.message.target if each.accepted else ""):
-                had.update(each.terms)
-        return any(had.get(index, term) != term for index, term in append.terms)
+        had, _ = self.reading.logs_at(append.message.sent).get(append.message.target, ([0], 0))
+        return any(0 < index < len(had) and had[index] not in (0, term) for index, term in append.terms)
 
     def has_snapshot(self, server: str, order: int) -> bool:
         """Whether `server` had saved a snapshot before event `order`."""
@@ -263,7 +257,7 @@ class RaftRun:
     def _exchanges(self) -> list[Vote | Append]:
         """Each with its first reply."""
         found = (exchange_of(each, self._replies.get(each.number)) for each in self.reading.messages.values())
-        return [each for each in found if each is not None and each.is_whole]
+        return [each for each in found if each is not None and each.is_whole and not each.is_pre_vote]
 
 
 def _life(start: Note, end: int, end_order: int) -> Life:

@@ -1,34 +1,48 @@
-"""Follows one Raft while it runs: pairs requests with replies, and knows what each server has heard and promised.
+"""Tracks the terms, leaders and logs of one Raft, in a live or a stored journal.
 
-    journal --RaftTrace--> Vote, Append, Snapshot, ApplyMsg --> each Listener
+    journal --RaftTrace--> Vote, Append, Snapshot, ApplyMsg --> the judge's checks
                  |
-                 +--> servers, votes, logs: what the messages so far show
+                 +--> servers, leaders, votes, logs --changes--> RaftHistory --> timelines, clues
 
-A listener sees a request when the trace has taken note of it. It sees a reply, or what a server applies, before the
-trace takes note of what that says about logs and votes: so it can hold it against what the server had promised.
+Listeners get a request after the trace has recorded it. They get a reply, or what a server applies, before the trace
+records its effect on logs and votes, so that they can compare it with what the server had promised.
 """
 
 from __future__ import annotations
 
+import sys
 from collections import defaultdict
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from typing import Any
 
-from labrpc.wire.journal import Applied, Booted, Delivered, Dropped, Faulted, Journal, Saved, Saving, Sent, Stopped
+from labrpc.wire.journal import (
+    Applied,
+    Booted,
+    Controlled,
+    Delivered,
+    Dropped,
+    Faulted,
+    Journal,
+    Returned,
+    Saved,
+    Saving,
+    Sent,
+    Stopped,
+)
 from tester.judge.trace.known_logs import KnownLogs
-from tester.judge.trace.payload_decoding import ApplyMsg, apply_msg, message_body
-from tester.judge.trace.raft_exchanges import METHODS, Append, Vote, exchange_of, term_of
+from tester.judge.trace.payload_decoding import ApplyMsg, apply_msg, message_body, value_of
+from tester.judge.trace.raft_exchanges import METHODS, Append, Vote, exchange_of, pre_vote_term, senders_term, term_of
 from tester.judge.trace.run_elements import Message
+from tester.judge.trace.server_trace import ServerTrace
 
-__all__ = ["Listener", "RaftTrace", "ServerTrace"]
+__all__ = ["RaftTrace", "TraceListener"]
 
 
-class Listener:
-    """What a trace tells. A subclass overrides what it needs."""
+class TraceListener:
+    """Receives the events of a trace. A subclass overrides what it needs."""
 
     reads_logs = False
-    """Whether it needs `RaftTrace.logs`. If so, it hears nothing after an append that is not as in the paper."""
+    """Whether it needs `RaftTrace.logs`. If so, it gets no events after an append that is not as in the paper."""
 
     def on_message(self, message: Message, term: int) -> None:
         """One of the paper's messages is sent, also a reply whose caller has had another."""
@@ -54,37 +68,24 @@ class Listener:
     def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
         """A server starts, stops or saves."""
 
-
-@dataclass(slots=True)
-class ServerTrace:
-    """What the messages show of one server. Times are in ns."""
-
-    incarnation: int = 1
-    """That of its latest message."""
-    heard: int = 0
-    """The highest term of the messages that it has sent, or that have reached it."""
-    leaders_term: int = 0
-    """The highest term of the appends and snapshots that have reached it. They may have cut its log."""
-    led: tuple[int, int] = (0, 0)
-    """(the last term that it led, when it last sent something as the leader)."""
-    knew_a_leader_at: int | None = None
-    """When it last got or sent a leader's message. After a pause it may find one that has waited."""
-    booted_at: int = 0
-    resumed_at: int = 0
-    """When its last pause ended. Then it sends its pending messages, and finds its timer overdue."""
+    def on_change(self, server: str, at: int) -> None:
+        """The role, term, indices or log of a server may have changed at `at` ns. Only `RaftTrace.take` calls it."""
 
 
 class RaftTrace:
-    """Listens to `journal`. A server is known by its number within its group, as it is in Raft's messages.
+    """The one tracker of a Raft. A server is known by its number within its group, as it is in Raft's messages.
 
     Args:
-        size: the number of servers.
+        size: the number of servers. Without it, no majority is known.
         prefix: what their hosts' names begin with, as "2." in group 2.
-        warn: is told if the messages are not the paper's, so that nothing is known of the logs.
+        warn: is called if the messages are not the paper's, so that nothing is known of the logs.
     """
 
-    def __init__(self, journal: Journal, size: int, prefix: str, warn: Callable[[str], None]) -> None:
-        self._journal, self._prefix, self._warn = journal, prefix, warn
+    def __init__(self, size: int = sys.maxsize, prefix: str = "", warn: Callable[[str], None] = lambda _: None) -> None:
+        self._prefix, self._warn = prefix, warn
+        self._journal: Journal | None = None
+        self.leaders: dict[int, Message] = {}
+        """term -> the first append or snapshot of that term. Its source is the leader."""
         self.servers: dict[str, ServerTrace] = defaultdict(ServerTrace)
         self.logs = KnownLogs(size, self.servers)
         self.granted: dict[tuple[str, int], set[str]] = defaultdict(set)
@@ -100,24 +101,50 @@ class RaftTrace:
         """Message number -> request, until its sender has a reply."""
         self._in_flight: dict[int, tuple[Message, int, Vote | Append | None, bool]] = {}
         """Message number -> (the message, its term, the request that it answers, whether it says yes)."""
+        self._calls: dict[int, Controlled] = {}
+        """The test's calls of `get_state` and `start` that have not returned."""
+        self._handlers: dict[type, Callable[[Any], None]] = {
+            Sent: self._sent,
+            Delivered: self._delivered,
+            Dropped: self._dropped,
+            Applied: self._applied,
+            Faulted: self._faulted,
+            **dict.fromkeys((Booted, Stopped, Saving, Saved), self._of_host),
+        }
         self.listen(())
-        journal.subscribe(self._sent, [Sent])
-        journal.subscribe(self._delivered, [Delivered])
-        journal.subscribe(self._dropped, [Dropped])
-        journal.subscribe(self._applied, [Applied])
-        journal.subscribe(self._of_host, [Booted, Stopped, Saving, Saved])
-        journal.subscribe(self._faulted, [Faulted])
 
-    def listen(self, listeners: Sequence[Listener]) -> None:
-        """From now on tells `listeners` of each event, in this order."""
+    def follow(self, journal: Journal) -> None:
+        """Tracks a live journal for the judge, which needs neither whole logs nor the test's calls."""
+        self._journal = journal
+        for kind, handler in self._handlers.items():
+            journal.subscribe(handler, [kind])
+
+    def take(self, event: Any, host: str) -> None:
+        """Tracks the next event of a stored journal, which happens on `host`."""
+        server = host.removeprefix(self._prefix)
+        self.logs.whole[server].take(event, self.servers[server].applied_index)
+        if type(event) in self._handlers:
+            self._handlers[type(event)](event)
+        elif type(event) is Controlled and event.name in ("get_state", "start"):
+            self._calls[event.control] = event
+        elif type(event) is Returned and event.control in self._calls:
+            self._returned(server, self._calls.pop(event.control), value_of(event.payload))
+        self._notify("on_change", server, event.at)
+
+    def leader_of(self, term: int) -> str | None:
+        """The first server that has sent a message as the leader of `term`, if any has."""
+        return self.leaders[term].source if term in self.leaders else None
+
+    def listen(self, listeners: Sequence[TraceListener]) -> None:
+        """From now on notifies `listeners` of each event, in this order."""
         self._listeners = [each for each in listeners if self._knows_logs or not each.reads_logs]
         self._hooks: dict[str, list[Callable[..., None]]] = {
             name: [getattr(each, name) for each in self._listeners if getattr(type(each), name) is not ignoring]
-            for name, ignoring in vars(Listener).items()
+            for name, ignoring in vars(TraceListener).items()
             if name.startswith("on_")
         }
 
-    def _tell(self, hook: str, *args: Any) -> None:
+    def _notify(self, hook: str, *args: Any) -> None:
         for listen in self._hooks[hook]:
             listen(*args)
 
@@ -127,30 +154,44 @@ class RaftTrace:
         source, target = event.source.removeprefix(self._prefix), event.target.removeprefix(self._prefix)
         body = message_body(event.payload)
         message = Message(event.message, event.reply_to, source, target, event.method, event.at, 0, body)
-        message.order = len(self._journal)
+        message.order = len(self._journal or ())
         term, exchange = term_of(message), exchange_of(message)
         if exchange is None and not event.reply_to:
             self.has_own_messages = True
+        if not isinstance(exchange, Append) and (wanted := pre_vote_term(message)):
+            sender = self.servers.get(source)
+            if sender is not None and wanted > sender.said:
+                sender.says(sender.said, "F")
         if term < 0:
             return
-        server = self.servers[source]
+        server, request = self.servers[source], self._open.get(event.reply_to)
+        message.sender_term = senders_term(message, term, exchange or request)
         server.incarnation = event.incarnation
-        if term > server.heard:
-            server.heard = term
+        if term > server.highest_term:
+            server.highest_term = term
         self._in_flight[event.message] = message, term, None, False
         if event.method in METHODS:
-            self._tell("on_message", message, term)
+            self._notify("on_message", message, term)
         if exchange is not None:
             self._open[event.message] = exchange
             self._asked(exchange, server)
-        elif event.reply_to in self._open:
-            self._answered(self._open[event.reply_to], message, term)
+        elif request is not None:
+            self._answered(request, message, term)
+        else:
+            server.says(message.sender_term)
 
     def _asked(self, exchange: Vote | Append, sender: ServerTrace) -> None:
         if isinstance(exchange, Vote):
-            self._tell("on_vote", exchange)
+            if not exchange.is_pre_vote:
+                sender.says(exchange.term, "C")
+                self.logs.offered(exchange)
+            self._notify("on_vote", exchange)
             return
         message = exchange.message
+        self.leaders.setdefault(exchange.term, message)
+        sender.says(exchange.term, "L", is_saved=True)
+        if exchange.commit > sender.commit_index:
+            sender.commit_index = exchange.commit
         sender.led, sender.knew_a_leader_at = (exchange.term, message.sent), message.sent
         if self._knows_logs and not self.logs.sent(exchange):
             self._knows_logs = False
@@ -159,19 +200,22 @@ class RaftTrace:
                 f"{message.method} has other fields than the handout's, so nobody judged the rules of logs and "
                 "commitment"
             )
-        self._tell("on_append", exchange)
+        self._notify("on_append", exchange)
 
     def _answered(self, exchange: Vote | Append, reply: Message, term: int) -> None:
         exchange.answered_by(reply)
+        server, arrivals = self.servers[reply.source], exchange.message.arrivals
+        role = "F" if isinstance(exchange, Append) and exchange.accepted and term == exchange.term else ""
+        server.says(reply.sender_term, role, asked_at=arrivals[0] if arrivals else -1, is_saved=True)
         if isinstance(exchange, Vote):
             self._in_flight[reply.number] = reply, term, exchange, exchange.granted
-            self._tell("on_vote_reply", exchange, reply)
+            self._notify("on_vote_reply", exchange, reply)
             if exchange.granted and not exchange.is_pre_vote:
                 self.granted[reply.target, exchange.term].add(reply.source)
         else:
             self._in_flight[reply.number] = reply, term, exchange, exchange.accepted
             self.logs.unanswered.pop(reply.reply_to, None)
-            self._tell("on_append_reply", exchange, reply)
+            self._notify("on_append_reply", exchange, reply)
             if self._knows_logs:
                 self.logs.answered(exchange, reply.source)
 
@@ -180,8 +224,9 @@ class RaftTrace:
         if flight is not None:
             message, term, answered, is_yes = flight
             server = self.servers[message.target]
-            if term > server.heard:
-                server.heard = term
+            if term > server.highest_term:
+                server.highest_term = term
+            server.hears(message.sender_term, event.at)
             if answered is not None:
                 message.arrivals.append(event.at)
                 self._reply_arrived(answered, is_yes)
@@ -191,7 +236,7 @@ class RaftTrace:
             return
         exchange.message.arrivals.append(event.at)
         if isinstance(exchange, Vote):
-            self._tell("on_vote_arrival", exchange)
+            self._notify("on_vote_arrival", exchange)
             return
         server = self.servers[exchange.message.target]
         server.leaders_term, server.knew_a_leader_at = max(exchange.term, server.leaders_term), event.at
@@ -215,18 +260,40 @@ class RaftTrace:
     def _applied(self, event: Applied) -> None:
         if event.host.startswith(self._prefix):
             server, message = event.host.removeprefix(self._prefix), apply_msg(event.payload)
-            self._tell("on_apply", server, message)
+            self._notify("on_apply", server, message)
             self.logs.may_compact(server, message.index or 0)
+            state = self.servers[server]
+            state.applied_index = max(state.applied_index, message.index or 0)
+            state.commit_index = max(state.commit_index, state.applied_index)
+
+    def _returned(self, name: str, call: Controlled, result: Any) -> None:
+        server = self.servers[name]
+        match call.name, result:
+            case "start", (int(index), int(term), True) if term >= server.said:
+                server.says(term, "L", asked_at=call.at)
+                self.logs.whole[name].appends(index, term, call.at)
+            case "get_state", (int(term), True):
+                server.says(term, "L", asked_at=call.at)
+            case ("get_state", (int(term), False)) | ("start", (_, int(term), False)) if term == server.said:
+                has_led = self.leader_of(term) == name and self.leaders[term].sent < call.at
+                server.says(term, "F" if has_led else "", asked_at=call.at)
+            case "get_state", (int(term), False) if server.term is None:
+                server.says(term, asked_at=call.at)
 
     def _of_host(self, event: Booted | Stopped | Saving | Saved) -> None:
         if event.host.startswith(self._prefix):
             server = event.host.removeprefix(self._prefix)
             if type(event) is Booted:
-                self.servers[server].booted_at = event.at
-            self._tell("on_host", server, event)
+                self.servers[server].boots(event.at, event.raft_state_size > 0)
+            elif type(event) is Stopped:
+                self.servers[server].is_up = False
+            else:
+                self.servers[server].has_saved_since = True
+            self._notify("on_host", server, event)
 
     def _faulted(self, event: Faulted) -> None:
         if event.kind == "resume" and event.detail.startswith(self._prefix):
-            server = self.servers[event.detail.removeprefix(self._prefix)]
-            server.resumed_at = server.knew_a_leader_at = event.at
+            self.servers[event.detail.removeprefix(self._prefix)].resumes(event.at)
+        elif event.kind == "pause" and event.detail.startswith(self._prefix):
+            self.servers[event.detail.removeprefix(self._prefix)].pauses()
         self.has_true_clocks &= event.kind not in ("hurry", "clock")

@@ -53,7 +53,9 @@ class Message:
     drop_order: int = 0
     arrival_orders: list[int] = field(default_factory=list)
     receiver_term: int = 0
-    """The target's term when the message first arrived, as far as the target's messages tell."""
+    """The target's term when the message first arrived; 0 if it is unknown."""
+    sender_term: int = -1
+    """The term that the message shows its sender to have entered; -1 if it shows none, as in a pre-vote."""
 
     @property
     def service(self) -> str:
@@ -76,8 +78,15 @@ class RoleSpan:
     start: int
     end: int
     role: str
-    term: int
+    term: int | None
+    """None: unknown, because a crash may have lost the server's last term."""
     order: int = 0
+    last_append: int = 0
+    """When the server last sent a message as a leader."""
+
+    @property
+    def shown_term(self) -> int | str:
+        return "?" if self.term is None else self.term
 
 
 @dataclass(slots=True)
@@ -215,6 +224,16 @@ class Reading:
     holdings: list[Holding] = field(default_factory=list)
     log_edits: list[LogEdit] = field(default_factory=list)
     """All of them, also those of events that are left out."""
+
+    def logs_at(self, at: int) -> dict[str, tuple[list[int], int]]:
+        """server -> (the term at each index from 0, its snapshot's last index) at `at` ns."""
+        logs: dict[str, tuple[list[int], int]] = {}
+        for edit in self.log_edits:
+            if edit.at <= at:
+                terms = logs.get(edit.lane, ([0], 0))[0]
+                terms[edit.first :] = edit.terms
+                logs[edit.lane] = terms, edit.snapshot_index
+        return logs
 
     @property
     def has_raft(self) -> bool:

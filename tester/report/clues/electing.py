@@ -9,7 +9,7 @@ from tester.base.text import listed, seconds
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
 from tester.judge.progress import APPLIED_IN_TIME
-from tester.judge.trace.raft_exchanges import Vote, term_of
+from tester.judge.trace.raft_exchanges import Vote
 from tester.report.clues.clue import Clue, FailedRun, about
 
 __all__ = [
@@ -136,7 +136,10 @@ def refused_without_reason(run: FailedRun) -> Iterator[Clue]:
         if has_led and not run.tells_starts:  # it may have entries that it has sent to nobody
             continue
         offered = vote.last_term, vote.last_index
-        if (reply.source, vote.term) in run.reigns or offered < run.best_log(reply.source, reply.order):
+        logs = (each for each in run.reading.progress if each.lane == reply.source)
+        # An entry shows only when the call of start returns, which may be after the refusal.
+        ends = ((each.last_term, each.last_index) for each in logs if each.at < reply.sent + _PATIENT_NS)
+        if (reply.source, vote.term) in run.reigns or offered < max(ends, default=(0, 0)):
             continue
         granted = [each for each in run.votes if each.granted and each.message.target == reply.source]
         earlier = [each for each in granted if each.reply is not None and each.reply.order < reply.order]
@@ -177,7 +180,7 @@ def gave_up_leading(run: FailedRun) -> Iterator[Clue]:
     for (server, term), reign in run.reigns.items():
         last = reign[-1].message
         life = run.life_at(server, last.order)
-        newer = (at for _, at, message in arrivals[server] if at > reign[0].message.sent and term_of(message) > term)
+        newer = (at for _, at, message in arrivals[server] if at > reign[0].message.sent and message.sender_term > term)
         heard = min(newer, default=run.reading.end)
         candidacies = [vote.message.sent for vote in run.votes_asked_by(server) if vote.term > term]
         end = min([heard, life.end if life else last.sent, *(candidacies[:1])])

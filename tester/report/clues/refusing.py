@@ -31,8 +31,7 @@ def accepted_and_refused(run: FailedRun) -> Iterator[Clue]:
             arrived = append.message.arrival_orders
             if not arrived or arrived[0] < before.reply.order or run.has_snapshot(reply.source, reply.order):
                 continue
-            known = run.term_before(reply.source, reply.order)
-            if known is not None and known[0] > append.term:  # it had to refuse
+            if any(each.sender_term > append.term for each in run.sent_by(reply.source) if each.order < reply.order):
                 continue
             yield Clue(
                 f"server {reply.source} accepted what follows index {before.first - 1} at "

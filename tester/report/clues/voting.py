@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from tester.base.text import seconds
 from tester.judge.election_timers import NEW_TIMEOUT
 from tester.judge.elections import MAJORITY, ONE_VOTE, TRUE_ROLE
-from tester.judge.trace.raft_exchanges import Vote, term_of
+from tester.judge.trace.raft_exchanges import Vote
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Message
 from tester.report.clues.clue import Clue, FailedRun, about
@@ -54,7 +54,7 @@ def led_without_standing(run: FailedRun) -> Iterator[Clue]:
 
 def _terms_heard(run: RaftRun, server: str, order: int) -> list[tuple[int, int]]:
     """(time in ns, term) of the messages that reached `server` before event `order`."""
-    return [(each.at, term_of(each.message)) for each in run.arrivals_at(server) if each.order < order]
+    return [(each.at, each.message.sender_term) for each in run.arrivals_at(server) if each.order < order]
 
 
 @about(ONE_VOTE)

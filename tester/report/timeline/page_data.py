@@ -203,7 +203,7 @@ class _Columns:
             "took": [span.end - span.start for span in rows],
             "host": [self._host(span.lane) for span in rows],
             "role": [span.role for span in rows],
-            "term": [span.term for span in rows],
+            "term": [span.shown_term for span in rows],
         }
 
     def progress(self) -> dict[str, Any]:

@@ -164,8 +164,8 @@ class _Trace:
             if not span.role:
                 continue
             role = _ROLES[span.role]
-            name = role if span.role == "-" else f"{role}, term {span.term}"
-            self._add(span.lane, "role", span.start, span.end, name, "role", role=role, term=span.term)
+            name = role if span.role == "-" else f"{role}, term {span.shown_term}"
+            self._add(span.lane, "role", span.start, span.end, name, "role", role=role, term=span.shown_term)
 
     def _calls_of_the_test(self) -> None:
         for call in self._reading.calls:

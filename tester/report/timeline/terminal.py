@@ -327,7 +327,7 @@ class _States:
 
 def _role_text(span: RoleSpan) -> str:
     """Role and term, as L7; "-" if it is down, "·" where there are no roles."""
-    return (span.role or "·") if span.role in ("-", "") else f"{span.role}{span.term}"
+    return (span.role or "·") if span.role in ("-", "") else f"{span.role}{span.shown_term}"
 
 
 def _changes(reading: Reading) -> Iterator[tuple[int, str, str, str]]:

@@ -15,7 +15,6 @@ from labrpc.base.host_names import group_of, host_title
 from labrpc.base.verdict import Verdict
 from tester.judge.convergence import CONVERGES
 from tester.judge.following import CONSISTENCY_CHECK, FOLLOWS, KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
-from tester.judge.trace.raft_logs import logs_at
 from tester.judge.trace.run_elements import Reading
 from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
 
@@ -37,7 +36,7 @@ def is_about_logs(verdict: Verdict) -> bool:
 def log_lines(reading: Reading, verdict: Verdict, *, width: int) -> Iterator[Text]:
     """The logs at the end of the run, of the group that `verdict` is about. Long ones are shown around its index."""
     group = group_of(verdict.hosts[0]) if verdict.hosts else ""
-    known = logs_at(reading.log_edits, reading.end)
+    known = reading.logs_at(reading.end)
     logs = {name: known.get(name, ([0], 0)) for name in reading.servers if group_of(name) == group}
     longest = max((len(terms) - 1 for terms, _ in logs.values()), default=0)
     if not longest:

@@ -65,7 +65,7 @@ def _server(session: Session, name: str, reading: Reading) -> dict[str, Any]:
         "name": _argument(name),
         "title": host_title(name),
         "role": last.role if last else "",
-        "term": last.term if last else 0,
+        "term": last.shown_term if last else 0,
         "is_up": coordinator.is_up(name),
         "is_paused": coordinator.is_paused(name),
         "side": coordinator.network.side_of(name),

@@ -41,7 +41,7 @@ def standstill_text(cluster: Cluster, at: int, *, colour: bool) -> str:
             section(console, f"{host_title(name)}: down")
             continue
         span = last.get(name)
-        role = f", {_ROLES[span.role]} in term {span.term}" if span is not None and span.role in _ROLES else ""
+        role = f", {_ROLES[span.role]} in term {span.shown_term}" if span is not None and span.role in _ROLES else ""
         cut = "" if is_clerk(name) or cluster.network.is_connected(name) else ", cut off"
         section(console, f"{host_title(name)}: up{role}{cut}")
         console.print(Text(coordinator.threads_of(name)), soft_wrap=True)

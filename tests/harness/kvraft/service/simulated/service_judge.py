@@ -54,7 +54,8 @@ class FramedTrace(RaftTrace):
     """Reads Raft's messages inside the frames of `rpc_transport`, and the notes of `node_program`."""
 
     def __init__(self, coordinator: Coordinator, size: int) -> None:
-        super().__init__(coordinator.journal, size, "", coordinator.warnings.append)
+        super().__init__(size, "", coordinator.warnings.append)
+        self.follow(coordinator.journal)
         self.on_note: dict[str, list[Callable[[str, Record], None]]] = {}
 
     def _sent(self, event: Sent) -> None:

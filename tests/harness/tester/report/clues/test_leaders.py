@@ -7,7 +7,6 @@ import pytest
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Booted, Sent, Stopped
 from tester.judge.trace.journal_reader import read
-from tester.judge.trace.leaders import who_led_instead
 from tester.judge.trace.raft_run import RaftRun
 
 MS = 1_000_000
@@ -23,7 +22,7 @@ def stands(at: int, server: str, term: int) -> Sent:
 
 def instead_of(server: str, at: int, *events: object) -> str:
     boots = [Booted(0, each, 1, 0, 0) for each in "012"]
-    return who_led_instead(RaftRun(read([*boots, *events])), server, at * MS)
+    return RaftRun(read([*boots, *events])).who_led_instead(server, at * MS)
 
 
 @pytest.mark.parametrize("method", ["append_entries", "install_snapshot"])

@@ -66,6 +66,7 @@ def test_in_doubt_no_server_is_named(asked):
 
 def test_a_server_that_did_not_lead_is_named_with_the_leader():
     run = Run()
+    run.events.append(Booted(0, "1", 1, 0, 0))
     run.events.append(Sent(5 * MS, 999, 0, "1", 1, "2", "Raft.append_entries", encode(Record("Args", {"term": 3}))))
     run.ask(30, "2", GetArgs("k"), ANSWER, 40)
     assert run.story.who_answered(GET) == "server 2, which did not lead then (server 1 did)"

@@ -13,7 +13,6 @@ from labrpc.wire.journal import Applied, Delivered, Dropped
 from tester.clusters.run import Options, Run
 from tester.engine.graded import graded_test
 from tester.instructor.correct_designs import load_all
-from tester.judge.trace.raft_logs import logs_at
 from tester.tools.play.opening import inside_a_test
 from tester.tools.play.saved_test import save_test, step
 from tester.tools.play.scenes import SCENES
@@ -38,7 +37,7 @@ def play():
 
 def logs(session):
     reading = session.reader.so_far(session.now)
-    found = logs_at(reading.log_edits, session.now)
+    found = reading.logs_at(session.now)
     return ["".join(map(str, found.get(name, [[0]])[0][1:])) for name in reading.servers]
 
 

@@ -1,0 +1,45 @@
+"""Records the changes that a `RaftTrace` emits, for timelines and clues. It infers nothing itself."""
+
+from __future__ import annotations
+
+from tester.judge.trace.raft_trace import RaftTrace, TraceListener
+from tester.judge.trace.run_elements import LogEdit, Message, Progress, Reading, RoleSpan
+
+__all__ = ["RaftHistory"]
+
+
+class RaftHistory(TraceListener):
+    """Adds the roles, progress and logs of one group to `reading`. The reader sets the ends of the roles."""
+
+    def __init__(self, reading: Reading, group: str) -> None:
+        self._reading, self._prefix = reading, group and f"{group}."
+        self.trace = RaftTrace(prefix=self._prefix)
+        self.trace.listen([self])
+        self._spans: dict[str, list[RoleSpan]] = {}
+        """server -> the last role that it has shown itself, and those that are presumed since."""
+        self._indices: dict[str, tuple[int, int, int, int]] = {}
+
+    def on_message(self, message: Message, term: int) -> None:
+        self._reading.messages[message.number].sender_term = message.sender_term
+
+    def on_change(self, server: str, at: int) -> None:
+        reading, host = self._reading, self._prefix + server
+        if host not in reading.servers:
+            return
+        state, log = self.trace.servers[server], self.trace.logs.whole[server]
+        spans = self._spans.setdefault(server, [])
+        while len(spans) > 1 and state.term == state.said < (spans[-1].term or 0):
+            ignored = spans.pop()
+            reading.roles = [each for each in reading.roles if each is not ignored]
+        if not spans or (spans[-1].role, spans[-1].term) != (state.role, state.term):
+            spans.append(RoleSpan(host, at, at, state.role, state.term, reading.events))
+            reading.roles.append(spans[-1])
+        if state.heard <= max(state.said, 0) or not state.is_up:
+            del spans[:-1]
+        spans[-1].last_append = state.led[1]
+        reading.log_edits += (LogEdit(at, host, *edit) for edit in log.edits)
+        log.edits.clear()
+        indices = max(len(log.terms) - 1, state.applied_index), log.terms[-1], state.commit_index, state.applied_index
+        if indices != self._indices.get(server):
+            self._indices[server] = indices
+            reading.progress.append(Progress(at, host, *indices, reading.events))

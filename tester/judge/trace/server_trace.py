@@ -1,0 +1,99 @@
+"""What the journal shows of one Raft server: its term, its role and its indices.
+
+    said    it has sent this term, so it has surely entered it
+    heard   this term has reached it, so it is presumed to follow it, until an answer shows otherwise
+
+Both belong to one incarnation, and pre-votes change neither. A crash may lose any term in which the server has not
+answered or led. Its term is then unknown until it shows one again.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+__all__ = ["ServerTrace"]
+
+
+@dataclass(slots=True)
+class ServerTrace:
+    """`RaftTrace` keeps it up to date. Times are in ns."""
+
+    incarnation: int = 1
+    """The incarnation that sent its latest message."""
+    highest_term: int = 0
+    """The highest term that any incarnation has sent or received, even in a pre-vote. The judge's exemptions use it."""
+    leaders_term: int = 0
+    """The highest term of the appends and snapshots that have reached it. They may have cut its log."""
+    led: tuple[int, int] = (0, 0)
+    """(the last term that it led, when it last sent something as the leader)."""
+    knew_a_leader_at: int | None = None
+    """When it last got or sent a leader's message. After a pause it may find one that has waited."""
+    booted_at: int = 0
+    resumed_at: int = 0
+    """When its last pause ended. Then it sends its pending messages, and finds its timer overdue."""
+    is_up: bool = False
+    said: int = -1
+    heard: int = 0
+    commit_index: int = 0
+    applied_index: int = 0
+    has_saved_since: bool = False
+    """Whether it has saved since it last showed its term. That save may have been for an election of its own."""
+    _heard_at: int = 0
+    _unread: int | None = None
+    """While it is paused, the highest term that has reached it."""
+    _roles: str = ""
+    """The roles that it has shown in term `said`, in order. It never returns to one, so a repeat is a late message."""
+    _saved: int = 0
+    """The highest term in which it has answered or led, and which it must therefore have saved (Fig. 2)."""
+    _before_crash: int = 0
+    """The highest term that an earlier incarnation may have left on its disk."""
+
+    @property
+    def term(self) -> int | None:
+        """Its term; None if that is unknown."""
+        if self.said >= 0:
+            return max(self.said, self.heard)
+        least = max(self.heard, self._saved)
+        return least if least >= self._before_crash else None
+
+    @property
+    def role(self) -> str:
+        """F follower, C candidate, L leader or - down."""
+        return "-" if not self.is_up else self._roles[-1] if self._roles and self.heard <= self.said else "F"
+
+    def boots(self, at: int, has_state: bool) -> None:
+        """Begins an incarnation, with or without Raft state on its disk."""
+        self._before_crash = (self.term or self._before_crash) + self.has_saved_since
+        self.booted_at, self.is_up, self.said, self._roles, self._unread = at, True, -1, "", None
+        self.heard = self.commit_index = self.applied_index = 0
+        if not has_state:
+            self._saved = 0
+
+    def pauses(self) -> None:
+        self._unread = self._unread or 0
+
+    def resumes(self, at: int) -> None:
+        unread, self._unread = self._unread, None
+        self.resumed_at = self.knew_a_leader_at = at
+        self.hears(unread or 0, at)
+
+    def hears(self, term: int, at: int) -> None:
+        """Records that a message of `term` has arrived."""
+        if self._unread is not None:
+            self._unread = max(term, self._unread)
+        elif term > self.heard:
+            self.heard, self._heard_at = term, at
+
+    def says(self, term: int, role: str = "", *, asked_at: int = -1, is_saved: bool = False) -> None:
+        """Records that it has been in `term`, with `role` if that is known, at some time since `asked_at`."""
+        if term < self.said or term < 0:
+            return
+        if term > self.said:
+            self.said, self._roles = term, ""
+        self.has_saved_since = False
+        if is_saved:
+            self._saved = term
+        if asked_at >= self._heard_at:
+            self.heard = min(term, self.heard)
+        if role not in self._roles and not (role == "C" and self._roles):
+            self._roles += role
