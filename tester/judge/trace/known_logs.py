@@ -111,35 +111,40 @@ class _WholeLog:
         """The changes that no listener has taken yet; see `LogEdit`."""
         self.durable = 0
         """The index up to which a crash leaves the entries."""
-        self._saves: list[tuple[Saving, int]] = []
-        """The pending saves, each with the last index that it holds."""
-        self._saved_from = -1
-        """When the latest durable save began, in ns."""
+        self._saves: dict[int, int] = {}
+        """The number of a pending save -> the last index that it holds."""
+        self._unexplained: Saving | None = None
+        """The latest save, if it made the state grow though no new entry was known."""
         self._before_crash = [0]
-        self._snapshot_index = self._snapshot_size = 0
+        self._snapshot_index = self._snapshot_size = self._state_size = 0
 
     def take(self, event: Any, applied_index: int) -> None:
         """Follows saves and restarts. A snapshot of a new size is assumed to hold all that the server has applied."""
         if type(event) is Saving:
-            self._saves.append((event, len(self.terms) - 1))
+            held, has_grown = max([self.durable, *self._saves.values()]), event.raft_state_size > self._state_size
+            self._saves[event.number] = len(self.terms) - 1 if has_grown else held
+            self._unexplained = event if has_grown and held == len(self.terms) - 1 else None
+            self._state_size = event.raft_state_size
             if 0 < event.snapshot_size != self._snapshot_size:
                 self.has_snapshot(applied_index, event.snapshot_size)
         elif type(event) is Saved:
-            while self._saves and self._saves[0][0].number <= event.number:
-                save, last = self._saves.pop(0)
-                self.durable, self._saved_from = max(self.durable, last), save.at
+            done = [self._saves.pop(number) for number in [*self._saves] if number <= event.number]
+            self.durable = max([self.durable, *done])
         elif type(event) is Booted and len(self.terms) > 1:
-            self._before_crash, self._saves = [*self.terms], []
+            self._before_crash, self._saves = [*self.terms], {}
             if event.snapshot_size != self._snapshot_size:
                 self._snapshot_index = self._snapshot_size = 0
             self._edit(max(self.durable, self._snapshot_index) + 1 if event.raft_state_size else 1, [])
 
     def appends(self, index: int, term: int, since: int) -> None:
-        """Adds the entry of a call of `start`, which the saves since that call hold."""
+        """Adds the entry of a call of `start` at `since` ns. The server may have saved it during the call."""
         self.has_entries(index, [term])
-        self._saves = [(save, max(last, index) if save.at >= since else last) for save, last in self._saves]
-        if self._saved_from >= since:
-            self.durable = max(self.durable, index)
+        save, self._unexplained = self._unexplained, None
+        if save is not None and save.at >= since:
+            if save.number in self._saves:
+                self._saves[save.number] = index
+            else:
+                self.durable = index
 
     def has_snapshot(self, index: int, size: int) -> None:
         if self._snapshot_index < index < _LONGEST:
@@ -166,7 +171,7 @@ class _WholeLog:
         first = min(first, len(self.terms))
         self.terms[first:] = terms
         self.durable = min(self.durable, first - 1)
-        self._saves = [(save, min(last, first - 1)) for save, last in self._saves]
+        self._saves = {number: min(last, first - 1) for number, last in self._saves.items()}
         self.edits.append((first, terms, self._snapshot_index))
 
 

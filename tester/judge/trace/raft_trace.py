@@ -274,11 +274,9 @@ class RaftTrace:
                 self.logs.whole[name].appends(index, term, call.at)
             case "get_state", (int(term), True):
                 server.says(term, "L", asked_at=call.at)
-            case ("get_state", (int(term), False)) | ("start", (_, int(term), False)) if term == server.said:
+            case ("get_state", (int(term), False)) | ("start", (_, int(term), False)) if term > 0:
                 has_led = self.leader_of(term) == name and self.leaders[term].sent < call.at
                 server.says(term, "F" if has_led else "", asked_at=call.at)
-            case "get_state", (int(term), False) if server.term is None:
-                server.says(term, asked_at=call.at)
 
     def _of_host(self, event: Booted | Stopped | Saving | Saved) -> None:
         if event.host.startswith(self._prefix):

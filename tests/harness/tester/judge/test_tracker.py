@@ -112,7 +112,7 @@ def test_a_crash_keeps_only_a_term_that_the_server_has_answered_in(wire):
 def test_a_crash_keeps_only_durable_entries_until_the_server_shows_more(wire):
     for index in (2, 3, 4):
         wire.returns("0", "start", index, 1, True)
-        wire.observe(Saving(wire.now, "0", index, 10, -1, 0))
+        wire.observe(Saving(wire.now, "0", index, 10 * index, -1, 0))
     wire.observe(Saved(wire.now, "0", 2))
     wire.restart("0")
     assert wire.log("0") == [1, 1]

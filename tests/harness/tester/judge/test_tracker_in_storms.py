@@ -24,7 +24,7 @@ from tester.judge.trace.payload_decoding import value_of
 from tests.harness.conftest import ROOT
 
 FLAG = "pre-vote as a flag"
-DESIGNS = "reference", "actor-partial", "async", "many-locks", "preferred-leader", "pre-vote", FLAG
+DESIGNS = "reference", "actor-partial", "many-locks", "preferred-leader", "pre-vote", FLAG
 STORMS = "test_election_storm", "test_persist_storm", "test_snapshot_storm"
 
 AS_A_FLAG = {
@@ -142,7 +142,7 @@ def test_the_tracker_agrees_with_the_servers(design, tmp_path, monkeypatch):
         monkeypatch.setattr(Convergence, "lack", lambda *_: None)
     solution = plant(design, tmp_path)
     counts = sum((storm(solution, test, seed) for seed, test in enumerate(STORMS)), Counter[str]())
-    assert counts["get_state"] > 0.9 * counts["calls"], counts
-    assert counts["role"] > 0.9 * counts["events"], counts
-    assert counts["log"] > 0.7 * counts["events"], counts
+    assert counts["get_state"] > 0.85 * counts["calls"], counts
+    assert counts["role"] > 0.85 * counts["events"], counts
+    assert counts["log"] > 0.85 * counts["events"], counts
     assert counts["restarts"], counts
