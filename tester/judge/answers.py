@@ -107,7 +107,7 @@ class Answers(Check):
             self._taken_back.setdefault((name, server.incarnation), (reply, term))
 
     def _check_taken_back(self, request: Exchange, reply: Message) -> None:
-        """The answer to a request that came after the refusal tells whether the server had left the term by then."""
+        """The answer to a request that came after the refusal shows whether the server had left the term by then."""
         key = reply.source, self.servers[reply.source].incarnation
         if key in self._taken_back and min(request.message.arrivals, default=0) > self._taken_back[key][0].sent:
             refusal, term = self._taken_back.pop(key)

@@ -1,4 +1,4 @@
-"""A calm Raft converges without a further command: every server gets what the leader has committed."""
+"""Without faults or further commands, a Raft converges: every server gets what the leader has committed."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ CONVERGES = Rule("converges", "Without faults, every server applies what the lea
 
 
 class Convergence(Check):
-    """Tells what a Raft lacks. It ends no run.
+    """Finds out why a Raft has not converged. It never ends the run.
 
     A new leader need not know what earlier ones have committed (§5.4.2). So only what it has applied itself, or calls
     committed, is due on the others.

@@ -32,7 +32,7 @@ _LONGEST_LOG = 1 << 31
 
 
 class DurabilityProbe:
-    """Tells what a server would have forgotten if it restarted from the bytes that are durable now.
+    """Finds out what a server would have forgotten if it restarted from the bytes that are durable now.
 
     Args:
         machines: creates the throwaway servers.

@@ -76,7 +76,7 @@ class ElectionTimers(Check):
         self._voted: dict[str, int] = {}
         """server -> the last term in which it gave its vote. Repeating a vote, whose reply may have been lost, need
         not reset the timer."""
-        self._told: dict[tuple[str, str], int] = {}
+        self._last_term_sent: dict[tuple[str, str], int] = {}
         """(leader, server) -> the last term in which the leader has sent something to the server."""
         self._outdated: dict[str, tuple[str, int]] = {}
         """server -> (the leader of an older term whose message it last refused, when)."""
@@ -94,7 +94,7 @@ class ElectionTimers(Check):
 
     def on_append(self, append: Append) -> None:
         self._delays.on_request(append)
-        self._told[append.message.source, append.message.target] = append.term
+        self._last_term_sent[append.message.source, append.message.target] = append.term
 
     def on_vote(self, vote: Vote) -> None:
         self._delays.on_request(vote)
@@ -190,7 +190,7 @@ class ElectionTimers(Check):
         """For a verdict: to which of `servers` the newest leader has sent nothing; "" if to all."""
         (term, _), leader = max(((server.led, name) for name, server in self.servers.items()), default=((0, 0), ""))
         for server in map(str, servers):
-            if server != leader and term and self._told.get((leader, server), 0) < term:
+            if server != leader and term and self._last_term_sent.get((leader, server), 0) < term:
                 return f"server {leader} leads term {term}, but has never sent anything to server {server} in that term"
         return ""
 

@@ -19,7 +19,7 @@ NEW_INDEX = Rule("new-index", "`start` gives each command of a term an index of 
 
 
 class Elections(Check):
-    """Checks votes and leaders, also by what servers tell the test."""
+    """Checks votes and leaders, in messages and in the results of `get_state` and `start`."""
 
     def __init__(self, group: RaftGroup) -> None:
         super().__init__(group)

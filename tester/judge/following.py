@@ -60,7 +60,7 @@ class Following(Check):
         times = before[2] + 1 if before[:2] == (reply.target, append.previous) else 1
         self._in_a_row[server] = reply.target, append.previous, times
         may_have_left_term = self.servers[server].highest_term > append.term
-        may_be_behind_commit = append.previous < self.logs.told_committed[server]
+        may_be_behind_commit = append.previous < self.logs.heard_commit[server]
         if reply.reply_to in self.logs.outdated or not (may_have_left_term or may_be_behind_commit):
             self._check_follows(server, append)
         self._check_not_cut(server, append)

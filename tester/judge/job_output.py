@@ -1,4 +1,4 @@
-"""Compares the output of a MapReduce job with that of a run without machines."""
+"""Compares the output of a MapReduce job with that of a sequential run."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ __all__ = ["ALL_KEYS", "KEY_ONCE", "OUTPUT_FILES", "RIGHT_LINES", "WHOLE_FILES",
 WHOLE_FILES = Rule("whole-files", "No output file of a job that is done is half written.", "handout 1A")
 OUTPUT_FILES = Rule("output-files", "A job's output is one file for each reduce task.", "handout 1A")
 KEY_ONCE = Rule("key-once", "A key has one line in a job's output.", "handout 1A")
-RIGHT_LINES = Rule("right-lines", "Each line of the output is one that a run without machines gives.", "handout 1A")
+RIGHT_LINES = Rule("right-lines", "Each line of the output is one that a sequential run gives.", "handout 1A")
 ALL_KEYS = Rule("all-keys", "A job's output has a line for every key.", "handout 1A")
 
 
 class ExpectedOutput:
-    """What `job` makes of `inputs`. Any key may be in any of the `reduces` files, in any order."""
+    """The output of `job` for `inputs`. Any key may be in any of the `reduces` files, in any order."""
 
     def __init__(self, job: str, inputs: Mapping[str, str], reduces: int) -> None:
         map_file, reduce_key = JOBS[job]
@@ -54,7 +54,7 @@ class ExpectedOutput:
             found[key] = name, line
         for key, (name, line) in found.items():
             if line != self._lines[key]:
-                text = f"{name} has the line {line[:80]!r}, but a run without machines gives {self._lines[key]!r}"
+                text = f"{name} has the line {line[:80]!r}, but a sequential run gives {self._lines[key]!r}"
                 return RIGHT_LINES.broken(text)
         lacking = sorted(self._lines.keys() - found.keys())
         text = f"the output lacks {len(lacking)} of {len(self._lines)} keys, such as {lacking[0]!r}"

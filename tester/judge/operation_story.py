@@ -1,4 +1,4 @@
-"""What a run tells of one operation of a client, for error messages.
+"""Describes one operation of a client, for error messages.
 
     who answered it? did that server lead? had it restored a snapshot? why was the request sent again, and when?
 
@@ -14,7 +14,7 @@ from typing import NamedTuple
 from labrpc.base.host_names import host_order
 from tester.base.text import seconds
 from tester.judge.clerk_rules import is_about
-from tester.judge.trace.clerk_run import ClerkRun, Exchange
+from tester.judge.trace.clerk_run import ClerkRequest, ClerkRun
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Reading
 from tester.porcupine import KvOutput, Operation
@@ -31,7 +31,7 @@ class Answerer(NamedTuple):
 
 
 class OperationStory:
-    """Tells about the operations of the clerks in a run."""
+    """Describes the operations of the clerks in a run."""
 
     def __init__(self, reading: Reading) -> None:
         self.reading = reading
@@ -41,7 +41,7 @@ class OperationStory:
     # -------------------------------------------------------------- who answered
 
     def who_answered(self, operation: Operation, *, since: int | None = None) -> str:
-        """The words of `answerer`."""
+        """Returns the description that `answerer` gives."""
         return self.answerer(operation, since=since).told
 
     def answerer(self, operation: Operation, *, since: int | None = None) -> Answerer:
@@ -60,7 +60,7 @@ class OperationStory:
             for exchange in self._sent_for(operation)
             if exchange.reply is not None
             and exchange.reply.arrivals[0] <= end
-            and _tells(exchange, result, operation.input.op)
+            and _explains(exchange, result, operation.input.op)
         ]
         if len({reply.source for reply in told}) != 1:
             return Answerer()
@@ -87,7 +87,7 @@ class OperationStory:
             following = note.value
         return "", None
 
-    def _sent_for(self, operation: Operation) -> list[Exchange]:
+    def _sent_for(self, operation: Operation) -> list[ClerkRequest]:
         end = operation.return_time
         return [
             exchange
@@ -128,8 +128,8 @@ class OperationStory:
         return text
 
 
-def _tells(exchange: Exchange, result: KvOutput, op: str) -> bool:
-    """Whether the answer is the one that `result` of a get or put rests on."""
+def _explains(exchange: ClerkRequest, result: KvOutput, op: str) -> bool:
+    """Whether the clerk got `result` of its get or put from this answer."""
     if op == "put":
         return exchange.error == ("VERSION" if result.err == "MAYBE" else result.err)
     return (exchange.error, exchange.value, exchange.version) == (result.err, result.value, result.version)

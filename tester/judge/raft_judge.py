@@ -33,7 +33,7 @@ class RaftJudge:
     Args:
         machines: creates the throwaway servers of the durability probe.
         opaque_snapshots: see `AppliedLogs`.
-        group: the group's name. Of a group, timers and the terms in answers are not judged.
+        group: the group's name. In a group, timers and the terms in answers are not judged.
     """
 
     def __init__(

@@ -128,7 +128,7 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
 
 
 def _last_change(one: ReplicaRecord, other: ReplicaRecord) -> int:
-    """The index before which, and before every later one, the two had done different numbers of changes."""
+    """The index from which on the two replicas' numbers of changes always differ."""
     first = max(one.first, other.first)
     turns = {one.last, *(index for record in (one, other) for index, *_ in record.runs if index > first), first}
     for index in sorted(turns, reverse=True):  # from one to the next, their difference grows evenly

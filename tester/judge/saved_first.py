@@ -1,6 +1,6 @@
 """Persistent state is on stable storage before a server answers or leads by it (Fig. 2).
 
-`durability.py` tells what a server would have forgotten if it crashed now.
+`durability.py` finds out what a server would have forgotten if it crashed now.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Tells how long a request may have waited in its server before it was sent.
+"""Estimates how long a request may have waited in its server before it was sent.
 
     the server decides --> it waits for its disk, or for its last call to the same server --> the journal has Sent
 
@@ -40,7 +40,7 @@ class SendDelays:
         """(caller, target) -> (since when it has called without a break, its latest call)."""
 
     def on_request(self, exchange: Exchange) -> None:
-        """Takes note of a request. The journal does not say when a caller gives up, so only a reply ends a call."""
+        """Records a request. The journal does not say when a caller gives up, so only a reply ends a call."""
         request = exchange.message
         link, began = (request.source, request.target), request.sent
         if link in self._links:
@@ -50,7 +50,7 @@ class SendDelays:
         self._links[link] = began, exchange
 
     def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
-        """Takes note of a start or a save."""
+        """Records a start or a save."""
         if type(event) is Saving:
             self._disks[server] = _Saves(self._disk_busy_since(server, event.at), event.number)
         elif type(event) is Saved and server in self._disks and event.number >= self._disks[server].last_save:

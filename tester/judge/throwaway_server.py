@@ -1,4 +1,4 @@
-"""A server that is booted from what another one's disk holds now, asked a few questions, and thrown away.
+"""A temporary server that boots from a copy of another server's disk and answers a few requests.
 
     durable bytes --ThrowawayServer.ask--> Raft alone, on a host without a network --> its replies
 
@@ -32,7 +32,7 @@ _WITH_SERVICE = "tester.programs.raft_server"
 
 
 class Recovery(NamedTuple):
-    """What a restarted server did: the term that it told, whether it refused an append, and what it then applied."""
+    """What a restarted server did: the term in its reply, whether it refused an append, and what it then applied."""
 
     term: int | None
     is_refused: bool

@@ -1,4 +1,4 @@
-"""A run as the clerks see it: what each asked, what it was told, and which operation it was busy with."""
+"""A run as the clerks see it: their requests, the answers, and the operations that these belong to."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from labrpc.wire.codec import Record
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Call, Message, Reading
 
-__all__ = ["ClerkRun", "Exchange"]
+__all__ = ["ClerkRequest", "ClerkRun"]
 
 
 @dataclass(frozen=True, slots=True)
-class Exchange:
+class ClerkRequest:
     """A clerk's request, and its answer if one arrived.
 
     Attributes:
@@ -33,8 +33,8 @@ class Exchange:
     error: str
 
     @property
-    def told(self) -> int:
-        """When the answer arrived, as the number of that event; 0: it did not."""
+    def answer_order(self) -> int:
+        """The event number of the answer's arrival; 0 if none arrived."""
         return self.reply.arrival_orders[0] if self.reply is not None else 0
 
     @property
@@ -53,7 +53,7 @@ class ClerkRun:
 
     def __init__(self, reading: Reading) -> None:
         self.reading = reading
-        self.exchanges: dict[str, list[Exchange]] = defaultdict(list)
+        self.exchanges: dict[str, list[ClerkRequest]] = defaultdict(list)
         replies = defaultdict(list)
         for message in reading.messages.values():
             if message.reply_to:
@@ -65,11 +65,11 @@ class ClerkRun:
         for call in reading.calls:
             self.calls[call.host].append(call)
 
-    def all(self) -> Iterator[Exchange]:
+    def all(self) -> Iterator[ClerkRequest]:
         """The exchanges of one clerk after the other."""
         return chain.from_iterable(self.exchanges.values())
 
-    def during(self, call: Call) -> Iterator[Exchange]:
+    def during(self, call: Call) -> Iterator[ClerkRequest]:
         """What the clerk asked during one operation. Clerks do one operation at a time."""
         exchanges = self.exchanges[call.host]
         start = bisect_right(exchanges, call.order, key=lambda each: each.request.order)
@@ -79,14 +79,14 @@ class ClerkRun:
             yield exchange
 
 
-def _exchange(request: Message, replies: list[Message]) -> Exchange:
+def _exchange(request: Message, replies: list[Message]) -> ClerkRequest:
     fields = request.body.fields
     arrived = [reply for reply in replies if reply.arrival_orders]
     reply = min(arrived, key=lambda each: each.arrival_orders[0], default=None)
     answer = reply.body.fields if reply is not None and isinstance(reply.body, Record) else {}
     source = fields if request.method == "KV.put" else answer
     version = source.get("version")
-    return Exchange(
+    return ClerkRequest(
         request,
         reply,
         str(fields.get("key")),

@@ -1,11 +1,11 @@
-"""Tells from the name of a random stream what its decisions are about."""
+"""Derives from the name of a random stream what its decisions are about."""
 
 from __future__ import annotations
 
 import re
 from typing import NamedTuple
 
-__all__ = ["COMMANDS", "Origin", "origin_of"]
+__all__ = ["COMMANDS", "DecisionOrigin", "origin_of"]
 
 COMMANDS = ("start", "submit", "work")
 """Kinds of events by which the test gives commands to servers. All other kinds are faults."""
@@ -13,7 +13,7 @@ COMMANDS = ("start", "submit", "work")
 _STREAM = re.compile(r"(?:cluster-(?P<cluster>\d+)/)?(?P<family>event|net|host|crash)/(?P<rest>.+)")
 
 
-class Origin(NamedTuple):
+class DecisionOrigin(NamedTuple):
     """What a decision is about.
 
     `family` is event, net, host or crash. `kind` is more precise: disconnect, crash, start, …, jitter, drop, …, stall,
@@ -27,15 +27,15 @@ class Origin(NamedTuple):
     place: str
 
 
-def origin_of(stream: str) -> Origin:
+def origin_of(stream: str) -> DecisionOrigin:
     """What the decisions of `stream` are about."""
     match = _STREAM.fullmatch(stream)
     if match is None:
-        return Origin(0, "", stream, "")
+        return DecisionOrigin(0, "", stream, "")
     cluster, family, parts = int(match["cluster"] or 0), match["family"], match["rest"].split("/")
     if family == "host":
         kind = {"latency": "save", "sync": "sync save", "fsync": "fsync"}[parts[3]] if parts[2] == "disk" else parts[2]
-        return Origin(cluster, family, kind, parts[0])
+        return DecisionOrigin(cluster, family, kind, parts[0])
     if family == "crash":
-        return Origin(cluster, family, "power loss" if parts[1] == "power" else "survive", parts[0])
-    return Origin(cluster, family, parts[-1], parts[0] if len(parts) > 1 else "")
+        return DecisionOrigin(cluster, family, "power loss" if parts[1] == "power" else "survive", parts[0])
+    return DecisionOrigin(cluster, family, parts[-1], parts[0] if len(parts) > 1 else "")

@@ -21,7 +21,7 @@ class Fault:
 
     Attributes:
         kind: the kind of the event that begins it.
-        sentence: tells its beginning. {0} and {1} are its hosts, and {link} is one or both. {detail} is the detail,
+        sentence: describes its beginning. {0} and {1} are its hosts, and {link} is one or both. {detail} is the detail,
             and {rest} is what follows the hosts in it.
         has_hosts: whether the detail begins with a host, or with a link such as `0->1`. If not, the fault is about the
             whole network.
@@ -62,7 +62,7 @@ class Fault:
         return self._filled(self.sentence, detail)
 
     def describe(self, detail: str) -> str:
-        """What timelines say of it; "" if its name and its detail are enough."""
+        """Its text in timelines; "" if its name and its detail are enough."""
         return self._filled(self.shown, detail)
 
     def _filled(self, text: str, detail: str) -> str:

@@ -22,13 +22,13 @@ from labrpc.wire.journal import Booted, Saved, Saving
 from tester.judge.trace.raft_exchanges import Append, Vote
 from tester.judge.trace.server_trace import ServerTrace
 
-__all__ = ["Entry", "KnownLogs", "Leadership", "LogEnd"]
+__all__ = ["KnownLogs", "Leadership", "LogEnd", "SentEntry"]
 
 _LONGEST = 1_000_000
 """A higher index is a mistake of the code under test, and is not drawn."""
 
 
-class Entry(NamedTuple):
+class SentEntry(NamedTuple):
     """An entry as `sender` sent it, behind one of `previous_term`."""
 
     at: int
@@ -182,9 +182,9 @@ class KnownLogs:
         self._size, self._servers = size, servers
         self._followers: dict[str, _Follower] = defaultdict(_Follower)
         self.terms: dict[int, Leadership] = {}
-        self.entries: dict[tuple[int, int], Entry] = {}
+        self.entries: dict[tuple[int, int], SentEntry] = {}
         """(index, term) -> the entry as it was first sent."""
-        self.news: list[Entry] = []
+        self.news: list[SentEntry] = []
         """The entries of the latest append that its leader had not sent like this before."""
         self.latest: Append | None = None
         """The latest append that is not a snapshot."""
@@ -194,7 +194,7 @@ class KnownLogs:
         """server -> its log, entry by entry. Empty while the trace follows a live journal."""
         self.compacted: dict[str, int] = defaultdict(int)
         """server -> the index up to which it may have discarded its log: it has applied it, or was sent a snapshot."""
-        self.told_committed: dict[str, int] = defaultdict(int)
+        self.heard_commit: dict[str, int] = defaultdict(int)
         """server -> the highest index that an append which has reached it may have made its commit index."""
         self.unanswered: dict[int, Append] = {}
         """Message number -> an append that has arrived, and has no reply yet."""
@@ -266,7 +266,7 @@ class KnownLogs:
             if type(fields.get("term")) is not int:
                 return False
             before = entries[n - 1].fields["term"] if n else append.previous_term
-            entry = Entry(append.first + n, fields["term"], fields.get("command"), before, leader)
+            entry = SentEntry(append.first + n, fields["term"], fields.get("command"), before, leader)
             self.entries.setdefault(entry[:2], entry)
             self.news.append(entry)
         self._has_log(leader, append)
@@ -283,8 +283,8 @@ class KnownLogs:
             if append.entries:
                 self.terms[append.term].reaches(message.target, append.last)
             return
-        follower, told = self._followers[message.target], self.told_committed
-        told[message.target] = max(told[message.target], min(append.commit, append.last))
+        follower, heard = self._followers[message.target], self.heard_commit
+        heard[message.target] = max(heard[message.target], min(append.commit, append.last))
         self.unanswered[message.number] = append
         if follower.answered_term > append.term:
             self.outdated.add(message.number)

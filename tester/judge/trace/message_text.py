@@ -34,10 +34,10 @@ _MOST_OF_A_CALL = 100
 _MOST_OF_A_LABEL = 48
 
 _LONG_NUMBER = 10**12
-"""Of a number within a value that is as high as this, such as a random id, only the first four digits are shown."""
+"""Numbers this high, such as random ids, are cut to four digits when they are part of a value."""
 
 _LONG_ID = re.compile(r"(?=.*\d)[\da-fA-F-]{13,}")
-"""Of such a string within a value only both ends are shown."""
+"""Such a string is shortened in the middle when it is part of a value."""
 
 _CONFIGURATION = re.compile(r"\[(\d+),\[((?:\d+,){11}\d+)\],\{[^{}]*\}\]")
 """The text of a `labrpc.Configuration`. Only its number and the group of each shard are shown."""
@@ -46,7 +46,7 @@ _STORED = ("key", "value", "version")
 """What requests to the store and its answers are about. Records of only these fields, and of `err`, need no names."""
 
 _MOST_ITEMS = 6
-"""Of a longer list, tuple or dict, and of more log entries in a message, only the first ones are shown."""
+"""How many items of a list, tuple or dict, or log entries of a message, are shown."""
 
 _RAFT_KINDS = {VOTE: "vote", APPEND: "append", INSTALL: "snapshot"}
 
@@ -193,7 +193,7 @@ def words(value: Any, most: int = _MOST_CHARACTERS) -> str:
 
 
 def _fitted(write: Callable[[int], str], most: int) -> str:
-    """What `write` makes of the longest strings with which it fits into `most` characters; cut off if none fit."""
+    """Calls `write` with ever shorter strings until its text fits `most` characters, or else cuts the text."""
     text = ""
     for longest in (most, most * 3 // 4, most // 2, most // 4, 16, 8):
         text = write(longest)

@@ -1,4 +1,4 @@
-"""A finished run as Raft sees it: requests with their answers, the lives of servers, and what they applied.
+"""A finished run as Raft sees it: requests with their answers, the incarnations of servers, and what they applied.
 
 It indexes a `Reading`, whose roles and logs come from `RaftTrace`. It leaves out pre-votes, and requests that lack
 the paper's fields.
@@ -18,25 +18,25 @@ from labrpc.base.host_names import group_of
 from tester.judge.trace.raft_exchanges import Append, Vote, exchange_of
 from tester.judge.trace.run_elements import Call, Message, Note, Reading, RoleSpan
 
-__all__ = ["Arrival", "Life", "RaftRun"]
+__all__ = ["Incarnation", "MessageArrival", "RaftRun"]
 
 _STILL_LEADS_NS = 200_000_000
 """How long after its last message a server surely leads, if no election starts: it need send only heartbeats."""
 
 
 @dataclass(frozen=True, slots=True)
-class Life:
+class Incarnation:
     """An incarnation of a server: from `start` to `end`, in ns, and from event `order` to event `end_order`."""
 
     server: str
-    incarnation: int
+    number: int
     start: int
     order: int
     end: int
     end_order: int
 
 
-class Arrival(NamedTuple):
+class MessageArrival(NamedTuple):
     """`message` arrived at `at` ns, as event `order`."""
 
     order: int
@@ -67,10 +67,10 @@ class RaftRun:
         """The requests and replies of `server`."""
         return [each for each in self.reading.messages.values() if each.source == server]
 
-    def arrivals_at(self, server: str) -> list[Arrival]:
+    def arrivals_at(self, server: str) -> list[MessageArrival]:
         """What reached `server`. A message that the network duplicated arrives twice."""
         arrivals = (
-            Arrival(order, at, message)
+            MessageArrival(order, at, message)
             for message in self.reading.messages.values()
             if message.target == server
             for order, at in zip(message.arrival_orders, message.arrivals, strict=True)
@@ -78,7 +78,7 @@ class RaftRun:
         return sorted(arrivals, key=lambda each: each.order)
 
     @cached_property
-    def tells_starts(self) -> bool:
+    def knows_all_starts(self) -> bool:
         """Whether the test itself calls `start`, so that all commands are known."""
         return any(call.name == "start" for call in self.reading.calls)
 
@@ -115,7 +115,7 @@ class RaftRun:
         return next((vote.message for vote in self.votes_asked_by(server) if vote.term == term), None)
 
     @cached_property
-    def reigns(self) -> dict[tuple[str, int], list[Append]]:
+    def appends_by_leader(self) -> dict[tuple[str, int], list[Append]]:
         """(server, term) -> what it sent as the leader of that term."""
         found: dict[tuple[str, int], list[Append]] = defaultdict(list)
         for append in self.appends:
@@ -149,12 +149,18 @@ class RaftRun:
         has_led = any(span.lane == server for span in leaders)
         return f"did not lead {'any more' if has_led else 'then'} (server {newest.lane} did)"
 
-    def saves_before(self, life: Life) -> tuple[list[Note], set[int]]:
-        """The saves that the server began in its life before `life`, and the numbers of those that were durable."""
-        earlier = [each.order for each in self.lives if each.server == life.server and each.order < life.order]
+    def saves_before(self, incarnation: Incarnation) -> tuple[list[Note], set[int]]:
+        """The saves that the previous incarnation began, and the numbers of those that were durable."""
+        earlier = [
+            each.order
+            for each in self.incarnations
+            if each.server == incarnation.server and each.order < incarnation.order
+        ]
         start = max(earlier, default=0)
-        saves = [note for note in self.notes(life.server, "save") if start < note.order < life.order]
-        ended = {note.value for note in self.notes(life.server, "saved") if start < note.order < life.order}
+        saves = [note for note in self.notes(incarnation.server, "save") if start < note.order < incarnation.order]
+        ended = {
+            note.value for note in self.notes(incarnation.server, "saved") if start < note.order < incarnation.order
+        }
         return saves, ended
 
     @cached_property
@@ -182,9 +188,9 @@ class RaftRun:
         return None if answered else requests[-1].sent
 
     @cached_property
-    def lives(self) -> list[Life]:
+    def incarnations(self) -> list[Incarnation]:
         """The incarnations of all servers."""
-        found: list[Life] = []
+        found: list[Incarnation] = []
         began: dict[str, Note] = {}
         for note in self.reading.notes:
             if note.host not in self.servers:
@@ -192,9 +198,9 @@ class RaftRun:
             if note.kind == "boot":
                 began[note.host] = note
             elif note.kind in ("crash", "shutdown") and (start := began.pop(note.host, None)):
-                found.append(_life(start, note.at, note.order))
-        found += [_life(start, self.reading.end, self.reading.events + 1) for start in began.values()]
-        return sorted(found, key=lambda life: life.order)
+                found.append(_incarnation(start, note.at, note.order))
+        found += [_incarnation(start, self.reading.end, self.reading.events + 1) for start in began.values()]
+        return sorted(found, key=lambda incarnation: incarnation.order)
 
     @cached_property
     def applied(self) -> dict[str, list[Note]]:
@@ -235,10 +241,14 @@ class RaftRun:
         """What `server` did of these kinds."""
         return (note for note in self.reading.notes if note.host == server and note.kind in kinds)
 
-    def life_at(self, server: str, order: int) -> Life | None:
+    def incarnation_at(self, server: str, order: int) -> Incarnation | None:
         """The incarnation of `server` at event `order`."""
-        lives = [life for life in self.lives if life.server == server and life.order <= order <= life.end_order]
-        return lives[-1] if lives else None
+        incarnations = [
+            incarnation
+            for incarnation in self.incarnations
+            if incarnation.server == server and incarnation.order <= order <= incarnation.end_order
+        ]
+        return incarnations[-1] if incarnations else None
 
     def highest_applied(self, server: str, order: int) -> int:
         """The highest index that any incarnation of `server` had applied before event `order`."""
@@ -260,8 +270,8 @@ class RaftRun:
         return [each for each in found if each is not None and each.is_whole and not each.is_pre_vote]
 
 
-def _life(start: Note, end: int, end_order: int) -> Life:
-    return Life(start.host, _int(start.value), start.at, start.order, end, end_order)
+def _incarnation(start: Note, end: int, end_order: int) -> Incarnation:
+    return Incarnation(start.host, _int(start.value), start.at, start.order, end, end_order)
 
 
 def _int(value: Any) -> int:

@@ -249,5 +249,5 @@ class Reading:
     def what_is_left_out(self) -> str:
         """A sentence for the reader that says which events are left out; "" if none are."""
         first = f"its first {self.left_out:,} events, up to {self.begin / 1e9:.3f} s, are left out"
-        told = [*([first] if self.left_out else []), *([self.gap.detail] if self.gap is not None else [])]
-        return f"the run is long: {' and '.join(told)}" if told else ""
+        parts = [*([first] if self.left_out else []), *([self.gap.detail] if self.gap is not None else [])]
+        return f"the run is long: {' and '.join(parts)}" if parts else ""

@@ -1,4 +1,4 @@
-"""Clues about answers to clients that no command of the log stands behind, or that contradict an earlier attempt."""
+"""Clues about answers to clients that have no command in the log, or that contradict an earlier attempt."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from itertools import pairwise
 from labrpc.base.code_rules import CALLS_RETURN
 from tester.base.text import seconds
 from tester.judge.control_results import RESULT_TYPES
-from tester.judge.trace.clerk_run import Exchange
+from tester.judge.trace.clerk_run import ClerkRequest
 from tester.judge.trace.payload_decoding import member_name
-from tester.report.clues.clue import Clue, FailedRun
+from tester.report.clues.clue import Clue, JudgedRun
 
 __all__ = [
     "answered_from_own_state",
@@ -24,7 +24,7 @@ __all__ = [
 _AT_ONCE_NS = 1_000_000
 
 
-def answered_from_own_state(run: FailedRun) -> Iterator[Clue]:
+def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
     """A server that answered the blamed operation though it had done no command since the request came."""
     if not run.applied:
         return
@@ -50,7 +50,7 @@ def answered_from_own_state(run: FailedRun) -> Iterator[Clue]:
             )
 
 
-def refusal_forgotten(run: FailedRun) -> Iterator[Clue]:
+def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
     """A put that returned VERSION, though an earlier attempt may have taken effect."""
     if not run.facts.get("is_refused"):  # a store may remember its clients' requests, and know better
         return
@@ -69,7 +69,7 @@ def refusal_forgotten(run: FailedRun) -> Iterator[Clue]:
             )
 
 
-def refused_what_it_did(run: FailedRun) -> Iterator[Clue]:
+def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
     """A server that answered WRONG_LEADER though it led all the time, and did a command meanwhile."""
     if run.facts.get("sent_again_after") != "WRONG_LEADER":
         return
@@ -79,8 +79,13 @@ def refused_what_it_did(run: FailedRun) -> Iterator[Clue]:
             continue
         server, came = reply.source, exchange.request.arrival_orders[0]
         done = [note for note in run.applied.get(server, []) if came < note.order < reply.order]
-        for (leader, term), reign in run.reigns.items():
-            if leader == server and done and reign[0].message.order < came and reign[-1].message.order > reply.order:
+        for (leader, term), appends in run.appends_by_leader.items():
+            if (
+                leader == server
+                and done
+                and appends[0].message.order < came
+                and appends[-1].message.order > reply.order
+            ):
                 yield Clue(
                     f"server {server} answered {exchange.asked} with WRONG_LEADER at {seconds(reply.sent)}, though it "
                     f"led term {term} all the time and had just done index {done[-1].value}: is the result there "
@@ -89,12 +94,12 @@ def refused_what_it_did(run: FailedRun) -> Iterator[Clue]:
                 )
 
 
-def asked_all_at_once(run: FailedRun) -> Iterator[Clue]:
+def asked_all_at_once(run: JudgedRun) -> Iterator[Clue]:
     """A clerk that sends the same put to several servers at the same time."""
     for exchanges in run.clerks.exchanges.values():
         for one, other in pairwise(exchanges):
             same = one.is_put and one.asked == other.asked and one.request.target != other.request.target
-            if same and other.request.sent - one.request.sent < _AT_ONCE_NS and one.told > other.request.order:
+            if same and other.request.sent - one.request.sent < _AT_ONCE_NS and one.answer_order > other.request.order:
                 yield Clue(
                     f"clerk {one.request.source[1:]} sent {one.asked} to servers {one.request.target} and "
                     f"{other.request.target} at the same time, at {seconds(one.request.sent)}: each copy is an "
@@ -103,12 +108,12 @@ def asked_all_at_once(run: FailedRun) -> Iterator[Clue]:
                 )
 
 
-def done_at_the_same_time(run: FailedRun) -> Iterator[Clue]:
-    """Two puts of one version that the same server accepted, both of which it had at the same time."""
+def done_at_the_same_time(run: JudgedRun) -> Iterator[Clue]:
+    """A server that accepted two concurrent puts of the same version."""
     if run.applied:  # there the log has an order
         return
-    accepted: dict[tuple[str, str, int], Exchange] = {}
-    for exchange in sorted(run.clerks.all(), key=lambda each: each.told):
+    accepted: dict[tuple[str, str, int], ClerkRequest] = {}
+    for exchange in sorted(run.clerks.all(), key=lambda each: each.answer_order):
         if not exchange.is_put or exchange.error != "OK":
             continue
         place = exchange.request.target, exchange.key, exchange.version
@@ -120,9 +125,9 @@ def done_at_the_same_time(run: FailedRun) -> Iterator[Clue]:
                 f"server {place[0]} accepted {other.request.source}'s and {exchange.request.source}'s "
                 f"{_put(exchange)}, which it had at the same time: the look at the version and the change are one "
                 "step under a lock",
-                (other.told, exchange.told),
+                (other.answer_order, exchange.answer_order),
             )
 
 
-def _put(exchange: Exchange) -> str:
+def _put(exchange: ClerkRequest) -> str:
     return f"put({exchange.key!r}, …, version {exchange.version})"

@@ -1,4 +1,4 @@
-"""One clue, and what it is found in: a failed run with its verdict."""
+"""A clue, and the failed run in which finders search for it."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tester.judge.trace.clerk_run import ClerkRun
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Reading
 
-__all__ = ["Clue", "FailedRun", "Finder", "about"]
+__all__ = ["Clue", "Finder", "JudgedRun", "about"]
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ class Clue:
     orders: tuple[int, ...] = ()
 
 
-class FailedRun(RaftRun):
+class JudgedRun(RaftRun):
     """A run and its verdict. `host`, `term`, `index` and `facts` are the verdict's; "" or 0 if it has none."""
 
     def __init__(self, reading: Reading, verdict: Verdict) -> None:
@@ -40,7 +40,7 @@ class FailedRun(RaftRun):
         return ClerkRun(self.reading)
 
 
-Finder = Callable[[FailedRun], Iterator[Clue]]
+Finder = Callable[[JudgedRun], Iterator[Clue]]
 """Only a finder's first clue is taken. So it yields its best one first, and need not stop after it."""
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from tester.base.text import seconds
 from tester.judge.commitment import ON_A_MAJORITY
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = [
     "committed_too_early",
@@ -22,13 +22,13 @@ _OFTEN = 5
 
 
 @about(ON_A_MAJORITY)
-def committed_too_early(run: FailedRun) -> Iterator[Clue]:
-    """On what a leader may have relied when it committed an entry that no majority has."""
+def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
+    """What a leader may have relied on when it committed an entry that no majority has."""
     if "acknowledged" not in run.facts:
         return
     server, index = run.host, run.index
-    term = max((term for name, term in run.reigns if name == server), default=0)
-    reign = run.reigns.get((server, term), [])
+    term = max((term for name, term in run.appends_by_leader if name == server), default=0)
+    appends = run.appends_by_leader.get((server, term), [])
     candidacies = [vote for vote in run.votes_asked_by(server) if vote.term > term]
     if any(vote.granted for vote in candidacies):
         yield Clue(
@@ -37,23 +37,23 @@ def committed_too_early(run: FailedRun) -> Iterator[Clue]:
             (candidacies[-1].message.order,),
         )
         return
-    life = run.life_at(server, run.reading.events)
-    if not reign or life is None or reign[-1].message.order < life.order:
+    incarnation = run.incarnation_at(server, run.reading.events)
+    if not appends or incarnation is None or appends[-1].message.order < incarnation.order:
         return
-    if run.reading.end - reign[-1].message.sent > _LATE_NS:
+    if run.reading.end - appends[-1].message.sent > _LATE_NS:
         return
-    answered = [each for each in reign if each.accepted and each.reply is not None and each.reply.arrivals]
-    if not any(each.first <= index <= each.last for each in reign):
+    answered = [each for each in appends if each.accepted and each.reply is not None and each.reply.arrivals]
+    if not any(each.first <= index <= each.last for each in appends):
         yield Clue(
             f"server {server} had sent index {index} to nobody yet: an answer confirms what its own request held, and "
             "no more",
-            (reign[-1].message.order,),
+            (appends[-1].message.order,),
         )
     elif not answered:
         yield Clue(
-            f"server {server} leads term {term} since {seconds(reign[0].message.sent)}, and nobody has acknowledged "
+            f"server {server} leads term {term} since {seconds(appends[0].message.sent)}, and nobody has acknowledged "
             "anything to it in that term: votes are no copies",
-            (reign[0].message.order,),
+            (appends[0].message.order,),
         )
     else:
         owners = sorted({each.message.target for each in answered if each.last >= index})
@@ -64,18 +64,18 @@ def committed_too_early(run: FailedRun) -> Iterator[Clue]:
         )
 
 
-def majority_without_effect(run: FailedRun) -> Iterator[Clue]:
+def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
     """A leader that does not commit an entry of its term, though a majority has acknowledged it."""
-    for (leader, term), reign in run.reigns.items():
+    for (leader, term), appends in run.appends_by_leader.items():
         had: dict[str, int] = {}
         since: tuple[int, int, int] | None = None
         answers = sorted(
             (each.reply.arrival_orders[0], each.reply.arrivals[0], each.reply.source, each.last)
-            for each in reign
+            for each in appends
             if each.accepted and each.reply is not None and each.reply.arrivals and not each.is_snapshot
         )
-        own = min((each.own_from for each in reign if each.own_from), default=0)
-        commits = [(each.message.order, each.commit) for each in reign]
+        own = min((each.own_from for each in appends if each.own_from), default=0)
+        commits = [(each.message.order, each.commit) for each in appends]
         for order, at, peer, index in answers:
             had[peer] = max(had.get(peer, 0), index)
             held = sorted(had.values(), reverse=True)[run.majority - 2] if len(had) >= run.majority - 1 else 0
@@ -83,7 +83,7 @@ def majority_without_effect(run: FailedRun) -> Iterator[Clue]:
                 since = held, at, order
                 later = [(place, commit) for place, commit in commits if place > order]
                 applied = run.highest_applied(leader, run.reading.events + 1)
-                end = reign[-1].message.sent
+                end = appends[-1].message.sent
                 if applied < held and end - at > 3 * _LATE_NS and all(commit < held for _, commit in later):
                     owners = ", ".join(sorted(name for name, last in had.items() if last >= held))
                     yield Clue(
@@ -94,13 +94,13 @@ def majority_without_effect(run: FailedRun) -> Iterator[Clue]:
                     )
 
 
-def never_sent(run: FailedRun) -> Iterator[Clue]:
+def never_sent(run: JudgedRun) -> Iterator[Clue]:
     """A leader that accepts a command and sends nobody its entry."""
     for call, index, term in run.starts:
-        reign = run.reigns.get((call.host, term), [])
-        if any(each.first <= index <= each.last or (each.is_snapshot and index <= each.last) for each in reign):
+        appends = run.appends_by_leader.get((call.host, term), [])
+        if any(each.first <= index <= each.last or (each.is_snapshot and index <= each.last) for each in appends):
             continue
-        due = (each for each in reign if each.accepted and each.last >= index - 1)  # other followers are catching up
+        due = (each for each in appends if each.accepted and each.last >= index - 1)  # other followers are catching up
         later = [each for each in due if each.message.sent > call.start + _LATE_NS]
         if len({each.message.target for each in later}) >= len(run.servers) // 2 and len(later) >= _OFTEN:
             yield Clue(
@@ -110,7 +110,7 @@ def never_sent(run: FailedRun) -> Iterator[Clue]:
             )
 
 
-def entries_nobody_started(run: FailedRun) -> Iterator[Clue]:
+def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
     """A leader that appends entries for which the test did not call `start`."""
     if not run.reading.is_whole:
         return
@@ -118,8 +118,8 @@ def entries_nobody_started(run: FailedRun) -> Iterator[Clue]:
     waiting = {call.host for call in run.reading.calls if call.name == "start" and call.end is None}
     if not started:
         return
-    for (leader, term), reign in run.reigns.items():
-        for append in reign:
+    for (leader, term), appends in run.appends_by_leader.items():
+        for append in appends:
             nobody = [each for each in range(append.own_from, append.last + 1) if (leader, term, each) not in started]
             if append.own_from and nobody and leader not in waiting:
                 yield Clue(
@@ -129,7 +129,7 @@ def entries_nobody_started(run: FailedRun) -> Iterator[Clue]:
                 )
 
 
-def knows_and_does_not_apply(run: FailedRun) -> Iterator[Clue]:
+def knows_and_does_not_apply(run: JudgedRun) -> Iterator[Clue]:
     """A server that has an entry, knows that it is committed, and does not apply it."""
     known: dict[str, tuple[int, int, int, str]] = {}
     for append in run.appends:
@@ -141,18 +141,18 @@ def knows_and_does_not_apply(run: FailedRun) -> Iterator[Clue]:
             known[leader] = append.commit, at, append.message.order, f"told the others at {seconds(at)}"
         index = min(append.commit, append.first - 1)  # it may have taken a part of the entries
         if reply is not None and append.accepted and index > known.get(reply.source, (0, 0, 0, ""))[0]:
-            told = f"accepted a message of leader {leader} at {seconds(reply.sent)} that says"
-            known[reply.source] = index, reply.sent, reply.order, told
-    for server, (index, at, order, told) in known.items():
-        life = run.life_at(server, order)
-        if life is None or life.end < run.reading.end or run.reading.end - at < _LONG_NS:
+            text = f"accepted a message of leader {leader} at {seconds(reply.sent)} that says"
+            known[reply.source] = index, reply.sent, reply.order, text
+    for server, (index, at, order, text) in known.items():
+        incarnation = run.incarnation_at(server, order)
+        if incarnation is None or incarnation.end < run.reading.end or run.reading.end - at < _LONG_NS:
             continue
-        applied = [note for note in run.applied.get(server, []) if note.order >= life.order]
+        applied = [note for note in run.applied.get(server, []) if note.order >= incarnation.order]
         last = applied[-1].value if applied else 0
         if last < index and (not applied or run.reading.end - applied[-1].at > _LONG_NS):
             since = f"has applied index {last} last, at {seconds(applied[-1].at)}" if applied else "has applied nothing"
             yield Clue(
-                f"server {server} {told} that index {index} is committed, and {since}: who wakes what applies, and "
+                f"server {server} {text} that index {index} is committed, and {since}: who wakes what applies, and "
                 "does that go on up to the commit index?",
                 (order,),
             )

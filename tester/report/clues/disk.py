@@ -9,13 +9,13 @@ from tester.judge.saved_first import ENTRIES_SAVED, OWN_VOTE_SAVED, VOTE_SAVED
 from tester.judge.trace.raft_exchanges import Append
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Note
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = ["saved_before_the_answer"]
 
 
 @about(VOTE_SAVED, OWN_VOTE_SAVED, ENTRIES_SAVED)
-def saved_before_the_answer(run: FailedRun) -> Iterator[Clue]:
+def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
     """What the server that the verdict names did to its disk between the request and the answer.
 
     A server that leads without having saved its vote answered nobody: there the time since its last message counts.
@@ -50,7 +50,7 @@ def saved_before_the_answer(run: FailedRun) -> Iterator[Clue]:
 
 
 def _what_is_missing(run: RaftRun, server: str, saves: list[Note], begun: int) -> str:
-    """Why what was saved in time does not do, as far as sizes and times tell."""
+    """Explains from sizes and times why a save that finished in time was not enough."""
     last = next((each for each in reversed(run.appends_to(server)) if each.accepted), None)
     sizes = [note.state_size for note in saves]
     grown = f"the saved bytes went from {sizes[-begun - 1] if len(sizes) > begun else 0} to {sizes[-1]}"

@@ -9,7 +9,7 @@ from tester.base.text import seconds
 from tester.judge.trace.raft_exchanges import INSTALL, term_of
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import RAFT
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = ["before_the_death"]
 
@@ -18,7 +18,7 @@ _LATE_NS = 100_000_000
 
 
 @about(THREADS_SURVIVE)
-def before_the_death(run: FailedRun) -> Iterator[Clue]:
+def before_the_death(run: JudgedRun) -> Iterator[Clue]:
     """What reached the server last, if that is unusual: a message of an older term, a late one, or its restart."""
     server, thread = run.host, str(run.facts.get("thread"))
     if server not in run.servers:
@@ -34,12 +34,12 @@ def before_the_death(run: FailedRun) -> Iterator[Clue]:
     yield from _unusual_message(run, server)
     if run.verdict.place.startswith("raft/"):
         yield from _snapshot(run, server, thread)
-    life = run.life_at(server, run.reading.events)
-    if life is not None and life.incarnation > 1 and run.reading.end - life.start < _JUST_NS:
+    incarnation = run.incarnation_at(server, run.reading.events)
+    if incarnation is not None and incarnation.number > 1 and run.reading.end - incarnation.start < _JUST_NS:
         yield Clue(
-            f"server {server} had restarted at {seconds(life.start)}: do all fields fit what it read back from its "
-            "disk?",
-            (life.order,),
+            f"server {server} had restarted at {seconds(incarnation.start)}: do all fields fit what it read back from "
+            "its disk?",
+            (incarnation.order,),
         )
 
 

@@ -10,7 +10,7 @@ from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.raft_exchanges import Vote
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = [
     "gave_up_leading",
@@ -21,7 +21,7 @@ __all__ = [
     "refused_without_reason",
     "silent_after_a_restart",
     "silent_candidates",
-    "stood_together",
+    "simultaneous_elections",
 ]
 
 _LATE_NS = 150_000_000
@@ -31,7 +31,7 @@ _TOGETHER_NS = 3_000_000
 _OFTEN = 4
 
 
-def late_first_heartbeat(run: FailedRun) -> Iterator[Clue]:
+def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
     """A candidate with a majority of the votes that sends no heartbeat for a while."""
     votes: dict[tuple[str, int], dict[str, tuple[int, int]]] = defaultdict(dict)
     for vote in run.votes:
@@ -45,11 +45,13 @@ def late_first_heartbeat(run: FailedRun) -> Iterator[Clue]:
         if len(came) < run.majority - 1:
             continue
         at, order = sorted(came.values())[run.majority - 2]
-        life, reign = run.life_at(server, order), run.reigns.get((server, term))
-        end = min(reign[0].message.sent if reign else run.reading.end, life.end if life else run.reading.end)
+        incarnation, appends = run.incarnation_at(server, order), run.appends_by_leader.get((server, term))
+        end = min(
+            appends[0].message.sent if appends else run.reading.end, incarnation.end if incarnation else run.reading.end
+        )
         won += 1
         if min(end, run.time_in_term(server, term)) - at > _LATE_NS:
-            then = f"sent its first heartbeat only at {seconds(end)}" if reign else "sent no heartbeat"
+            then = f"sent its first heartbeat only at {seconds(end)}" if appends else "sent no heartbeat"
             late.append((server, term, at, then, order))
     if late and 2 * len(late) >= won:
         server, term, at, then, order = late[0]
@@ -60,7 +62,7 @@ def late_first_heartbeat(run: FailedRun) -> Iterator[Clue]:
         )
 
 
-def not_asked(run: FailedRun) -> Iterator[Clue]:
+def not_asked(run: JudgedRun) -> Iterator[Clue]:
     """A candidate that does not ask everybody for a vote."""
     asked: dict[tuple[str, int], dict[str, Vote]] = defaultdict(dict)
     for vote in run.votes:
@@ -68,7 +70,7 @@ def not_asked(run: FailedRun) -> Iterator[Clue]:
     missing: dict[tuple[str, str], list[Vote]] = defaultdict(list)
     for (server, term), votes in asked.items():
         first = min(votes.values(), key=lambda vote: vote.message.order)
-        if run.time_in_term(server, term) - first.message.sent < _LATE_NS or (server, term) in run.reigns:
+        if run.time_in_term(server, term) - first.message.sent < _LATE_NS or (server, term) in run.appends_by_leader:
             continue
         for peer in run.servers:
             if peer != server and peer not in votes:
@@ -78,21 +80,21 @@ def not_asked(run: FailedRun) -> Iterator[Clue]:
             continue
         last = votes_without[-1]
         few = [len(asked[server, vote.term]) for vote in votes_without]
-        told = f"server {server} started {len(votes_without)} elections without asking server {peer} for its vote"
+        text = f"server {server} started {len(votes_without)} elections without asking server {peer} for its vote"
         why = f", at last in term {last.term} at {seconds(last.message.sent)}"
         waiting = run.unanswered(server, peer, last.message.order)
         if 2 * max(few) < len(run.servers):
             others = f"{max(few)} of the {len(run.servers) - 1} others"
-            told = f"server {server} started {len(votes_without)} elections and asked only {others}"
+            text = f"server {server} started {len(votes_without)} elections and asked only {others}"
             why += ": is every sending thread woken?"
         elif waiting is not None and last.message.sent - waiting > _LATE_NS:
             why += (
                 f"; its request of {seconds(waiting)} to {peer} is still unanswered: does that hold up the next ones?"
             )
-        yield Clue(told + why, (last.message.order,))
+        yield Clue(text + why, (last.message.order,))
 
 
-def silent_candidates(run: FailedRun) -> Iterator[Clue]:
+def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
     """Servers that save one new state after the other, and send nothing."""
     for server in run.verdict.hosts if run.facts.get("overdue") else ():
         sent = [each for each in run.sent_by(server) if not each.reply_to]
@@ -109,7 +111,7 @@ def silent_candidates(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(TIMER_RESET)
-def heard_only_snapshots(run: FailedRun) -> Iterator[Clue]:
+def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
     """Whether a server that started an election too soon had heard of its leader through snapshots alone."""
     server, leader = run.host, run.facts.get("leader")
     sent = {each.message.number: each for each in run.appends_to(server) if each.message.source == leader}
@@ -123,7 +125,7 @@ def heard_only_snapshots(run: FailedRun) -> Iterator[Clue]:
         )
 
 
-def refused_without_reason(run: FailedRun) -> Iterator[Clue]:
+def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
     """A server that refuses its vote, though it has given it to nobody and has no better log."""
     if not run.reading.is_whole:
         return
@@ -132,14 +134,14 @@ def refused_without_reason(run: FailedRun) -> Iterator[Clue]:
         reply = vote.reply
         if reply is None or vote.granted or vote.reply_term != vote.term or (reply.source, vote.term) in given:
             continue
-        has_led = any(name == reply.source for name, _ in run.reigns)
-        if has_led and not run.tells_starts:  # it may have entries that it has sent to nobody
+        has_led = any(name == reply.source for name, _ in run.appends_by_leader)
+        if has_led and not run.knows_all_starts:  # it may have entries that it has sent to nobody
             continue
         offered = vote.last_term, vote.last_index
         logs = (each for each in run.reading.progress if each.lane == reply.source)
         # An entry shows only when the call of start returns, which may be after the refusal.
         ends = ((each.last_term, each.last_index) for each in logs if each.at < reply.sent + _PATIENT_NS)
-        if (reply.source, vote.term) in run.reigns or offered < max(ends, default=(0, 0)):
+        if (reply.source, vote.term) in run.appends_by_leader or offered < max(ends, default=(0, 0)):
             continue
         granted = [each for each in run.votes if each.granted and each.message.target == reply.source]
         earlier = [each for each in granted if each.reply is not None and each.reply.order < reply.order]
@@ -152,7 +154,7 @@ def refused_without_reason(run: FailedRun) -> Iterator[Clue]:
         )
 
 
-def stood_together(run: FailedRun) -> Iterator[Clue]:
+def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
     """Servers that start an election at the same moment, term after term."""
     began: dict[int, dict[str, Vote]] = defaultdict(dict)
     for vote in run.votes:
@@ -173,24 +175,26 @@ def stood_together(run: FailedRun) -> Iterator[Clue]:
         )
 
 
-def gave_up_leading(run: FailedRun) -> Iterator[Clue]:
+def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
     """A leader that stops leading, though a majority answers it and it has heard of no newer term."""
-    arrivals = {server: run.arrivals_at(server) for server in {server for server, _ in run.reigns}}
+    arrivals = {server: run.arrivals_at(server) for server in {server for server, _ in run.appends_by_leader}}
     ended = []
-    for (server, term), reign in run.reigns.items():
-        last = reign[-1].message
-        life = run.life_at(server, last.order)
-        newer = (at for _, at, message in arrivals[server] if at > reign[0].message.sent and message.sender_term > term)
+    for (server, term), appends in run.appends_by_leader.items():
+        last = appends[-1].message
+        incarnation = run.incarnation_at(server, last.order)
+        newer = (
+            at for _, at, message in arrivals[server] if at > appends[0].message.sent and message.sender_term > term
+        )
         heard = min(newer, default=run.reading.end)
         candidacies = [vote.message.sent for vote in run.votes_asked_by(server) if vote.term > term]
-        end = min([heard, life.end if life else last.sent, *(candidacies[:1])])
+        end = min([heard, incarnation.end if incarnation else last.sent, *(candidacies[:1])])
         answers = {
             each.message.target
-            for each in reign
+            for each in appends
             if each.reply is not None and each.reply.arrivals and last.sent - each.reply.arrivals[0] < 2 * _LATE_NS
         }
         if len(answers) >= len(run.servers) // 2 and end - last.sent > 2 * _LATE_NS:
-            ended.append((server, term, reign[0].message, last))
+            ended.append((server, term, appends[0].message, last))
     if len(ended) > 1 or (ended and run.verdict.breaks(APPLIED_IN_TIME)):
         server, term, first, last = ended[0]
         times = f"{len(ended)} times a leader" if len(ended) > 1 else "a leader"
@@ -202,39 +206,41 @@ def gave_up_leading(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(QUIET_RESTART)
-def silent_after_a_restart(run: FailedRun) -> Iterator[Clue]:
+def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
     """For how long a leader wrote nothing to a follower that had restarted."""
-    for life in run.lives:
-        if life.incarnation == 1:
+    for incarnation in run.incarnations:
+        if incarnation.number == 1:
             continue
-        asked = [vote.message for vote in run.votes_asked_by(life.server)]
-        candidacy = next((each for each in asked if each.order > life.order), None)
-        wrote = [each.message for each in run.appends_to(life.server)]
-        before = [each for each in wrote if each.order < life.order]
-        first = next((each for each in wrote if each.order > life.order), None)
+        asked = [vote.message for vote in run.votes_asked_by(incarnation.server)]
+        candidacy = next((each for each in asked if each.order > incarnation.order), None)
+        wrote = [each.message for each in run.appends_to(incarnation.server)]
+        before = [each for each in wrote if each.order < incarnation.order]
+        first = next((each for each in wrote if each.order > incarnation.order), None)
         if candidacy is not None and before and (first is None or first.order > candidacy.order):
             yield Clue(
-                f"server {life.server} restarted at {seconds(life.start)} and started an election at "
+                f"server {incarnation.server} restarted at {seconds(incarnation.start)} and started an election at "
                 f"{seconds(candidacy.sent)}; leader {before[-1].source} had written to it last at "
                 f"{seconds(before[-1].sent)}: heartbeats go on at the same pace, whether they are answered or not",
                 (before[-1].order, candidacy.order),
             )
 
 
-def pause_between_heartbeats(run: FailedRun) -> Iterator[Clue]:
+def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
     """A follower that started an election because its leader was silent towards it, in a run without faults."""
     if not run.verdict.breaks(STEADY_TERM) and not run.facts.get("nothing_failed"):
         return
     for vote in run.votes:
         server, at = vote.message.source, vote.message.sent
-        terms = [term for _, term in run.reigns if term < vote.term]
-        leader = next((name for name, term in run.reigns if term == max(terms, default=0)), server)
+        terms = [term for _, term in run.appends_by_leader if term < vote.term]
+        leader = next((name for name, term in run.appends_by_leader if term == max(terms, default=0)), server)
         if leader == server:
             continue
-        reign = run.reigns[leader, max(terms)]
-        sent = [each.message.sent for each in reign if each.message.target == server and each.message.sent < at]
-        others = {each.message.target for each in reign if at - each.message.sent < _LATE_NS and each.message.sent < at}
-        if at - max(sent, default=reign[0].message.sent) < _LATE_NS:
+        appends = run.appends_by_leader[leader, max(terms)]
+        sent = [each.message.sent for each in appends if each.message.target == server and each.message.sent < at]
+        others = {
+            each.message.target for each in appends if at - each.message.sent < _LATE_NS and each.message.sent < at
+        }
+        if at - max(sent, default=appends[0].message.sent) < _LATE_NS:
             continue
         since = f"its last message to it was sent at {seconds(max(sent))}" if sent else "it had sent it nothing"
         rest = (

@@ -24,7 +24,7 @@ from tester.report.clues import (
     voting,
     waiting,
 )
-from tester.report.clues.clue import Clue, FailedRun, Finder
+from tester.report.clues.clue import Clue, Finder, JudgedRun
 
 __all__ = ["find_clues"]
 
@@ -43,8 +43,8 @@ _FINDERS: dict[str, tuple[Finder, ...]] = {
         answering.refused_what_it_did,
         voting.between_two_votes,
         voting.answers_to_the_candidate,
-        voting.stood_after_a_refusal,
-        voting.led_without_standing,
+        voting.election_after_a_refusal,
+        voting.led_without_an_election,
         leading.own_log_overwritten,
         leading.two_terms_for_an_index,
         dying.before_the_death,
@@ -76,7 +76,7 @@ _FINDERS: dict[str, tuple[Finder, ...]] = {
         electing.pause_between_heartbeats,
         electing.not_asked,
         electing.refused_without_reason,
-        electing.stood_together,
+        electing.simultaneous_elections,
         electing.gave_up_leading,
         answering.asked_all_at_once,
         answering.done_at_the_same_time,
@@ -93,10 +93,10 @@ _FINDERS: dict[str, tuple[Finder, ...]] = {
         leading.acknowledged_sent_again,
     ),
 }
-"""`Cluster.protocol` -> its finders, those that tell most first."""
+"""`Cluster.protocol` -> its finders, the most informative first."""
 
 
 def find_clues(reading: Reading, verdict: Verdict | str, protocol: str) -> list[Clue]:
     """The first clue of each finder, up to a few. Callers of `Cluster.clues` give the verdict's text."""
-    run = FailedRun(reading, read_old_verdict(verdict) if isinstance(verdict, str) else verdict)
+    run = JudgedRun(reading, read_old_verdict(verdict) if isinstance(verdict, str) else verdict)
     return list(islice((clue for find in _FINDERS.get(protocol, ()) for clue in islice(find(run), 1)), _MOST))

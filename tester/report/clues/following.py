@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from tester.base.text import seconds, short_repr
 from tester.judge.applied_commands import IN_ORDER, SAME_COMMAND
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = ["command_moved", "snapshot_out_of_order"]
 
 
 @about(IN_ORDER)
-def snapshot_out_of_order(run: FailedRun) -> Iterator[Clue]:
+def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
     """Whether a command came out of order because of a leader's snapshot."""
     server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
     notes = run.applied.get(server, [])
@@ -25,10 +25,10 @@ def snapshot_out_of_order(run: FailedRun) -> Iterator[Clue]:
             (before.order,),
         )
         return
-    life = run.life_at(server, run.reading.events)
+    incarnation = run.incarnation_at(server, run.reading.events)
     for append in reversed(run.appends_to(server)):
         came = append.message.arrival_orders if append.is_snapshot else []
-        if life is not None and came and came[0] > life.order and expected <= append.last < index:
+        if incarnation is not None and came and came[0] > incarnation.order and expected <= append.last < index:
             yield Clue(
                 f"the leader's snapshot of index {append.last} reached server {server} at "
                 f"{seconds(append.message.arrivals[0])}, and its service has not got it through apply_ch",
@@ -42,7 +42,7 @@ def snapshot_out_of_order(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(SAME_COMMAND)
-def command_moved(run: FailedRun) -> Iterator[Clue]:
+def command_moved(run: JudgedRun) -> Iterator[Clue]:
     """Whether a server applied a command at another index than the one at which the leader had sent it."""
     server, command, index = run.host, run.facts["command"], run.index
     places: dict[int, Message] = {}

@@ -9,7 +9,7 @@ from tester.base.text import seconds
 from tester.judge.applied_commands import SNAPSHOT_STATE
 from tester.judge.graded_rules import FEW_RPCS
 from tester.judge.trace.raft_exchanges import METHODS, Append
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = [
     "acknowledged_sent_again",
@@ -27,25 +27,25 @@ _OFTEN = 5
 _LONG_NS = 1_000_000_000
 
 
-def never_sent_to(run: FailedRun) -> Iterator[Clue]:
+def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
     """A server that sends to some peers, and to another one nothing."""
-    for life in run.lives:
-        if life.end - life.start < _LONG_NS:
+    for incarnation in run.incarnations:
+        if incarnation.end - incarnation.start < _LONG_NS:
             continue
-        requests = [each for each in run.sent_by(life.server) if not each.reply_to and each.method in METHODS]
-        sent = Counter(each.target for each in requests if life.order <= each.order <= life.end_order)
+        requests = [each for each in run.sent_by(incarnation.server) if not each.reply_to and each.method in METHODS]
+        sent = Counter(each.target for each in requests if incarnation.order <= each.order <= incarnation.end_order)
         most = max(sent.values(), default=0)
         for peer in run.servers:
-            if peer != life.server and not sent[peer] and most >= 10:
+            if peer != incarnation.server and not sent[peer] and most >= 10:
                 others = ", ".join(f"{count} messages to server {name}" for name, count in sorted(sent.items()))
                 yield Clue(
-                    f"since its start at {seconds(life.start)} server {life.server} has sent nothing to server {peer}, "
-                    f"but {others}"
+                    f"since its start at {seconds(incarnation.start)} server {incarnation.server} has sent nothing to "
+                    f"server {peer}, but {others}"
                 )
 
 
 @about(SNAPSHOT_STATE)
-def other_snapshot_than_saved(run: FailedRun) -> Iterator[Clue]:
+def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
     """Whether a leader sent a snapshot of another size than the one that it had saved last."""
     sent = [each for each in run.appends if each.is_snapshot and each.message.arrivals]
     if not sent:
@@ -61,7 +61,7 @@ def other_snapshot_than_saved(run: FailedRun) -> Iterator[Clue]:
         )
 
 
-def snapshot_sent_again(run: FailedRun) -> Iterator[Clue]:
+def snapshot_sent_again(run: JudgedRun) -> Iterator[Clue]:
     """A leader that sends a snapshot again and again, though the follower has taken it."""
     for (leader, peer, term), appends in run.conversations.items():
         again = 0
@@ -79,11 +79,11 @@ def snapshot_sent_again(run: FailedRun) -> Iterator[Clue]:
                 )
 
 
-def two_terms_for_an_index(run: FailedRun) -> Iterator[Clue]:
+def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
     """A leader whose messages give the same index two terms."""
-    for (leader, _), reign in run.reigns.items():
+    for (leader, _), appends in run.appends_by_leader.items():
         terms: dict[int, tuple[int, Append]] = {}
-        for append in reign:
+        for append in appends:
             for index, term in append.terms:
                 other, earlier = terms.setdefault(index, (term, append))
                 if other != term and index:
@@ -94,11 +94,11 @@ def two_terms_for_an_index(run: FailedRun) -> Iterator[Clue]:
                     )
 
 
-def own_log_overwritten(run: FailedRun) -> Iterator[Clue]:
+def own_log_overwritten(run: JudgedRun) -> Iterator[Clue]:
     """A leader that puts new entries where its log had others when it was a candidate."""
     last_indices = {(vote.message.source, vote.term): vote.last_index for vote in run.votes}
-    for (leader, term), reign in run.reigns.items():
-        own = [(each.own_from, each.message) for each in reign if each.own_from]
+    for (leader, term), appends in run.appends_by_leader.items():
+        own = [(each.own_from, each.message) for each in appends if each.own_from]
         had = last_indices.get((leader, term), 0)
         if own and min(index for index, _ in own) <= had:
             index, message = min(own, key=lambda each: (each[0], each[1].order))
@@ -110,8 +110,8 @@ def own_log_overwritten(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(FEW_RPCS)
-def acknowledged_sent_again(run: FailedRun) -> Iterator[Clue]:
-    """A leader that sends entries to who has acknowledged them, time and again."""
+def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
+    """A leader that keeps sending entries that the follower has acknowledged."""
     for (leader, peer, term), appends in run.conversations.items():
         acknowledged, again, with_entries, last = 0, 0, 0, None
         replies = sorted(
@@ -138,7 +138,7 @@ def acknowledged_sent_again(run: FailedRun) -> Iterator[Clue]:
             )
 
 
-def snapshot_not_sent_again(run: FailedRun) -> Iterator[Clue]:
+def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
     """A leader whose snapshot was lost, and that goes on with the entries after it."""
     for (leader, peer, term), appends in run.conversations.items():
         for place, append in enumerate(appends):
@@ -161,18 +161,18 @@ def snapshot_not_sent_again(run: FailedRun) -> Iterator[Clue]:
                 )
 
 
-def empty_snapshot(run: FailedRun) -> Iterator[Clue]:
+def empty_snapshot(run: JudgedRun) -> Iterator[Clue]:
     """A leader that sends a snapshot without content."""
     for append in run.appends:
         leader = append.message.source
         if append.size != 0:
             continue
-        life = run.life_at(leader, append.message.order)
+        incarnation = run.incarnation_at(leader, append.message.order)
         since = ""
         if not run.has_snapshot(leader, append.message.order):
             since = ": its service has never given it one, so what has it cut its log for?"
-        elif life is not None and life.incarnation > 1:
-            since = f"; it restarted at {seconds(life.start)}: what does it read back then?"
+        elif incarnation is not None and incarnation.number > 1:
+            since = f"; it restarted at {seconds(incarnation.start)}: what does it read back then?"
         yield Clue(
             f"leader {leader} sent server {append.message.target} the snapshot of index {append.last} with 0 bytes at "
             f"{seconds(append.message.sent)}{since}",

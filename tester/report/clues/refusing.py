@@ -8,15 +8,15 @@ from tester.base.text import seconds
 from tester.judge.following import KEEPS_ACKNOWLEDGED, KEEPS_ITS_LOG
 from tester.judge.progress import APPLIED_IN_TIME
 from tester.judge.trace.raft_exchanges import Append
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = ["accepted_and_refused", "conflict_kept", "lost_own_entries", "refused_in_a_row", "skipped_entries"]
 
 _OFTEN = 5
 
 
-def accepted_and_refused(run: FailedRun) -> Iterator[Clue]:
-    """A follower that says yes to a heartbeat, and no to entries that begin no later."""
+def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
+    """A follower that accepts a heartbeat, but refuses entries that begin no later."""
     accepted: dict[tuple[str, int], Append] = {}
     for append in run.appends:
         reply = append.reply
@@ -43,13 +43,13 @@ def accepted_and_refused(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(APPLIED_IN_TIME)
-def refused_in_a_row(run: FailedRun) -> Iterator[Clue]:
+def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     """Why a leader may send the same again and again to a follower that refuses it."""
     leader, follower, index = run.facts.get("leader"), run.facts.get("follower"), run.facts.get("refused_after")
     if not isinstance(leader, str) or not isinstance(index, int):
         return
-    term = max((term for name, term in run.reigns if name == leader), default=0)
-    reign = run.reigns.get((leader, term), [])
+    term = max((term for name, term in run.appends_by_leader if name == leader), default=0)
+    appends = run.appends_by_leader.get((leader, term), [])
     accepted = [each for each in run.appends_to(str(follower)) if each.message.source == leader and each.accepted]
     earlier = [(each.term, each.last) for each in accepted if not each.is_snapshot]
     snapshot = next((each for each in accepted if each.is_snapshot and (each.term, each.last) == (term, index)), None)
@@ -68,15 +68,15 @@ def refused_in_a_row(run: FailedRun) -> Iterator[Clue]:
             f"server {follower} had acknowledged index {before[-1][1]} to leader {leader} in term {before[-1][0]}, and "
             f"nothing in term {term}: does a new leader begin with a match_index of 0?"
         )
-    elif not in_this_term and reign and reign[0].commit == index < reign[0].first - 1:  # it did go back so far
+    elif not in_this_term and appends and appends[0].commit == index < appends[0].first - 1:  # it did go back so far
         yield Clue(
             f"index {index} is the commit index with which server {leader} began to lead term {term}, and server "
             f"{follower} has acknowledged nothing in that term: what is committed need not be on every server"
         )
 
 
-def skipped_entries(run: FailedRun) -> Iterator[Clue]:
-    """A leader that goes on behind entries which it has never sent to that follower."""
+def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
+    """A leader that skips entries that it has never sent to that follower."""
     for (leader, peer, term), appends in run.conversations.items():
         sent, before, refused = -1, -1, 0
         jump: Append | None = None
@@ -102,7 +102,7 @@ def skipped_entries(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(KEEPS_ACKNOWLEDGED)
-def conflict_kept(run: FailedRun) -> Iterator[Clue]:
+def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
     """Whether a follower that lacks what it has acknowledged had other entries in its place."""
     server, term = run.host, run.term
     for append in run.appends_to(server):
@@ -125,7 +125,7 @@ def conflict_kept(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(KEEPS_ITS_LOG)
-def lost_own_entries(run: FailedRun) -> Iterator[Clue]:
+def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
     """Whether a server lacks entries that it had as a leader, though nothing has replaced them since."""
     server, index = run.host, run.index
     led = [each for each in run.appends if each.message.source == server and each.last >= index]

@@ -7,16 +7,16 @@ from collections.abc import Iterator
 from tester.base.text import seconds
 from tester.judge.applied_commands import IN_ORDER
 from tester.judge.saved_first import TERM_SAVED
-from tester.judge.trace.raft_run import Life, RaftRun
+from tester.judge.trace.raft_run import Incarnation, RaftRun
 from tester.judge.trace.run_elements import Note
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = ["applied_too_early", "first_command_after_restart", "forgot_what_it_had_applied", "save_before_the_crash"]
 
 _AT_ONCE_NS = 5_000_000
 
 
-def forgot_what_it_had_applied(run: FailedRun) -> Iterator[Clue]:
+def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
     """A server that votes, asks for votes or refuses as if its log ended before what it has applied."""
     for vote in run.votes:
         server, order = vote.message.source, vote.message.order
@@ -57,18 +57,18 @@ def forgot_what_it_had_applied(run: FailedRun) -> Iterator[Clue]:
 
 def _restart(run: RaftRun, server: str, order: int, at: int) -> str:
     """Why `server` may lack at event `order`, at `at` ns, what it had before; "" if it has never restarted."""
-    life = run.life_at(server, order)
-    if life is None or life.incarnation == 1:
+    incarnation = run.incarnation_at(server, order)
+    if incarnation is None or incarnation.number == 1:
         return ""
-    told = f" before its restart at {seconds(life.start)}"
-    if at - life.start < _AT_ONCE_NS:
-        return f"{told}: had it read its saved state by then?"
-    return f"{told}: {_lost(run, server, life)}"
+    text = f" before its restart at {seconds(incarnation.start)}"
+    if at - incarnation.start < _AT_ONCE_NS:
+        return f"{text}: had it read its saved state by then?"
+    return f"{text}: {_lost(run, server, incarnation)}"
 
 
-def _lost(run: RaftRun, server: str, life: Life) -> str:
-    """Why the disk may not have held all that `server` had when `life` began."""
-    saves, ended = run.saves_before(life)
+def _lost(run: RaftRun, server: str, incarnation: Incarnation) -> str:
+    """Why the disk may not have held all that `server` had when `incarnation` began."""
+    saves, ended = run.saves_before(incarnation)
     durable = [note for note in saves if note.value in ended]
     short = _short_under_way(saves, ended)
     if short:
@@ -81,7 +81,7 @@ def _lost(run: RaftRun, server: str, life: Life) -> str:
     sizes = [note.state_size for note in durable]
     if sizes and 2 * sizes[-1] < max(sizes) and durable[-1].snapshot_size < 0:
         return f"the last state that it had saved has {sizes[-1]} bytes, an earlier one {max(sizes)}"
-    starts = [(call, index) for call, index, _ in run.starts if call.host == server and call.order < life.order]
+    starts = [(call, index) for call, index, _ in run.starts if call.host == server and call.order < incarnation.order]
     if starts:
         call, index = starts[-1]
         after = [note for note in saves if note.order > call.order]
@@ -109,12 +109,12 @@ def _short_under_way(saves: list[Note], ended: set[int]) -> str:
 
 
 @about(TERM_SAVED)
-def save_before_the_crash(run: FailedRun) -> Iterator[Clue]:
+def save_before_the_crash(run: JudgedRun) -> Iterator[Clue]:
     """The last durable save of a server that came back in an older term."""
-    server, life = run.host, run.life_at(run.host, run.reading.events)
-    if life is None:
+    server, incarnation = run.host, run.incarnation_at(run.host, run.reading.events)
+    if incarnation is None:
         return
-    begun, ended = run.saves_before(life)
+    begun, ended = run.saves_before(incarnation)
     saves = [note for note in begun if note.value in ended]
     short = _short_under_way(begun, ended)
     if short:
@@ -124,28 +124,33 @@ def save_before_the_crash(run: FailedRun) -> Iterator[Clue]:
         return
     last, largest = saves[-1], max(note.state_size for note in saves)
     taken = [note for note in run.notes(server, "snapshot") if abs(note.at - last.at) < _AT_ONCE_NS]
-    told = f"its last durable save before the crash, at {seconds(last.at)}, has {last.state_size} bytes of Raft state"
+    text = f"its last durable save before the crash, at {seconds(last.at)}, has {last.state_size} bytes of Raft state"
     if 2 * last.state_size < largest and last.snapshot_size < 0:
-        told += f", an earlier one {largest}"
+        text += f", an earlier one {largest}"
     if last.snapshot_size >= 0:
         whose = "the leader's snapshot" if taken else "a snapshot"
-        told += f" and came with {whose}: does that state have term and vote, too?"
-    yield Clue(told, (last.order,))
+        text += f" and came with {whose}: does that state have term and vote, too?"
+    yield Clue(text, (last.order,))
 
 
 @about(IN_ORDER)
-def first_command_after_restart(run: FailedRun) -> Iterator[Clue]:
+def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
     """Whether a command that came out of order is the first one since a restart."""
     server, first, expected = run.host, run.index, int(run.facts["expected"] or 0)
-    life = run.life_at(server, run.reading.events)
-    if life is None or life.incarnation == 1:
+    incarnation = run.incarnation_at(server, run.reading.events)
+    if incarnation is None or incarnation.number == 1:
         return
-    if len([note for note in run.applied.get(server, []) if note.kind == "apply" and note.order > life.order]) > 1:
+    if (
+        len([note for note in run.applied.get(server, []) if note.kind == "apply" and note.order > incarnation.order])
+        > 1
+    ):
         return
-    began = f"index {first} is the first that server {server} applied since its restart at {seconds(life.start)}; "
+    began = (
+        f"index {first} is the first that server {server} applied since its restart at {seconds(incarnation.start)}; "
+    )
     lost = [note for note in run.applied.get(server, []) if note.kind == "snapshot" and note.value == first - 1]
     shrunk = run.shrunk_without_snapshot(server)
-    if lost and lost[0].order < life.order and expected < first:
+    if lost and lost[0].order < incarnation.order and expected < first:
         began += (
             f"the leader's snapshot of index {first - 1}, which it had taken at {seconds(lost[0].at)}, is not there "
             "any more: is it saved?"
@@ -161,10 +166,10 @@ def first_command_after_restart(run: FailedRun) -> Iterator[Clue]:
         )
     else:
         began += "its disk has no snapshot, so the service needs all commands again, from index 1 on"
-    yield Clue(began, (life.order,))
+    yield Clue(began, (incarnation.order,))
 
 
-def applied_too_early(run: FailedRun) -> Iterator[Clue]:
+def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
     """A restarted follower that applies what no leader has called committed yet."""
     known: dict[str, int] = {}
     events: list[tuple[int, str, int, int, bool]] = []
@@ -174,15 +179,15 @@ def applied_too_early(run: FailedRun) -> Iterator[Clue]:
     for server, notes in run.applied.items():
         events += [(note.order, server, note.value, note.at, True) for note in notes]
     for order, server, index, at, is_applied in sorted(events):
-        life = run.life_at(server, order) if is_applied and index > known.get(server, 0) else None
-        has_led = life and any(
-            each.message.source == server and life.order < each.message.order < order for each in run.appends
+        incarnation = run.incarnation_at(server, order) if is_applied and index > known.get(server, 0) else None
+        has_led = incarnation and any(
+            each.message.source == server and incarnation.order < each.message.order < order for each in run.appends
         )
-        if life is not None and life.incarnation > 1 and len(run.servers) > 1 and not has_led:
+        if incarnation is not None and incarnation.number > 1 and len(run.servers) > 1 and not has_led:
             yield Clue(
-                f"server {server} applied index {index} at {seconds(at)}, after its restart at {seconds(life.start)} "
-                "and before any leader had told it that this index is committed: where does its commit index come "
-                "from?",
-                (life.order, order),
+                f"server {server} applied index {index} at {seconds(at)}, after its restart at "
+                f"{seconds(incarnation.start)} and before any leader had told it that this index is committed: "
+                "where does its commit index come from?",
+                (incarnation.order, order),
             )
         known[server] = max(known.get(server, 0), index)

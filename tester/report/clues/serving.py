@@ -13,20 +13,20 @@ from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.message_text import words
 from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = ["mixed_get", "same_command_twice", "time_of_a_put", "version_went_back"]
 
 
-def _accepted(run: FailedRun, method: str) -> Iterator[tuple[Message, Message]]:
+def _accepted(run: JudgedRun, method: str) -> Iterator[tuple[Message, Message]]:
     """(request, reply) of each call of `method` that was answered with OK, also if the answer was lost."""
     for request, reply in run.answers:
         if request.method == method and isinstance(request.body, Record) and err_of(reply.body) == "OK":
             yield request, reply
 
 
-def version_went_back(run: FailedRun) -> Iterator[Clue]:
-    """A put that succeeds on a version which the key had left behind."""
+def version_went_back(run: JudgedRun) -> Iterator[Clue]:
+    """A put that succeeds on an outdated version of its key."""
     latest: dict[str, tuple[int, Message]] = {}
     done: set[tuple[str, str, int]] = set()
     for request, reply in _accepted(run, "KV.put"):
@@ -49,7 +49,7 @@ def version_went_back(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(LINEARIZABLE)
-def mixed_get(run: FailedRun) -> Iterator[Clue]:
+def mixed_get(run: JudgedRun) -> Iterator[Clue]:
     """A get whose value and version belong to different puts."""
     values: dict[tuple[str, int], str] = {}
     for request, _ in _accepted(run, "KV.put"):
@@ -57,8 +57,8 @@ def mixed_get(run: FailedRun) -> Iterator[Clue]:
         if type(asked.get("version")) is int:
             values[str(asked.get("key")), asked["version"] + 1] = str(asked.get("value"))
     for request, reply in _accepted(run, "KV.get"):
-        told = reply.body.fields
-        key, value, version = str(request.body.fields.get("key")), str(told.get("value")), told.get("version")
+        fields = reply.body.fields
+        key, value, version = str(request.body.fields.get("key")), str(fields.get("value")), fields.get("version")
         if type(version) is not int:
             continue
         right = values.get((key, version), value)
@@ -76,8 +76,8 @@ def mixed_get(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(RIGHT_COUNT, DISTINCT_RESULTS)
-def same_command_twice(run: FailedRun) -> Iterator[Clue]:
-    """A request that stands in the log more than once."""
+def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
+    """A request that is in the log more than once."""
     places: dict[str, list[int]] = defaultdict(list)
     for index, command in run.commands.items():
         places[repr(command)].append(index)
@@ -91,7 +91,7 @@ def same_command_twice(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(FAST_PUTS)
-def time_of_a_put(run: FailedRun) -> Iterator[Clue]:
+def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
     """Where the time of a put goes."""
     sends: dict[str, list[int]] = defaultdict(list)
     for append in run.appends:

@@ -9,7 +9,7 @@ from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.host_names import group_of, host_title, is_clerk
 from tester.judge.trace.message_text import request_text
 from tester.judge.trace.payload_decoding import err_of
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = ["what_it_keeps_asking"]
 
@@ -17,8 +17,8 @@ _LAST_NS = 5_000_000_000
 
 
 @about(CALLS_RETURN)
-def what_it_keeps_asking(run: FailedRun) -> Iterator[Clue]:
-    """The request that the host which the verdict names has sent most often in the run's last seconds."""
+def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
+    """The request that the verdict's host has sent most often in the run's last seconds."""
     host, reading = run.host, run.reading
     if not is_clerk(host):
         return

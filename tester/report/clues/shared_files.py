@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from labrpc.base.host_names import host_title
 from tester.base.text import seconds
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, FailedRun
+from tester.report.clues.clue import Clue, JudgedRun
 
 __all__ = ["misused_files"]
 
 
-def misused_files(run: FailedRun) -> Iterator[Clue]:
+def misused_files(run: JudgedRun) -> Iterator[Clue]:
     """Follows the storage's answers in order."""
     written: dict[str, tuple[Message, int]] = {}
     """file -> the request that began to write it, and the number of that write."""

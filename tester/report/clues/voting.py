@@ -10,46 +10,50 @@ from tester.judge.elections import MAJORITY, ONE_VOTE, TRUE_ROLE
 from tester.judge.trace.raft_exchanges import Vote
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Message
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
-__all__ = ["answers_to_the_candidate", "between_two_votes", "led_without_standing", "stood_after_a_refusal"]
+__all__ = ["answers_to_the_candidate", "between_two_votes", "election_after_a_refusal", "led_without_an_election"]
 
 _RACE_NS = 15_000_000
 
 
-def led_without_standing(run: FailedRun) -> Iterator[Clue]:
+def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
     """A server that sends heartbeats or entries in a term in which it asked nobody for a vote since its last start."""
     if not run.reading.is_whole or len(run.servers) < 2 or not run.votes:
         return
     candidacies = {(vote.message.source, vote.term): vote.message.order for vote in run.votes}
-    for (server, term), reign in run.reigns.items():
-        first, last = reign[0].message.order, reign[-1].message.order
-        restarts = [life.order for life in run.lives if life.server == server and first < life.order < last]
-        for append in reign[:1] + [each for each in reign if each.message.order > max(restarts, default=last)][:1]:
+    for (server, term), appends in run.appends_by_leader.items():
+        first, last = appends[0].message.order, appends[-1].message.order
+        restarts = [
+            incarnation.order
+            for incarnation in run.incarnations
+            if incarnation.server == server and first < incarnation.order < last
+        ]
+        for append in appends[:1] + [each for each in appends if each.message.order > max(restarts, default=last)][:1]:
             order = append.message.order
-            life = run.life_at(server, order)
-            if life is None or candidacies.get((server, term), -1) >= life.order:
+            incarnation = run.incarnation_at(server, order)
+            if incarnation is None or candidacies.get((server, term), -1) >= incarnation.order:
                 continue
             at = seconds(append.message.sent)
-            told = (
+            text = (
                 f"server {server} sent a message as the leader of term {term} at {at} and never asked for a vote in it"
             )
             heard = min((at for at, other in _terms_heard(run, server, order) if other == term), default=None)
-            if life.incarnation > 1:
-                told += f" since its restart at {seconds(life.start)}: a server starts as a follower (§5.2)"
+            if incarnation.number > 1:
+                text += f" since its restart at {seconds(incarnation.start)}: a server starts as a follower (§5.2)"
             elif heard is None:
-                told = (
+                text = (
                     f"server {server} began term {term} itself and led it at {at}, before it had asked anybody for a "
                     "vote: does an election begin without the votes of earlier ones?"
                 )
             elif append.message.sent - heard > _RACE_NS:
-                told = (
+                text = (
                     f"server {server} heard of term {term} at {seconds(heard)}, and at {at} it still leads, now in "
                     f"term {term}: a leader that sees a newer term becomes a follower"
                 )
             else:
-                told += ": did it still lead when it made the message?"
-            yield Clue(told, (order,))
+                text += ": did it still lead when it made the message?"
+            yield Clue(text, (order,))
 
 
 def _terms_heard(run: RaftRun, server: str, order: int) -> list[tuple[int, int]]:
@@ -58,7 +62,7 @@ def _terms_heard(run: RaftRun, server: str, order: int) -> list[tuple[int, int]]
 
 
 @about(ONE_VOTE)
-def between_two_votes(run: FailedRun) -> Iterator[Clue]:
+def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
     """What happened to a server between its two votes of one term."""
     server, term = run.host, run.term
     given = [
@@ -71,13 +75,13 @@ def between_two_votes(run: FailedRun) -> Iterator[Clue]:
     if len(given) < 2:
         return
     (first, _, _), *_, (last, _, candidate) = sorted(given)
-    life = run.life_at(server, last)
+    incarnation = run.incarnation_at(server, last)
     newer = min(((at, other) for at, other in _terms_heard(run, server, last) if other > term), default=None)
-    if life is not None and first < life.order:
+    if incarnation is not None and first < incarnation.order:
         yield Clue(
-            f"server {server} restarted at {seconds(life.start)}, between its two votes: does it save its vote, and "
-            "read it back?",
-            (life.order,),
+            f"server {server} restarted at {seconds(incarnation.start)}, between its two votes: does it save its "
+            "vote, and read it back?",
+            (incarnation.order,),
         )
     elif newer is not None and candidate != server:
         yield Clue(
@@ -88,15 +92,17 @@ def between_two_votes(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(MAJORITY, TRUE_ROLE)
-def answers_to_the_candidate(run: FailedRun) -> Iterator[Clue]:
-    """Which answers that are no votes had reached a candidate before it led without a majority."""
+def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
+    """The answers that a leader without a majority may have wrongly counted as votes."""
     server, term = run.host, run.term
     if "votes" not in run.facts:
         return
     candidacy = run.candidacy(server, term)
     if candidacy is None:
         led = [
-            (each, reign[-1].message) for (name, each), reign in run.reigns.items() if name == server and each < term
+            (each, appends[-1].message)
+            for (name, each), appends in run.appends_by_leader.items()
+            if name == server and each < term
         ]
         if led and run.verdict.breaks(TRUE_ROLE):
             before, message = led[-1]
@@ -143,7 +149,7 @@ def _answers(run: RaftRun, candidate: str, since: int) -> Iterator[tuple[Vote, M
 
 
 @about(NEW_TIMEOUT)
-def stood_after_a_refusal(run: FailedRun) -> Iterator[Clue]:
+def election_after_a_refusal(run: JudgedRun) -> Iterator[Clue]:
     """Whether a refusal had reached a server just before it started another election."""
     server, term = run.host, run.term
     candidacy = run.candidacy(server, term)

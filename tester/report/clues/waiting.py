@@ -10,10 +10,10 @@ from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
-from tester.judge.trace.clerk_run import Exchange
+from tester.judge.trace.clerk_run import ClerkRequest
 from tester.judge.trace.message_text import words
 from tester.judge.trace.run_elements import Call
-from tester.report.clues.clue import Clue, FailedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = ["equal_results", "start_that_waits", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
 
@@ -23,7 +23,7 @@ _RACE_NS = 2_000_000
 
 
 @about(CALLS_RETURN)
-def what_a_clerk_hears(run: FailedRun) -> Iterator[Clue]:
+def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
     """The latest requests of a clerk that hangs, each kind with its answer."""
     exchanges = run.clerks.exchanges.get(run.host, [])[-_LATEST:]
     if not exchanges:
@@ -31,27 +31,27 @@ def what_a_clerk_hears(run: FailedRun) -> Iterator[Clue]:
     kinds: Counter[str] = Counter()
     written = {each.value for each in run.clerks.exchanges[run.host] if each.is_put}
     for each in exchanges:
-        answer = f"answered {each.error}" if each.told else "not answered"
-        if each.told and not each.is_put and each.error == "OK":
+        answer = f"answered {each.error}" if each.answer_order else "not answered"
+        if each.answer_order and not each.is_put and each.error == "OK":
             own = " that it has put itself" if each.value and each.value in written else ""
             answer = f"answered {each.value!r}{own}"
         asked = f"put({each.key!r}, …, version {each.version})" if each.is_put else each.asked
         kinds[f"{asked} to server {each.request.target}, {answer}"] += 1
-    told = "; ".join(f"{f'{count} times' if count > 1 else 'once'} {kind}" for kind, count in kinds.most_common(3))
+    text = "; ".join(f"{f'{count} times' if count > 1 else 'once'} {kind}" for kind, count in kinds.most_common(3))
     since = seconds(exchanges[0].request.sent)
-    told += _contradiction(exchanges)
+    text += _contradiction(exchanges)
     last, wanted = exchanges[-1], run.clerks.calls[run.host][-1]
-    if not last.told and run.reading.end - last.request.sent > _LONG_NS:
-        told += f"; it has waited for that answer since {seconds(last.request.sent)}"
+    if not last.answer_order and run.reading.end - last.request.sent > _LONG_NS:
+        text += f"; it has waited for that answer since {seconds(last.request.sent)}"
     elif wanted.name == "acquire" and wanted.args and not any(str(wanted.args[0]) in each.key for each in exchanges):
-        told += f": it wants lock {str(wanted.args[0])!r}, and asks for another key"
+        text += f": it wants lock {str(wanted.args[0])!r}, and asks for another key"
     yield Clue(
-        f"the latest requests of clerk {exchanges[0].request.source[1:]}, since {since}: {told}",
+        f"the latest requests of clerk {exchanges[0].request.source[1:]}, since {since}: {text}",
         (exchanges[-1].request.order,),
     )
 
 
-def _contradiction(exchanges: Sequence[Exchange]) -> str:
+def _contradiction(exchanges: Sequence[ClerkRequest]) -> str:
     """Whether a server says that there is no such key, and refuses to create it."""
     missing = {(each.key, each.request.target) for each in exchanges if not each.is_put and each.error == "NO_KEY"}
     for each in exchanges:
@@ -61,7 +61,7 @@ def _contradiction(exchanges: Sequence[Exchange]) -> str:
 
 
 @about(CALLS_RETURN)
-def what_a_submit_waits_for(run: FailedRun) -> Iterator[Clue]:
+def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
     """Whether the server of a submit that hangs still leads, and what it has applied since the call."""
     submits = [call for call in run.clerks.calls[run.host] if call.name == "submit"]
     open_calls = [call for call in submits if call.end is None]
@@ -69,9 +69,9 @@ def what_a_submit_waits_for(run: FailedRun) -> Iterator[Clue]:
         return
     server, call = run.host, open_calls[0]
     led = [
-        (reign[0].message.order, reign[-1].message.sent, term)
-        for (name, term), reign in run.reigns.items()
-        if name == server and reign[0].message.order < call.order
+        (appends[0].message.order, appends[-1].message.sent, term)
+        for (name, term), appends in run.appends_by_leader.items()
+        if name == server and appends[0].message.order < call.order
     ]
     _, last, term = max(led, default=(0, 0, 0))
     began = f"the oldest submit that waits began at {seconds(call.start)}"
@@ -82,8 +82,10 @@ def what_a_submit_waits_for(run: FailedRun) -> Iterator[Clue]:
         )
         return
     if run.reading.end - last > _LONG_NS:
-        told = [each for each in submits if each.end is not None and each.start <= last <= each.end]
-        some = f"; {len(told)} of {len(told) + len(open_calls)} that waited then have returned" if told else ""
+        returned = [each for each in submits if each.end is not None and each.start <= last <= each.end]
+        some = (
+            f"; {len(returned)} of {len(returned) + len(open_calls)} that waited then have returned" if returned else ""
+        )
         yield Clue(
             f"{began}; server {server} led term {term} only until {seconds(last)}: a submit returns when its server "
             f"stops leading in that term{some}",
@@ -101,7 +103,7 @@ def what_a_submit_waits_for(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(OWN_RESULT)
-def whose_result(run: FailedRun) -> Iterator[Clue]:
+def whose_result(run: JudgedRun) -> Iterator[Clue]:
     """Why a submit may have got a result that is not its own: a snapshot, or marks that are not unique."""
     server = run.host
     ends = [call.end for call in run.clerks.calls[server] if call.name == "submit" and call.end is not None]
@@ -127,14 +129,14 @@ def whose_result(run: FailedRun) -> Iterator[Clue]:
 
 
 @about(CALLS_RETURN)
-def start_that_waits(run: FailedRun) -> Iterator[Clue]:
+def start_that_waits(run: JudgedRun) -> Iterator[Clue]:
     """For a call of `start` that does not return."""
     if run.facts.get("call") == "start":
         yield Clue("start returns at once: who called it learns of the agreement through apply_ch, or never")
 
 
 @about(DISTINCT_RESULTS)
-def equal_results(run: FailedRun) -> Iterator[Clue]:
+def equal_results(run: JudgedRun) -> Iterator[Clue]:
     """Submits that returned the same value at the same moment."""
     results: dict[str, list[Call]] = defaultdict(list)
     for call in run.reading.calls:

@@ -1,8 +1,8 @@
-"""Tells the random decisions and faults of a run in words, one sentence each. Reports of shrunk runs list them.
+"""Describes the random decisions and faults of a run, one sentence each. Reports of shrunk runs list them.
 
     ledger's decisions + the journal's messages --> (0.871 s, "message 37, server 3's vote request to …, is lost")
 
-A decision of the network is about the n-th message on a link. The journal tells which message that is.
+A decision of the network is about the n-th message on a link. The journal shows which message that is.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from labrpc.base.host_names import host_title
 from labrpc.virtual.scheduler import GIVE_WAY_NS
 from labrpc.wire.journal import Sent
 from tester.base.text import listed, shortened, span
-from tester.judge.trace.decision_origins import COMMANDS, Origin, origin_of
+from tester.judge.trace.decision_origins import COMMANDS, DecisionOrigin, origin_of
 from tester.judge.trace.faults import fault_of
 from tester.judge.trace.payload_decoding import message_body
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
@@ -95,7 +95,7 @@ def _about_message(kind: str, value: int, name: str, message: Sent) -> str:
     return f"{name}: {kind} {value}"
 
 
-def _about_run(origin: Origin, decision: Decision) -> str:
+def _about_run(origin: DecisionOrigin, decision: Decision) -> str:
     if (origin.family, origin.place) == ("event", "storm"):
         return decision.detail
     host, detail, value = host_title(origin.place), decision.detail, decision.value

@@ -63,7 +63,7 @@ def holds_of(reading: Reading) -> list[Hold]:
 
 
 def _end(hold: Hold, at: int, order: int, held: list[Hold]) -> None:
-    """Ends `hold`, and notes on it and on the holds of the same lock that still last when they overlapped."""
+    """Ends `hold`, and records its overlap with the open holds of the same lock."""
     hold.end, hold.end_order = at, order
     for other in held:
         if other.lock == hold.lock:

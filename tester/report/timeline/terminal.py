@@ -6,7 +6,7 @@
    ┏ 0.4840   L1a   F1b   F1b   1…     == partition 0 | 1 2
    ┃ 0.5120   L1a   F1b   F1b   c3     put('x', '1', 0) …
 
-A lane shows the server's role (F follower, C candidate, L leader, - down) and term, as far as its messages tell. A mark
+A lane shows the server's role (F follower, C candidate, L leader, - down) and term, or ? if the term is unknown. A mark
 behind them means: x cut off from all others, z paused, a, b, … the sides of a partition. The clients' lane names the
 client that acts, or else says how many clients wait. The bracket on the left shows how long a fault of the whole
 network lasts. Colours only repeat what the text says.

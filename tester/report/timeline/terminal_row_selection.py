@@ -85,7 +85,7 @@ def between(
 
 
 def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
-    """Makes routine what the Rafts of groups do, but for new leaders, and but for a group that the verdict blames."""
+    """Marks the groups' Raft rows as routine, except for new leaders and for the group that the verdict blames."""
     blamed = None if verdict is None else verdict.facts.get("group")
     for row in rows:
         is_rafts = row.weight == DETAIL and (row.term is not None or row.span is not None)
@@ -96,7 +96,7 @@ def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
 def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
     """Marks the events that the verdict names, and shows them even if they are routine.
 
-    It also shows routine messages that may explain the failure: those that reached a server between its last two deeds
+    It also shows routine messages that may explain the failure: those that reached a server between its last two rows
     that the verdict names. For example, a server may vote twice in a term because a heartbeat made it forget the first
     vote.
     """
@@ -223,7 +223,7 @@ def _merged(rows: Iterable[Row]) -> list[Row]:
 
 
 def _joins(earlier: Row, row: Row) -> bool:
-    """Merges `row` into `earlier` if their texts allow it; whether it did."""
+    """Merges `row` into `earlier` if their texts allow it. Returns whether it did."""
     if earlier.cited or earlier.actor != row.actor or earlier.kind != row.kind:
         return False
     if row.kind in ("apply", "commit") and earlier.span and row.span and earlier.span[1] + 1 == row.span[0]:

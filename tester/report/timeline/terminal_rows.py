@@ -41,7 +41,7 @@ _LONG_NS = 100_000_000
 
 
 _LOST = {"vote": "its vote", "append": "its append", "snapshot": "its snapshot", "heartbeat": "its heartbeat"}
-"""Kind of message -> its name in the row that tells of its loss."""
+"""Kind of message -> its name in the row about its loss."""
 
 _NOTES = {  # kind of note -> weight, how its text is shown
     "boot": (KEY, "{}"),
@@ -112,13 +112,13 @@ def rows_of(reading: Reading) -> list[Row]:
         *_faults(reading),
     ]
     rows.sort(key=lambda row: row.order)
-    _tell_once(rows)
-    _tell_second_votes(rows)
+    _hide_repeated_losses(rows)
+    _mark_second_votes(rows)
     return rows
 
 
-def _tell_once(rows: Iterable[Row]) -> None:
-    """A candidate repeats its vote requests: shows only once a term that a closed link loses them."""
+def _hide_repeated_losses(rows: Iterable[Row]) -> None:
+    """Shows only the first vote request of a term that a closed link loses. Candidates repeat them."""
     told = set()
     for row in rows:
         if row.kind == "lost vote" and row.text.endswith(")"):
@@ -128,7 +128,7 @@ def _tell_once(rows: Iterable[Row]) -> None:
             told.add(key)
 
 
-def _tell_second_votes(rows: Iterable[Row]) -> None:
+def _mark_second_votes(rows: Iterable[Row]) -> None:
     """If a server votes for a second candidate in a term, its row says so."""
     first: dict[tuple[str, int | None], str] = {}
     for row in rows:
@@ -220,7 +220,7 @@ def _message(message: Message, reading: Reading) -> Iterator[Row]:
         body, span = {}, None
         weight, text = ROUTINE if reading.has_raft else DETAIL, _plain(message, request)
         if is_clerk(message.source) and message.arrivals and message.service != SOCKET:
-            weight = ROUTINE  # the answer's row tells the request too
+            weight = ROUTINE  # the answer's row shows the request too
     shard = None
     if reading.holdings and request is not None and group_of(message.source) and is_clerk(message.target):
         shard = shard_in(request.body)
@@ -360,12 +360,12 @@ def _operation(call: Call, end: int, told: Sequence[tuple[int, str]], hold: Hold
         yield Row(hold.start, hold.order, hold.clerk, _held(hold), DETAIL)
     elif call.end is not None:
         place = bisect_right(told, (call.end, "~")) - 1
-        told_by = told[place][1:] if place >= 0 and told[place][0] >= call.start else ()
-        by = ", told by {targets}" if told_by else ""
+        answered_by = told[place][1:] if place >= 0 and told[place][0] >= call.start else ()
+        by = ", told by {targets}" if answered_by else ""
         late = f", after {took / 1e9:.3f} s" if took > _LONG_NS else ""
         text = f"{text} -> {words(call.result)}{by}{late}"
         weight = ROUTINE if call.name == "release" and not late else DETAIL  # the row of the hold says when
-        yield Row(call.end, call.end_order, call.host, text, weight, targets=told_by)
+        yield Row(call.end, call.end_order, call.host, text, weight, targets=answered_by)
 
 
 def _held(hold: Hold) -> str:
