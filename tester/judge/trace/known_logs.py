@@ -109,6 +109,8 @@ class _WholeLog:
         """The term at each index; 0 if no message has named it."""
         self.edits: list[tuple[int, list[int], int]] = []
         """The changes that no listener has taken yet; see `LogEdit`."""
+        self.appends_seen: set[tuple[int, int, int]] = set()
+        """(term, first index, last index) of the appends since the last change. Leaders repeat most of them."""
         self.durable = 0
         """The index up to which a crash leaves the entries."""
         self._saves: dict[int, int] = {}
@@ -160,7 +162,8 @@ class _WholeLog:
             terms = [0, *terms[1:]]
         elif own[first : first + 1] != terms[:1]:  # §5.3: logs that agree at an entry agree before it
             same = next((log for log in (leaders, self._before_crash) if log[first : first + 1] == terms[:1]), own)
-            first, terms = 0, [*same[:first], *[0] * (first - len(same)), *terms]
+            start = min(first, len(own)) if same is own else 0
+            first, terms = start, [*same[start:first], *[0] * (first - len(same)), *terms]
         if own[first:end] != terms or (is_end and len(own) > end):
             pairs = list(zip(own[first:end], terms, strict=False))
             is_end |= any(0 != old != new for old, new in pairs)
@@ -170,6 +173,7 @@ class _WholeLog:
     def _edit(self, first: int, terms: list[int]) -> None:
         first = min(first, len(self.terms))
         self.terms[first:] = terms
+        self.appends_seen.clear()
         self.durable = min(self.durable, first - 1)
         self._saves = {number: min(last, first - 1) for number, last in self._saves.items()}
         self.edits.append((first, terms, self._snapshot_index))
@@ -326,9 +330,10 @@ class KnownLogs:
         if not self.whole or self._servers[name].said > append.term:
             return
         server, log, leader = self._servers[name], self.whole[name], append.message.source
-        terms = [term for index, term in append.terms if index <= last]
-        if terms:
+        key = append.term, append.first, last
+        if key not in log.appends_seen and (terms := [term for index, term in append.terms if index <= last]):
             log.has_entries(last + 1 - len(terms), terms, self.whole[leader].terms)
+            log.appends_seen.add(key)
         if append.is_snapshot:
             log.has_snapshot(last, append.size)
         elif name != leader:

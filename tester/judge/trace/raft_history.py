@@ -37,8 +37,8 @@ class RaftHistory(TraceListener):
         if state.heard <= max(state.said, 0) or not state.is_up:
             del spans[:-1]
         spans[-1].last_append = state.led[1]
-        reading.log_edits += (LogEdit(at, host, *edit) for edit in log.edits)
-        log.edits.clear()
+        while log.edits:
+            reading.log_edits.append(LogEdit(at, host, *log.edits.pop(0)))
         indices = max(len(log.terms) - 1, state.applied_index), log.terms[-1], state.commit_index, state.applied_index
         if indices != self._indices.get(server):
             self._indices[server] = indices
