@@ -87,9 +87,9 @@ class RaftRun:
         """The calls of `start` by which a leader took a command, with the index and the term that it returned."""
         found = []
         for call in self.reading.calls:
-            result = call.result
-            if call.name == "start" and isinstance(result, list | tuple) and len(result) == 3 and result[2] is True:
-                found.append((call, _int(result[0]), _int(result[1])))
+            match call.name, call.result:
+                case "start", (int(index), int(term), True):
+                    found.append((call, index, term))
         return found
 
     @cached_property
@@ -151,17 +151,10 @@ class RaftRun:
 
     def saves_before(self, incarnation: Incarnation) -> tuple[list[Note], set[int]]:
         """The saves that the previous incarnation began, and the numbers of those that were durable."""
-        earlier = [
-            each.order
-            for each in self.incarnations
-            if each.server == incarnation.server and each.order < incarnation.order
-        ]
-        start = max(earlier, default=0)
-        saves = [note for note in self.notes(incarnation.server, "save") if start < note.order < incarnation.order]
-        ended = {
-            note.value for note in self.notes(incarnation.server, "saved") if start < note.order < incarnation.order
-        }
-        return saves, ended
+        server, end = incarnation.server, incarnation.order
+        start = max((note.order for note in self.notes(server, "boot") if note.order < end), default=0)
+        saves = [note for note in self.notes(server, "save") if start < note.order < end]
+        return saves, {note.value for note in self.notes(server, "saved") if start < note.order < end}
 
     @cached_property
     def conversations(self) -> dict[tuple[str, str, int], list[Append]]:
@@ -243,12 +236,8 @@ class RaftRun:
 
     def incarnation_at(self, server: str, order: int) -> Incarnation | None:
         """The incarnation of `server` at event `order`."""
-        incarnations = [
-            incarnation
-            for incarnation in self.incarnations
-            if incarnation.server == server and incarnation.order <= order <= incarnation.end_order
-        ]
-        return incarnations[-1] if incarnations else None
+        own = (each for each in self.incarnations if each.server == server)
+        return next((each for each in own if each.order <= order <= each.end_order), None)
 
     def highest_applied(self, server: str, order: int) -> int:
         """The highest index that any incarnation of `server` had applied before event `order`."""
@@ -271,8 +260,4 @@ class RaftRun:
 
 
 def _incarnation(start: Note, end: int, end_order: int) -> Incarnation:
-    return Incarnation(start.host, _int(start.value), start.at, start.order, end, end_order)
-
-
-def _int(value: Any) -> int:
-    return value if type(value) is int else 0
+    return Incarnation(start.host, start.value, start.at, start.order, end, end_order)

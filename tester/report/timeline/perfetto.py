@@ -218,7 +218,7 @@ class _Trace:
         left = sorted(replies, key=lambda reply: reply.sent)
         for arrival in sorted(request.arrivals):
             reply = left.pop(0) if left and left[0].sent >= arrival else None
-            end = self._life_after(request.target, arrival) if reply is None else reply.sent
+            end = self._next_stop(request.target, arrival) if reply is None else reply.sent
             name = f"{label} ← {request.source}"
             handler = self._add(request.target, "handlers", arrival, end + 1, name, kind, message=request.number)
             self._arrow(request, sending, handler)
@@ -277,9 +277,9 @@ class _Trace:
         if arrivals:
             return max(request.sent, min(arrivals))
         lost = [message.dropped for message in (request, *replies) if message.dropped is not None]
-        return max(request.sent, *lost) if lost else self._life_after(request.source, request.sent)
+        return max(request.sent, *lost) if lost else self._next_stop(request.source, request.sent)
 
-    def _life_after(self, host: str, at: int) -> int:
+    def _next_stop(self, host: str, at: int) -> int:
         """When `host` next stops after `at`, or else when the run ends."""
         stops = self._stops[host]
         place = bisect.bisect_left(stops, at)

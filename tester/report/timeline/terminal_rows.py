@@ -21,7 +21,7 @@ from tester.judge.trace.faults import fault_drawn_as
 from tester.judge.trace.message_text import call_text, kind_of, request_text, result_text, words
 from tester.judge.trace.packet_text import SOCKET, packet_of, packet_sentence
 from tester.judge.trace.payload_decoding import err_of
-from tester.judge.trace.raft_exchanges import APPEND, INSTALL
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL, pre_vote_term
 from tester.judge.trace.run_elements import Call, Message, Note, Reading
 from tester.judge.trace.shard_moves import shard_in
 from tester.report.timeline.lock_holds import Hold, holds_of
@@ -119,13 +119,13 @@ def rows_of(reading: Reading) -> list[Row]:
 
 def _hide_repeated_losses(rows: Iterable[Row]) -> None:
     """Shows only the first vote request of a term that a closed link loses. Candidates repeat them."""
-    told = set()
+    shown = set()
     for row in rows:
         if row.kind == "lost vote" and row.text.endswith(")"):
             key = row.actor, row.targets, row.term
-            if key in told:
+            if key in shown:
                 row.weight = ROUTINE
-            told.add(key)
+            shown.add(key)
 
 
 def _mark_second_votes(rows: Iterable[Row]) -> None:
@@ -152,7 +152,7 @@ def _roles(reading: Reading) -> Iterator[Row]:
             yield Row(span.start, span.order, span.lane, text, DETAIL, term=span.term)
         elif span.role == "L":
             yield Row(span.start, span.order, span.lane, f"leads term {span.term}", KEY, term=span.term)
-        elif span.role == "F" and was == "L":
+        elif span.role == "F" and was == "L" and span.term is not None:
             yield Row(span.start, span.order, span.lane, f"steps down, in term {span.term}", KEY, term=span.term)
 
 
@@ -242,8 +242,8 @@ def _message(message: Message, reading: Reading) -> Iterator[Row]:
         shard=shard,
     )
     yield row
-    asked_in = asked.get("term")
-    if body.get("vote_granted") is True and type(asked_in) is int and asked_in < message.receiver_term:
+    asked_in = -1 if request is None else request.sender_term
+    if body.get("vote_granted") is True and 0 <= asked_in < message.receiver_term:
         late = f"is told only now: {message.source} voted for it in term {asked_in}"
         yield Row(
             message.arrivals[0], message.arrival_orders[0], message.target, late, DETAIL, term=message.receiver_term
@@ -295,7 +295,7 @@ _Described = tuple[int, str, tuple[int, int] | None]
 
 def _request(message: Message, kind: str, body: dict[str, Any]) -> _Described:
     if kind == "vote":
-        return ROUTINE, "asks {targets} for a vote", None
+        return ROUTINE, f"asks {{targets}} for a {'pre-' if pre_vote_term(message) else ''}vote", None
     if kind == "heartbeat":
         return ROUTINE, "sends a heartbeat to {targets}", None
     if kind == "append":
@@ -323,6 +323,8 @@ def _appended(body: dict[str, Any]) -> tuple[int, int] | None:
 def _reply(kind: str, body: dict[str, Any], request: Message | None) -> _Described:
     asked = request.body.fields if request is not None and isinstance(request.body, Record) else {}
     term = asked.get("term", body.get("term"))
+    if "vote_granted" in body and request is not None and pre_vote_term(request):
+        return DETAIL, f"would {'vote for' if body['vote_granted'] else 'refuse'} {{targets}}, term {term}", None
     if "vote_granted" in body:
         return DETAIL, f"{'votes for' if body['vote_granted'] else 'refuses'} {{targets}}, term {term}", None
     if type(body.get("success")) is bool:
@@ -339,18 +341,18 @@ def _reply(kind: str, body: dict[str, Any], request: Message | None) -> _Describ
 
 
 def _calls(reading: Reading) -> Iterator[Row]:
-    told = _arrivals(reading, lambda it: it.arrivals[:1] if it.reply_to and it.is_of_the_lab else ())
+    answers = _arrivals(reading, lambda it: it.arrivals[:1] if it.reply_to and it.is_of_the_lab else ())
     holds = {hold.order: hold for hold in holds_of(reading)}
     for call in reading.calls:
         if call.name == "send" and call.host.startswith("k") and reading.holdings:
             continue  # a request of the test's own: the group's answer has a row
         if is_clerk(call.host):
-            yield from _operation(call, reading.end, told.get(call.host, ()), holds.get(call.end_order))
+            yield from _operation(call, reading.end, answers.get(call.host, ()), holds.get(call.end_order))
         else:
             yield _control(call)
 
 
-def _operation(call: Call, end: int, told: Sequence[tuple[int, str]], hold: Hold | None) -> Iterator[Row]:
+def _operation(call: Call, end: int, answers: Sequence[tuple[int, str]], hold: Hold | None) -> Iterator[Row]:
     """The rows of a client's operation, with which it gets the lock of `hold` if that is not None."""
     text = call_text(call.name, call.args)
     took = (end if call.end is None else call.end) - call.start
@@ -359,8 +361,8 @@ def _operation(call: Call, end: int, told: Sequence[tuple[int, str]], hold: Hold
     if hold is not None:
         yield Row(hold.start, hold.order, hold.clerk, _held(hold), DETAIL)
     elif call.end is not None:
-        place = bisect_right(told, (call.end, "~")) - 1
-        answered_by = told[place][1:] if place >= 0 and told[place][0] >= call.start else ()
+        place = bisect_right(answers, (call.end, "~")) - 1
+        answered_by = answers[place][1:] if place >= 0 and answers[place][0] >= call.start else ()
         by = ", told by {targets}" if answered_by else ""
         late = f", after {took / 1e9:.3f} s" if took > _LONG_NS else ""
         text = f"{text} -> {words(call.result)}{by}{late}"

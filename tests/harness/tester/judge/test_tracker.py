@@ -10,6 +10,7 @@ from labrpc.wire.codec import encode
 from labrpc.wire.journal import Booted, Controlled, Faulted, Returned, Saved, Saving, Stopped
 from tester.judge.trace.journal_reader import Reader, read
 from tester.judge.trace.raft_run import RaftRun
+from tester.report.timeline.terminal_rows import rows_of
 from tests.harness.tester.judge.log_wire import LogWire
 from tests.harness.tester.judge.wire import MS, RaftWire
 
@@ -76,6 +77,13 @@ def test_a_leader_may_step_down_within_its_term(wire, sign):
     sign(wire)
     wire.append(0, 1, (1, 1), target=1)  # a late one
     assert wire.roles("0") == "F0 L1 F1"
+
+
+@pytest.mark.parametrize("pre_vote", [False, True])
+def test_the_timeline_points_out_a_second_vote_but_not_a_second_pre_vote(wire, pre_vote):
+    for candidate in (0, 1):
+        wire.answer_vote(wire.ask_vote(candidate, 2, 2, pre_vote=pre_vote), 2, candidate, 2)
+    assert ("voted for 0" in rows_of(read(wire.journal))[-1].text) != pre_vote
 
 
 def test_late_and_duplicated_messages_take_nothing_back(wire):
