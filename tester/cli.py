@@ -6,6 +6,7 @@ added; students do not have that folder. A command imports what it needs when it
 
 from __future__ import annotations
 
+import copy
 import importlib
 import os
 import re
@@ -87,7 +88,9 @@ def main() -> None:
     try:
         if warning := harness_warning(own_code()):
             print(f"tester: {warning}", file=sys.stderr)
-        app()
+        named = copy.copy(app)  # Typer takes a tenth of a second to prepare all commands
+        named.registered_commands = [each for each in app.registered_commands if each.name in sys.argv[1:2]]
+        (named if named.registered_commands else app)()
     except UsageError as error:
         Console(stderr=True, highlight=False).print(Text(f"tester: {error}"), soft_wrap=True)
         sys.exit(2)

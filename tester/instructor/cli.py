@@ -44,4 +44,4 @@ def register(app: typer.Typer) -> None:
         module.register(commands)
     for command in commands.registered_commands:
         command.rich_help_panel = "The instructor's commands"
-    app.add_typer(commands)
+    app.registered_commands += commands.registered_commands
