@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import shutil
 import signal
@@ -12,7 +13,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import typer.main
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from labrpc.base.random_streams import Streams
 from labrpc.simulation.disturbance import Disturbance
@@ -43,6 +46,15 @@ Lab = Callable[..., Cluster]
 settings.register_profile("ours", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("ours")
 os.environ[SEED_VARIABLE] = "1"
+
+# Hypothesis also draws constants from all imported modules, so its examples would depend on the earlier tests.
+providers._get_local_constants = lambda: providers._local_constants
+
+# `pytester` gives each test a new home folder. With the cache in there, each would compile the reference again.
+os.environ.setdefault("XDG_CACHE_HOME", str(Path.home() / ".cache"))
+
+# For each call of a command, Typer reads the annotations of all commands. That takes longer than most commands do.
+typer.main.get_params_from_function = functools.cache(typer.main.get_params_from_function)
 
 # A worker that has run the service's tests forks later, for a terminal or to read a submission. By default gRPC starts
 # threads in the child, which abort it when it closes their files. gRPC reads this once, so it is set before any test.

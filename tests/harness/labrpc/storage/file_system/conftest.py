@@ -25,7 +25,7 @@ class Shell:
 """
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture(scope="module")
 def project(tmp_path_factory):
     root = tmp_path_factory.mktemp("files")
     (root / "file_shell.py").write_text(textwrap.dedent(SHELL))
