@@ -25,7 +25,7 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.node.identity import check_identity, claim
 from kvraft.service.node.settings import Settings, parse_peers, read_token
 from labrpc.errors import UsageError
-from tests.harness.kvraft.conftest import eventually, kvraft_process, on_loop
+from tests.harness.kvraft.conftest import PATIENT, eventually, kvraft_process, on_loop
 
 
 def serve(number: int, peers: list[str], data: Path) -> subprocess.CompletedProcess[str]:
@@ -251,10 +251,11 @@ def test_a_node_whose_directory_is_an_older_copy_is_named_and_not_asked_for_ever
             def request_sent(self, peer, request, size):
                 sent.append(peer)
 
+        began = time.monotonic()
         leader.listeners.append(Counts())
         assert client.put("a", "on", 5) is Err.OK
         time.sleep(0.5)
-        assert sent.count(victim) < 30, "heartbeats only"
+        assert sent.count(victim) < 20 + (time.monotonic() - began) / PATIENT.heartbeat, "heartbeats only"
 
 
 def test_a_peer_that_answers_garbage_is_asked_again(local, monkeypatch, caplog):

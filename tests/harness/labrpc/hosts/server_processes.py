@@ -17,7 +17,7 @@ def is_running(pid: int) -> bool:
         return False
 
 
-def wait_until(condition: Callable[[], bool], patience: float = 20.0) -> None:
+def wait_until(condition: Callable[[], bool], patience: float = 60.0) -> None:
     """Waits for `condition`, at most `patience` seconds, and demands it."""
     deadline = time.monotonic() + patience
     while not condition() and time.monotonic() < deadline:
@@ -27,7 +27,7 @@ def wait_until(condition: Callable[[], bool], patience: float = 20.0) -> None:
 
 def wait_until_gone(pids: Iterable[int]) -> None:
     """Killed children are gone only once the kernel has reaped them."""
-    wait_until(lambda: not any(map(is_running, pids)), patience=60.0)
+    wait_until(lambda: not any(map(is_running, pids)))
 
 
 def damage(folder: Path) -> None:

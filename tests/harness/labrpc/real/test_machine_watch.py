@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import os
+import select
 import signal
 import time
+from types import SimpleNamespace
 
+import psutil
 import pytest
 
 from labrpc.errors import HarnessStalled, InvariantViolation
@@ -16,6 +19,7 @@ from tester.clusters.run import Options, Run
 from tester.engine import slow_machine as late_harness
 from tester.engine.attempt import Attempt
 from tester.engine.slow_machine import fair_verdict, judge_fairly
+from tests.harness.labrpc.hosts.server_processes import wait_until
 
 
 @pytest.fixture
@@ -26,8 +30,9 @@ def watch():
 
 
 def stop_for(watch: MachineWatch, seconds: float) -> None:
-    """Takes the machine from the process that watches it."""
-    time.sleep(0.3)  # it has started
+    """Takes the machine from the process that watches it, once that has begun to tick."""
+    process = psutil.Process(watch._process.pid)
+    wait_until(lambda: process.status() == psutil.STATUS_SLEEPING and process.num_ctx_switches().voluntary > 20)
     os.kill(watch._process.pid, signal.SIGSTOP)
     time.sleep(seconds)
     os.kill(watch._process.pid, signal.SIGCONT)
@@ -35,30 +40,29 @@ def stop_for(watch: MachineWatch, seconds: float) -> None:
 
 def test_a_machine_that_stands_still_is_noticed(watch):
     stop_for(watch, 0.6)
-    deadline = time.monotonic() + 60
-    while watch.lost.length_ns < 500_000_000:
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
+    wait_until(lambda: watch.lost.length_ns >= 500_000_000)
     assert watch.lost.at_ns > 600_000_000
 
 
 def test_what_was_noticed_is_known_after_the_end(watch):
     stop_for(watch, 0.6)
-    time.sleep(0.3)
+    assert select.select([watch._pipe], [], [], 60)[0]
     watch.close()
     lost = watch.lost
+    assert lost.length_ns > 0
     watch.close()
     assert watch.lost == lost
 
 
 def test_waiting_for_a_processor_adds_up_between_two_looks(watch, monkeypatch):
-    waited = 0
+    waited, now = 0, time.monotonic_ns()
+    monkeypatch.setattr(machine_watch, "time", SimpleNamespace(monotonic_ns=lambda: now))
     monkeypatch.setattr(machine_watch, "_waited_ns", lambda: waited)
     watch.look()
     waited += 3_000_000_000
     watch.look()  # too early: less than a window has passed
     assert watch.lost.length_ns < 3_000_000_000
-    time.sleep(0.3)
+    now += 300_000_000
     watch.look()
     assert watch.lost.length_ns >= 3_000_000_000
 

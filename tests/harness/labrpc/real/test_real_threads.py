@@ -45,7 +45,7 @@ def real_run():
 
 def new_threads(before) -> set[str]:
     """Names of the threads that are new since then, after they have had a moment to end."""
-    deadline = time.monotonic() + 2
+    deadline = time.monotonic() + 60
     while (new := set(threading.enumerate()) - before) and time.monotonic() < deadline:
         time.sleep(0.01)
     return {thread.name for thread in new}

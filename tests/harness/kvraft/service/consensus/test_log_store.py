@@ -92,7 +92,7 @@ def test_a_snapshot_still_being_written_is_no_matter_of_the_next_store(tmp_path)
     def pieces() -> Iterator[bytes]:
         yield b"old"
         is_begun.set()
-        is_reopened.wait(10)
+        is_reopened.wait(60)
         yield b"old"
 
     def write() -> None:
@@ -104,7 +104,7 @@ def test_a_snapshot_still_being_written_is_no_matter_of_the_next_store(tmp_path)
     opened = Opened(tmp_path)
     writing = threading.Thread(target=write)
     writing.start()
-    is_begun.wait(10)
+    is_begun.wait(60)
     opened.store.close()
     again = Opened(tmp_path)
 

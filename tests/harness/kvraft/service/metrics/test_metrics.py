@@ -521,11 +521,11 @@ def test_a_node_that_is_not_started_or_has_ended_shows_what_it_has(local):
 
     looker = threading.Thread(target=look)
     looker.start()
+    eventually(lambda: seen)
     cluster.stop(0)
     time.sleep(0.05)
     over.set()
     looker.join()
-    assert seen
     assert all("raft_current_term{" in text for text in seen)
     endpoint.close()
     endpoint.close()

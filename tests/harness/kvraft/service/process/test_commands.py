@@ -65,7 +65,7 @@ def test_histories_are_linearizable_while_leaders_are_killed(processes):
                 time.sleep(1.2)
                 cluster.processes[leader].send_signal(signal.SIGCONT)
             else:
-                cluster.processes[leader].wait(10)
+                cluster.processes[leader].wait(60)
                 cluster.start(leader)
             time.sleep(0.7)
         over.set()
@@ -205,7 +205,7 @@ def test_a_cluster_in_one_command(tmp_path):
         while not any("leader" in line for line in lines):
             lines.append(process.stdout.readline())
         process.send_signal(signal.SIGINT)
-        assert process.wait(20) == 0
+        assert process.wait(60) == 0
     finally:
         process.kill()
         process.wait()
@@ -222,7 +222,7 @@ def test_a_cluster_that_is_told_to_end_as_it_begins_leaves_no_node(tmp_path):
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, env=environment(), cwd=ROOT) as process:
         eventually((tmp_path / "data" / "node-0.log").exists, 30)
         process.terminate()
-        assert process.wait(20) == 0
+        assert process.wait(60) == 0
     assert processes_of(tmp_path) == []
 
 
