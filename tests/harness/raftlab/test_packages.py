@@ -31,8 +31,7 @@ POINTS = sum(test.points for test in graded_tests("2A"))
 def run(*command: str | Path, folder: Path, expected: int = 0) -> str:
     """What a command prints in `folder`, where no other lab is in sight."""
     kept = outside_of_pytest("PYTHONPATH")
-    # pip would compile all that it installs, and the tests import little of it.
-    environment = {**kept, "COLUMNS": "100", "TERM": "dumb", "PIP_COMPILE": "0"}
+    environment = {**kept, "COLUMNS": "100", "TERM": "dumb"}
     done = subprocess.run(
         command, cwd=folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
     )

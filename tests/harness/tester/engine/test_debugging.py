@@ -94,7 +94,7 @@ def test_who_quits_ends_the_session_and_has_no_failing_run(session, stopping, ty
     assert "Quitting debugger" in text
     assert "raft.py(" in text
     assert len(re.findall(PROMPT, text)) == typed.count("\n") + (not typed)
-    assert "failed" not in text
+    assert "no tests ran" in text
     assert session.kept == []
 
 

@@ -352,6 +352,8 @@ def test_dependencies_are_ours_and_pinned_as_ours(tree):
     assert made["project"]["dependencies"] == ours["project"]["dependencies"]
     assert made["project"]["scripts"] == {"tester": "raftlab:main"}
     assert made["project"]["entry-points"] == ours["project"]["entry-points"]
+    assert "optional-dependencies" in ours["project"]
+    assert "pytester" in ours["tool"]["pytest"]["ini_options"]["addopts"]
     assert "optional-dependencies" not in made["project"]
     assert "pytester" not in made["tool"]["pytest"]["ini_options"]["addopts"]
     assert made["tool"].keys() == {"setuptools", "pytest", "mypy", "pyright"}
