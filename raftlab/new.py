@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 from typing import NoReturn
 
-from raftlab.labs import INSTALL, INSTALLED, is_lab
+from raftlab.labs import INSTALLED, WHEELS, is_lab
 
 __all__ = ["ENVIRONMENT", "is_free", "main"]
 
@@ -46,7 +46,8 @@ def main() -> None:
     # Only this process sees the project: pip would take it for installed.
     tester = f"import sys; sys.path.insert(0, {str(INSTALLED)!r}); from tester.cli import main; main()"
     printed = _run(python, "-I", "-X", "utf8", "-c", tester, "update" if is_lab(folder) else "new", "--", named)
-    _run(python, "-I", "-m", *INSTALL.split(), folder=folder)
+    wheels = [*(folder / WHEELS).glob("*.whl")]  # a whole tree has none, and installs itself
+    _run(python, "-I", "-m", "pip", "install", "--no-deps", *(wheels or ["-e", str(folder)]))
     (folder / ENVIRONMENT / "ready").touch()  # for the lab's Makefile
     print(printed, end="")
 
@@ -66,11 +67,9 @@ def _environment(place: Path) -> Path:
     return python
 
 
-def _run(*command: str | Path, folder: Path | None = None) -> str:
+def _run(*command: str | Path) -> str:
     """Returns the command's output. If the command fails, shows its output and exits."""
-    done = subprocess.run(
-        command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace"
-    )
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace")
     if done.returncode != 0:
         print(done.stdout.rstrip(), file=sys.stderr)
         _stop("the lab is not ready; remove the cause above, and run the same command again")
