@@ -18,8 +18,6 @@ from __future__ import annotations
 import argparse
 import ast
 import functools
-import importlib.util
-import inspect
 import io
 import os
 import re
@@ -28,7 +26,7 @@ import tokenize
 import tomllib
 import traceback
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -38,12 +36,13 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import InvariantViolation, UsageError
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
-from tester.engine.graded import GradedTest, graded_test
+from tester.engine.graded import GradedTest, graded_test, tests_in
 from tester.instructor import mutants
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import Reading
 from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import report_of
+from tester.report.failures.report import Report
+from tester.report.failures.report_text import report_text
 from tester.report.timeline import terminal
 from tester.report.timeline.terminal_svg import svg
 from tester.tools.shrink.delta_debugging import parse_budget
@@ -151,14 +150,8 @@ def test_of(story: Story) -> GradedTest:
     if not story.is_program:
         return graded_test(story.test)
     path = PROGRAMS / "test_programs.py"
-    spec = importlib.util.spec_from_file_location("test_programs", path)
-    assert spec is not None
-    assert spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    function = getattr(module, story.test)
-    file = path.relative_to(ROOT).as_posix()
-    return GradedTest(story.test, file, 0, function, tuple(inspect.signature(function).parameters))
+    [test] = [each for each in tests_in(path) if each.name == story.test]
+    return replace(test, file=path.relative_to(ROOT).as_posix())
 
 
 def _fails(story: Story, error: Exception | None) -> bool:
@@ -188,7 +181,7 @@ def told(story: Story) -> dict[str, str]:
                 if block.shrunk:
                     text = _shrunk(story, test, ended, block)
                 elif block.rows is not None:
-                    text = _report(story, test, run, error, block)
+                    text = _report(story, test, ended.run, error, block)
                 else:
                     text = _timeline(reading, error, block)
                 made[f"{story.name}/{block.name}"] = text
@@ -211,7 +204,9 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
     code = [("code", f"in {folder}")] if folder else []
     place = f"{test.file}:{line}"
     with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
-        text = report_of(Evidence(run, error, story.test, replay), place=place, notes=code)
+        text = report_text(
+            Report.of(Evidence(run, error, story.test, replay), checks_history=False), place=place, notes=code
+        )
     lines = text.partition("\nthe logs ")[0].rstrip().splitlines()
     ends_in = frames[-1].filename
     in_a_client = type(error) is AssertionError and ends_in.endswith(
@@ -233,8 +228,8 @@ def _shrunk(story: Story, test: GradedTest, ended: Attempt, block: Block) -> str
     """What pytest prints with --shrink, from the decisions that remain on."""
     shrunk = shrink_run(ended, budget=parse_budget("300runs"))
     with mock.patch.dict(os.environ, COLUMNS=str(WIDTH)):
-        lines = report_of(
-            Evidence(ended.run, shrunk.error, story.test), place="", shrunk_from=shrunk.before
+        lines = report_text(
+            Report.of(Evidence(ended.run, shrunk.error, story.test), shrunk_from=shrunk.before), place=""
         ).splitlines()
     begins = next(number for number, each in enumerate(lines) if " remain" in each)
     shown = [line if block.shows(line) else "…" for line in lines[begins:]]

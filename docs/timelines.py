@@ -13,6 +13,7 @@ import contextlib
 import functools
 import sys
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -25,6 +26,8 @@ from tester.engine.graded import graded_test
 from tester.instructor import mutants
 from tester.instructor.gallery.entries import load_entries
 from tester.report.failures.evidence import Evidence
+from tester.report.failures.folder import write_run
+from tester.report.failures.report import Report
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["GALLERY", "names", "write"]
@@ -45,7 +48,8 @@ def write(folder: Path) -> None:
         with _failing(name) as made, TemporaryDirectory() as kept:
             test, seed = made.test.name, made.run.seed
             facts = {"test": test, "seed": str(seed)}
-            Evidence(made.run, made.error, test).keep(Path(kept), title=f"{name}: {test}, seed {seed}", facts=facts)
+            evidence = Evidence(made.run, made.error, test)
+            write_run(Path(kept), evidence, replace(Report.of(evidence), facts=facts), f"{name}: {test}, seed {seed}")
             for page, file in (("timeline.html", f"{name}.html"), ("history.html", f"{name}-history.html")):
                 if (Path(kept) / page).exists():
                     (folder / file).write_bytes((Path(kept) / page).read_bytes())

@@ -6,6 +6,7 @@ double-vote under seed 2 --its page--> timeline_page_light.png, timeline_page_da
 from __future__ import annotations
 
 import shutil
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -16,6 +17,8 @@ from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tester.instructor import mutants
 from tester.report.failures.evidence import Evidence
+from tester.report.failures.folder import write_run
+from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
 
 __all__ = ["photograph", "write_page"]
@@ -34,7 +37,8 @@ def write_page(folder: Path) -> Path:
         if not isinstance(made.error, AssertionError):
             raise SystemExit(f"{TEST} under seed {SEED} does not fail as README tells: {made.error!r}")
         title, facts = f"{MISTAKE}: {TEST}, seed {SEED}", {"test": TEST, "seed": str(SEED)}
-        Evidence(run, made.error, TEST, recorder=second_run(made).recorder).keep(folder, title=title, facts=facts)
+        evidence = Evidence(run, made.error, TEST, recorder=second_run(made).recorder)
+        write_run(folder, evidence, replace(Report.of(evidence), facts=facts), title)
     return folder / "timeline.html"
 
 

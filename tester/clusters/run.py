@@ -9,11 +9,10 @@ from __future__ import annotations
 
 import contextlib
 import math
-import os
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple, Protocol
 
 from labrpc.analysis.recording.host import Recorder
 from labrpc.base.decision_ledger import Decision, Ledger
@@ -33,11 +32,9 @@ from labrpc.virtual.clock import VirtualClock
 from labrpc.virtual.in_process_machines import InProcessMachines
 from labrpc.virtual.processes import ProcessMachines
 from labrpc.virtual.step_machine import StepMachines
-from labrpc.wire.journal import Printed
+from labrpc.wire.journal import Journal, Printed
+from tester.base.cpu_reservation import own_cpu
 from tester.clusters.options import CLOCKS, PROGRAMS, SERVERS, Options, parse_seed, protections, reference_root
-
-if TYPE_CHECKING:
-    from tester.clusters.cluster import Cluster
 
 __all__ = [
     "CLOCKS",
@@ -47,6 +44,7 @@ __all__ = [
     "Options",
     "Plan",
     "Run",
+    "RunCluster",
     "Stretch",
     "World",
     "parse_seed",
@@ -100,6 +98,21 @@ class World(NamedTuple):
     """Makes virtual hosts. The judge's throwaway servers are such hosts, also when the clock is real."""
 
 
+class RunCluster(Protocol):
+    """What a run needs of a `tester.clusters.cluster.Cluster`."""
+
+    coordinator: Coordinator
+    machines: StepMachines
+
+    @property
+    def journal(self) -> Journal: ...
+
+    @property
+    def now(self) -> float: ...
+
+    def close(self) -> None: ...
+
+
 class Run:
     """One run under one seed.
 
@@ -123,24 +136,24 @@ class Run:
         """Whether its clusters are for storms. Then no verdict depends on which faults and commands there were."""
         self.placements: list[tuple[str, int]] = []
         """The decisions that would add one more fault to its small scenario; see `storm.small_scenario`."""
-        self.clusters: list[Cluster] = []
+        self.clusters: list[RunCluster] = []
         self.code_recorder: Recorder | None = None
         """Of the cluster that `Plan.records_code` names, once that is built."""
         self.on_simulator: Callable[[Coordinator], None] | None = None
         """Is called with the coordinator of each cluster, before its first host starts."""
         self.on_output: Callable[[Printed], None] | None = None
-        """Is called with each line that a host prints or logs, but not when the run is repeated."""
+        """Is called with each line that a host prints or logs."""
         self._ledgers: list[Ledger] = []
 
     def restart(self, plan: Plan, options: Options | None = None) -> None:
         """Ends all clusters and starts again by another plan, and with other `options` if they are given.
 
-        Whoever holds this object, such as a fixture, builds the new run's clusters from now on.
+        The lab itself uses neither this nor `aside`: it repeats a test on a new `Run`.
         """
         self.discard()
         self.clusters.clear()
         self._ledgers.clear()
-        self.is_stormy, self.on_output = False, None
+        self.is_stormy = False
         self.placements, self.code_recorder = [], None
         self.plan = plan
         self.options = options or self.options
@@ -223,7 +236,7 @@ class Run:
         if ledger is not None:
             raise UsageError("a run is recorded with --servers threads only")
         fork_server = shared_fork_server(sandboxed=self.options.sandbox)
-        return ProcessMachines(bundle, fork_server, cpu=_own_cpu(), bounds=self.options.bounds)
+        return ProcessMachines(bundle, fork_server, cpu=own_cpu(), bounds=self.options.bounds)
 
     def real_machines(self) -> RealMachines:
         """What makes the hosts of one cluster on the real clock."""
@@ -270,12 +283,3 @@ class Run:
         self.close()
         for cluster in self.clusters:
             cluster.journal.close()
-
-
-def _own_cpu() -> int | None:
-    """The CPU for this process and its children. Parallel test workers take different ones."""
-    if not hasattr(os, "sched_getaffinity"):
-        return None
-    cpus = sorted(os.sched_getaffinity(0))
-    worker = os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw")
-    return cpus[int(worker) % len(cpus)] if worker.isdigit() else cpus[0]

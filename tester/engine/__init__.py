@@ -1,1 +1,6 @@
-"""One graded test on one solution: found by its name, run under a seed, and ended if it takes too long."""
+"""Runs tests. pytest, gradings, hunts, shrinking and the kill matrix all ask this package.
+
+    RunSpec --execute--> Attempt, with its Run and its Status --> Result, which can be sent and stored
+
+graded.py lists the graded tests, and pool.py runs many at once.
+"""

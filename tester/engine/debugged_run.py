@@ -2,14 +2,14 @@
 
     breakpoint() --DebuggedRun--> labrpc.virtual.debugger --q--> LeftDebugger in the test --> the session ends
 
-A run is repeated to find later symptoms, and to shrink it. It never stops then.
+Repetitions of a run, for later symptoms and for shrinking, are plain `Run`s. They never stop.
 """
 
 from __future__ import annotations
 
 import contextlib
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from labrpc.base.decision_ledger import Ledger
@@ -74,11 +74,10 @@ class DebuggedRun(Run):
         self._breaks = breaks
         self._stops = stops
         self._terminal = terminal
-        self.is_repeated = False
 
     def machines(self, ledger: Ledger | None = None) -> StepMachines:
         in_children = self.options.servers == "processes" and not self.options.is_real
-        if self.is_repeated or in_children or not self._stops:
+        if in_children or not self._stops:
             return super().machines(ledger)
         check_lines(self.options.bundle(), self._breaks)
         everywhere = calls_breakpoint(self.options.bundle())
@@ -88,19 +87,6 @@ class DebuggedRun(Run):
             self.options.bundle(), self._breaks, self._leave, ledger, everywhere=everywhere, terminal=self._terminal
         )
         return self.debugged
-
-    def restart(self, plan: Plan, options: Options | None = None) -> None:
-        self.is_repeated = True
-        super().restart(plan, options)
-
-    @contextlib.contextmanager
-    def aside(self, plan: Plan) -> Iterator[None]:
-        before, self.is_repeated = self.is_repeated, True
-        try:
-            with super().aside(plan):
-                yield
-        finally:
-            self.is_repeated = before
 
     def _leave(self) -> None:
         self.clusters[-1].coordinator.interrupt(LeftDebugger())

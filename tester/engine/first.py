@@ -1,17 +1,13 @@
-"""Graded tests tried on some code, run after run, until one tells what is asked: usually the first that fails.
-
-(test, seed), (test, seed), ... --attempt--> Attempt --look--> None: the next one, else: that is the answer
-"""
+"""Runs graded tests until a result meets a condition, usually the first failure."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from typing import TypeVar
 
-from tester.clusters.run import Options, Run
-from tester.engine import interrupts
-from tester.engine.attempt import Attempt, attempt
-from tester.engine.graded import graded_test
+from tester.clusters.run import Options
+from tester.engine.attempt import Attempt, execute
+from tester.engine.run_spec import RunSpec
 
 __all__ = ["first"]
 
@@ -36,7 +32,7 @@ def first(
         UsageError: there is no such test.
     """
     for name, seed in tries:
-        with attempt(graded_test(name), Run(seed, options), during=interrupts.limits(cpu_s=cpu_limit_s)) as made:
+        with execute(RunSpec(name, seed, options, cpu_s=cpu_limit_s)) as made:
             answer = look(made)
         if answer is not None:
             return answer

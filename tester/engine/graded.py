@@ -1,18 +1,22 @@
-"""A graded test without pytest: called on a run, as often as wanted.
+"""Lists the graded tests with their parts and points, and calls them without pytest.
 
-    graded_test("test_many_elections").attempt(Run(seed=2))     what it raised, None if it passed
-
-`tester.base.course_parts.files_of_tests` says where the tests lie.
+It finds the tests that pytest finds. One that only pytest can run, for instance because it has fixtures of its own, is
+listed too; calling it is an error that names it. `tester.base.course_parts.files_of_tests` says where the tests lie.
 """
 
 from __future__ import annotations
 
 import contextlib
+import difflib
 import functools
 import importlib.util
 import inspect
 import linecache
-from collections.abc import Callable, Iterator
+import os
+import platform
+import re
+import sys
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -22,12 +26,18 @@ import pytest
 from labrpc.errors import HarnessError, UsageError
 from tester.base.course_parts import files_of_tests
 from tester.base.material import LABS, material_root
+from tester.base.shell_words import relative
 from tester.clusters.cluster_table import CLUSTERS
 from tester.clusters.run import Options, Run
-from tester.engine.find_test import find_graded_test
-from tester.parts import PARTS, TABLE
+from tester.parts import NAME, PARTS, TABLE
 
-__all__ = ["WITHHELD", "GradedTest", "graded_parts", "graded_test", "graded_tests", "secret_tests_in", "withheld_tests"]
+__all__ = [
+    "WITHHELD", "GradedTest", "all_tests", "graded_parts", "graded_test", "graded_tests", "part_and_points",
+    "secret_tests_in", "tests_in", "withheld_tests",
+]  # fmt: skip
+
+_EXAMPLE = f"{LABS}/test_2a_election.py::test_re_election"
+_SET_UP = re.compile(rb"^[^#\n]*\bautouse *= *True|^def (setup|teardown)_(function|module)\b", re.MULTILINE)
 
 WITHHELD = "SECRET_TESTS"
 """In a released file of tests, the variable that lists the secret tests taken out of it: name -> (part, points)."""
@@ -38,10 +48,12 @@ class GradedTest:
     """One graded test.
 
     Attributes:
-        name: of its function.
-        file: of that, seen from the project's root.
-        points: what it is worth.
+        name: its name within its file: `test_x`, or `TestY::test_x`.
+        file: its file, seen from the project's root.
         is_secret: whether it is marked `secret`: students are not given it.
+        part: "" if it has none, and so is not graded.
+        skip: why its marks exclude it from the points; "" if they do not.
+        obstacle: why only pytest can run it; "" if nothing is in the way.
     """
 
     name: str
@@ -50,14 +62,33 @@ class GradedTest:
     _function: Callable[..., None]
     _arguments: tuple[str, ...]
     is_secret: bool = False
+    part: str = ""
+    skip: str = ""
+    obstacle: str = ""
+    path: Path = Path()
+
+    @property
+    def node_id(self) -> str:
+        """Its name for pytest, in the current folder."""
+        return f"{relative(self.path)}::{self.name}"
 
     def attempt(self, run: Run) -> Exception | None:
-        """Runs it on `run`; what it raised."""
+        """Runs the test on `run`. Returns its exception, or None if it passed."""
         try:
-            self._function(**{name: _argument(name, run) for name in self._arguments})
+            self._call(run, lambda name: functools.partial(CLUSTERS[name].cls, run))
         except Exception as error:
             return error
         return None
+
+    def _call(self, run: Run, builder: Callable[[str], object]) -> None:
+        if self.skip:
+            pytest.skip(self.skip)
+        if self.obstacle:
+            raise UsageError(
+                f"{self.name} in {self.path} {self.obstacle}, but a grading has no fixtures and no parameters; "
+                f"write a plain function that takes only lab_run or some of {', '.join(CLUSTERS)}"
+            )
+        self._function(**{name: run if name == "lab_run" else builder(name) for name in self._arguments})
 
     @contextlib.contextmanager
     def source_hidden_if_secret(self) -> Iterator[None]:
@@ -73,77 +104,42 @@ class GradedTest:
             linecache.cache.pop(file, None)
 
     def runs_in(self, options: Options) -> bool:
-        """Whether it runs in the mode of `options`. Nothing is run: it is called up to its first cluster."""
+        """Whether the test applies to the mode of `options`. It is called only up to its first cluster.
+
+        Raises:
+            UsageError: only pytest can run it.
+        """
 
         def build(*_: Any, **__: Any) -> None:
-            raise _ClusterWanted
+            pytest.fail("it applies")
 
-        run = Run(0, options)
         try:
-            self._function(**{name: run if name == "lab_run" else build for name in self._arguments})
-        except pytest.skip.Exception:
+            self._call(Run(0, options), lambda _: build)
+        except (pytest.skip.Exception, pytest.xfail.Exception):
             return False
-        except _ClusterWanted:
-            pass
+        except (Exception, pytest.fail.Exception):  # its runs will report it
+            if self.obstacle:
+                raise
         return True
 
 
-class _ClusterWanted(Exception):
-    pass
+def all_tests() -> list[GradedTest]:
+    """The tests in all files of graded tests."""
+    return [test for path in files_of_tests() for test in tests_in(path)]
 
 
-@functools.cache
 def graded_test(name: str) -> GradedTest:
     """The graded test of that name.
 
     Raises:
         UsageError: there is none.
     """
-    return _test_in(Path(find_graded_test(name).partition("::")[0]).resolve(), name)
-
-
-@functools.cache
-def _test_in(path: Path, name: str) -> GradedTest:
-    function = getattr(_module(path), name)
-    arguments = tuple(inspect.signature(function).parameters)
-    if unknown := [each for each in arguments if each not in (*CLUSTERS, "lab_run")]:
-        raise UsageError(
-            f"{name} in {path} takes {unknown[0]}, but a grading has no fixtures and no parameters; "
-            f"take only lab_run or some of {', '.join(CLUSTERS)}"
-        )
-    return GradedTest(
-        name, f"{LABS}/{path.name}", _points(function), function, arguments, name in secret_tests_in(path)
-    )
-
-
-def secret_tests_in(path: Path) -> dict[str, tuple[str, int]]:
-    """Name -> (part, points) of the secret tests in a file. The part is "" for a test that is not graded."""
-    module = _module(path)
-    return {
-        name: (next((part for part in PARTS if part in _marks(function)), ""), _points(function))
-        for name, function in vars(module).items()
-        if name.startswith("test_") and callable(function) and "secret" in _marks(function) | _marks(module)
-    }
-
-
-def withheld_tests() -> dict[str, tuple[str, int]]:
-    """Name -> (part, points) of the secret tests that a release has taken out of the files here."""
-    return {name: its for path in files_of_tests() for name, its in getattr(_module(path), WITHHELD, {}).items()}
-
-
-def _marks(marked: Any) -> set[str]:
-    """The names of the marks of a function or a module."""
-    marks = getattr(marked, "pytestmark", [])
-    return {mark.name for mark in (marks if isinstance(marks, list | tuple) else [marks])}
-
-
-def _points(function: Any) -> int:
-    return next((mark.args[0] for mark in getattr(function, "pytestmark", ()) if mark.name == "points"), 0)
-
-
-def _argument(name: str, run: Run) -> Any:
-    """What a graded test is given as its argument of that name."""
-    return run if name == "lab_run" else functools.partial(CLUSTERS[name].cls, run)
+    known = {test.name: test for test in all_tests()}
+    if name not in known:
+        near = difflib.get_close_matches(name, known, n=1, cutoff=0.8)
+        hint = f"is {near[0]} meant?" if near else f"name one, or write it as pytest does: {_EXAMPLE}"
+        raise UsageError(f"there is no graded test {name}; {hint}")
+    return known[name]
 
 
 def graded_tests(part: str) -> list[GradedTest]:
@@ -152,7 +148,7 @@ def graded_tests(part: str) -> list[GradedTest]:
     Raises:
         UsageError: there are none.
     """
-    tests = _tests_of(part)
+    tests = [test for test in all_tests() if test.part == part]
     if not tests:
         folder = (part in TABLE and TABLE[part].folder) or material_root()
         raise UsageError(f"there are no graded tests of part {part} in {folder / LABS}")
@@ -161,17 +157,70 @@ def graded_tests(part: str) -> list[GradedTest]:
 
 def graded_parts() -> list[str]:
     """The parts that have graded tests here: a course may hand out only some, or one after the other."""
-    return [part for part in PARTS if _tests_of(part)]
+    return sorted({test.part for test in all_tests()} & PARTS.keys())
+
+
+def secret_tests_in(path: Path) -> dict[str, tuple[str, int]]:
+    """Name -> (part, points) of the secret tests in a file. The part is "" for a test that is not graded."""
+    return {test.name: (test.part, test.points) for test in tests_in(path) if test.is_secret}
+
+
+def withheld_tests() -> dict[str, tuple[str, int]]:
+    """Name -> (part, points) of the secret tests that a release has taken out of the files here."""
+    return {name: its for path in files_of_tests() for name, its in getattr(_module(path), WITHHELD, {}).items()}
+
+
+def part_and_points(marks: Iterable[pytest.Mark]) -> tuple[str, int]:
+    """What a test with these marks, the nearest first, belongs to and is worth; ("", 0) if it is not graded."""
+    marks = list(marks)
+    part = next((mark.name for mark in marks if NAME.fullmatch(mark.name)), "")
+    return part, next((mark.args[0] for mark in marks if mark.name == "points"), 0)
 
 
 @functools.cache
-def _tests_of(part: str) -> list[GradedTest]:
-    tests = []
-    for path in files_of_tests():
-        for name, function in vars(_module(path)).items():
-            if name.startswith("test_") and part in _marks(function):
-                tests.append(_test_in(path, name))
+def tests_in(path: Path) -> list[GradedTest]:
+    """The tests in a file, by pytest's default rules."""
+    module, tests = _module(path), []
+    conftests = (folder / "conftest.py" for folder in path.parents[:3])
+    with_set_up = [file.name for file in (path, *conftests) if file.is_file() and _SET_UP.search(file.read_bytes())]
+    for name, function, marks in _members(module, "", _marks(module)):
+        parameters = inspect.signature(function).parameters.values()
+        arguments = tuple(each.name for each in parameters if each.default is each.empty)
+        obstacles = [
+            *["is in a class"] * ("::" in name),
+            *["is a coroutine"] * inspect.iscoroutinefunction(function),
+            *(f"takes {each}" for each in arguments if each not in (*CLUSTERS, "lab_run") or each in vars(module)),
+            *(f"is marked {mark.name}" for mark in marks if mark.name in ("parametrize", "usefixtures")),
+            *(f"gets an automatic fixture from {file}" for file in with_set_up),
+        ]
+        skip = next((f"it is marked {mark.name}" for mark in marks if _excludes(mark, module)), "")
+        (part, points), is_secret = part_and_points(marks), any(mark.name == "secret" for mark in marks)
+        file, obstacle = f"{LABS}/{path.name}", "".join(obstacles[:1])
+        tests.append(GradedTest(name, file, points, function, arguments, is_secret, part, skip, obstacle, path))
     return tests
+
+
+def _members(owner: Any, prefix: str, marks: list[pytest.Mark]) -> Iterator[tuple[str, Any, list[pytest.Mark]]]:
+    """(name, function, marks) of the tests in a module or a class."""
+    for name, value in inspect.getmembers(owner) if prefix else vars(owner).items():
+        if inspect.isclass(value) and name.startswith("Test"):
+            yield from _members(value, f"{prefix}{name}::", _marks(value) + marks)
+        elif name.startswith("test") and callable(value) and getattr(value, "__test__", True):
+            yield f"{prefix}{name}", value, _marks(value) + marks
+
+
+def _marks(marked: Any) -> list[pytest.Mark]:
+    marks = getattr(marked, "pytestmark", [])
+    return list(marks) if isinstance(marks, list | tuple) else [marks]
+
+
+def _excludes(mark: pytest.Mark, module: Any) -> bool:
+    """Whether `mark` skips its test, or expects it to fail. As in pytest, a condition may be a string of Python."""
+    if mark.name not in ("skipif", "xfail"):
+        return mark.name == "skip"
+    names = {"os": os, "platform": platform, "sys": sys, **vars(module)}
+    conditions = mark.args or [mark.kwargs.get("condition", True)]
+    return any(eval(each, names) if isinstance(each, str) else each for each in conditions)
 
 
 @functools.cache

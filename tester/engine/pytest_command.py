@@ -1,4 +1,4 @@
-"""pytest as commands of ours run it: with our arguments and no others, and with Ctrl-C for itself."""
+"""Runs pytest in a subprocess, which ignores `PYTEST_ADDOPTS` and handles Ctrl-C."""
 
 from __future__ import annotations
 
@@ -6,19 +6,29 @@ import contextlib
 import os
 import signal
 import subprocess
-import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
-__all__ = ["run_pytest"]
+from labrpc.base.child_processes import start_python
+
+__all__ = ["run_pytest", "start_pytest"]
 
 
 _INTERRUPTED = 2
 """The exit code of pytest after Ctrl-C, and after errors of a test's file."""
 
 
+def start_pytest(
+    arguments: Sequence[str], env: Mapping[str, str] = os.environ, **options: Any
+) -> subprocess.Popen[Any]:
+    """Starts pytest as a child of this process. The `options` are those of `subprocess.Popen`."""
+    own = {key: value for key, value in env.items() if not key.startswith(("PYTEST_ADDOPTS", "PYTEST_XDIST"))}
+    return start_python("pytest", "-p", "no:cacheprovider", *arguments, sees_folder=True, env=own, **options)
+
+
 def run_pytest(arguments: Sequence[str], *, folder: Path | None = None) -> int:
-    """Its exit code.
+    """Runs pytest, and returns its exit code.
 
     Args:
         folder: where it runs, if not here.
@@ -26,10 +36,8 @@ def run_pytest(arguments: Sequence[str], *, folder: Path | None = None) -> int:
     Raises:
         KeyboardInterrupt: Ctrl-C has ended it.
     """
-    environment = {key: value for key, value in os.environ.items() if key != "PYTEST_ADDOPTS"}
-    command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", *arguments]
     with _ctrl_c_is_its_own() as heard:
-        code = subprocess.run(command, cwd=folder, env=environment, check=False).returncode
+        code = start_pytest(arguments, cwd=folder).wait()
     if heard and code == _INTERRUPTED:
         raise KeyboardInterrupt
     return code
@@ -37,14 +45,9 @@ def run_pytest(arguments: Sequence[str], *, folder: Path | None = None) -> int:
 
 @contextlib.contextmanager
 def _ctrl_c_is_its_own() -> Iterator[list[int]]:
-    """Within, Ctrl-C is for the child: it ends a command at pdb's prompt, or a search, and not at once the child.
-
-    Gives a list of the signals that came.
-    """
+    """Leaves Ctrl-C to the child, where it may only end a search or a command of pdb. Yields the signals that came."""
     heard: list[int] = []
-    before = signal.signal(
-        signal.SIGINT, lambda number, _: heard.append(number)
-    )  # SIG_IGN would be the child's as well
+    before = signal.signal(signal.SIGINT, lambda number, _: heard.append(number))  # the child would inherit SIG_IGN
     try:
         yield heard
     finally:

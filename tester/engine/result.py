@@ -1,8 +1,4 @@
-"""The result of one run, as a value that can be sent to another process and stored.
-
-Attempt --Result.of--> Result --with its job and status--> Outcome, of a grading
-                              --with its test and seed---> Trial, of the kill matrix
-"""
+"""The result of one run, as a value that can be sent to another process and stored."""
 
 from __future__ import annotations
 
@@ -16,6 +12,7 @@ from labrpc.errors import CodeFault
 from tester.base.text import short_repr, shortened
 from tester.engine.attempt import Attempt
 from tester.engine.interrupts import TookTooLong
+from tester.engine.status import Status
 
 __all__ = ["Result", "storable"]
 
@@ -28,7 +25,7 @@ class Result(Struct, frozen=True, kw_only=True, omit_defaults=True):
     Attributes:
         verdict: why the test failed; None if it did not.
         fault: the traceback of an error of the test or the harness; then there is no verdict.
-        skipped: whether the test does not apply to this kind of run; never true for submissions.
+        skipped: whether the test was skipped.
         depends: whether the machine may have influenced the verdict: a process was killed, or took too long.
         is_over: whether the run exceeded a limit of real time.
         busy: if it did, the share of that time for which its servers used the CPU; None if unknown.
@@ -50,15 +47,21 @@ class Result(Struct, frozen=True, kw_only=True, omit_defaults=True):
     wall_s: float = 0.0
     artefacts: dict[str, bytes] = {}
 
+    @property
+    def status(self) -> Status:
+        if self.fault:
+            return Status.HARNESS
+        return Status.SKIPPED if self.skipped else Status.FAILED if self.verdict else Status.PASSED
+
     @staticmethod
     def of(made: Attempt) -> Result:
-        """The result of an attempt whose run is still open. Only an `AssertionError` is a verdict."""
+        """The result of an attempt whose journals are not freed yet."""
         run, error = made.run, made.error
-        is_verdict, is_over = isinstance(error, AssertionError), isinstance(error, TookTooLong)
+        is_verdict, is_over = made.status is Status.FAILED, isinstance(error, TookTooLong)
         return Result(
             verdict=storable(Verdict.of(error)) if error is not None and is_verdict else None,
             fault="" if error is None or is_verdict else "".join(traceback.format_exception(error)),
-            skipped=made.skipped,
+            skipped=bool(made.skipped),
             depends=is_over or (isinstance(error, CodeFault) and error.is_of_the_machine),
             is_over=is_over,
             journal_hash=run.journal_hash,

@@ -1,4 +1,4 @@
-"""One graded test on one submission that nobody trusts: its servers and clerks in a sandbox, its verdict one sentence.
+"""Runs one graded test on an untrusted submission, with its servers and clerks in a sandbox.
 
     sandboxed_run(Path("submission"), "test_initial_election", seed=7) --> Verdict(passed, text, journal_hash, ...)
 
@@ -14,10 +14,11 @@ from msgspec.structs import asdict
 from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.sandbox.confinement import PROTECTIONS
 from labrpc.virtual.untrusted_child import Bounds, harmless
-from tester.clusters.run import Options, Run, protections
-from tester.engine.attempt import attempt
-from tester.engine.graded import graded_test
+from tester.clusters.run import Options, protections
+from tester.engine.attempt import execute
 from tester.engine.result import Result
+from tester.engine.run_spec import RunSpec
+from tester.engine.status import Status
 
 __all__ = ["Verdict", "require_protections", "sandboxed_run"]
 
@@ -55,7 +56,7 @@ def sandboxed_run(
     """Runs graded test `test` on the submission in folder `solution`.
 
     Args:
-        bounds: how much its processes may say and take.
+        bounds: limits on the output and the time of its processes.
         allow_unsandboxed: whether a sandbox will do that lacks parts; see `tester.clusters.run.protections`.
 
     Raises:
@@ -65,15 +66,17 @@ def sandboxed_run(
     if not allow_unsandboxed:
         require_protections()
     options = Options(servers="processes", sandbox=True, solution=solution, bounds=bounds or Bounds())
-    with attempt(graded_test(test), Run(seed, options)) as made:
+    with execute(RunSpec(test, seed, options)) as made:
         error = made.error
         if isinstance(error, HarnessError):
             raise error
         detail = str(getattr(error, "detail", ""))
-        return Verdict(error is None, _sentence(error), detail, **asdict(Result.of(made)))
+        return Verdict(
+            made.status is Status.PASSED, made.skipped or _sentence(error), detail, **asdict(Result.of(made))
+        )
 
 
-def _sentence(error: Exception | None) -> str:
+def _sentence(error: BaseException | None) -> str:
     if error is None:
         return ""
     text = str(error) or type(error).__name__

@@ -1,7 +1,6 @@
-"""Whose fault a failure on the real clock is: never that of the code under test if the machine had no time for it.
+"""Retries a real-clock run whose time-out may be due to an overloaded machine.
 
-Only verdicts that are a matter of time are taken back. A broken rule of the paper, a thread that died, a history that
-is not linearizable: those stay what they are, however slow the machine was.
+Other verdicts stand, however slow the machine was: a broken rule of the paper, a dead thread, or a wrong history.
 """
 
 from __future__ import annotations
@@ -9,7 +8,7 @@ from __future__ import annotations
 from labrpc.errors import CodeFault, HarnessStalled, InvariantViolation
 from tester.clusters.clerks import NotLinearizable
 from tester.clusters.run import Run
-from tester.engine.attempt import Attempt
+from tester.engine.attempt import Attempt, execute
 
 __all__ = ["fair_verdict", "judge_fairly"]
 
@@ -36,15 +35,13 @@ def judge_fairly(attempt: Attempt) -> str:
     tries = 1
     while isinstance(attempt.error, HarnessStalled) and tries < MOST_TRIES:
         tries += 1
-        run.restart(run.plan)
-        error = attempt.again()
-        run.close()
-        attempt.error = None if error is None else fair_verdict(run, error)
+        attempt.replace_by(execute(attempt.spec, attempt.test))
+        attempt.error = attempt.error and fair_verdict(attempt.run, attempt.error)
     more = "once more" if tries == 2 else f"{tries - 1} times more"
     return "" if tries == 1 else f"{first}; so the test was run {more}"
 
 
-def fair_verdict(run: Run, error: Exception) -> Exception:
+def fair_verdict(run: Run, error: BaseException) -> BaseException:
     """`error`, with which `run` has failed, or the machine's fault if it was too busy for such a verdict."""
     if not _is_matter_of_time(error):
         return error
@@ -64,7 +61,7 @@ def fair_verdict(run: Run, error: Exception) -> Exception:
     )
 
 
-def _is_matter_of_time(error: Exception) -> bool:
+def _is_matter_of_time(error: BaseException) -> bool:
     if isinstance(error, CodeFault):
         return error.is_overdue
     return isinstance(error, AssertionError) and not isinstance(error, InvariantViolation | NotLinearizable)

@@ -10,20 +10,20 @@
 Run k (from 0) of a test has seed S + k, where S is --seed. Test ids carry the run's number, never the seed, so that
 editors and xdist collect the same ids each time.
 
-The hooks are in `session`, `fixtures`, `running`, `output` and `report`. `tester replay` also loads `replay`, and
+The hooks are in `session`, `fixtures` and `running`. `tester replay` also loads `replay`, and
 `tester hunt` and `tester play` load `hunt` and `play`.
 """
 
 import pytest
 
-from tester.plugin import fixtures, output, report, running, session
+from tester.plugin import fixtures, running, session
+from tester.plugin.conclusion import LabWarning
 from tester.plugin.fixtures import MAKE_RUN, run_of
-from tester.plugin.running import LabWarning
 
 __all__ = ["MAKE_RUN", "LabWarning", "run_of"]
 
 
 def pytest_addhooks(pluginmanager: pytest.PytestPluginManager) -> None:
     """Called by pytest as soon as it has loaded this package."""
-    for module in (session, fixtures, running, output, report):
+    for module in (session, fixtures, running):
         pluginmanager.register(module)

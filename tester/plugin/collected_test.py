@@ -1,26 +1,62 @@
-"""A test that pytest has collected, as the lab runs it: once more on the same run, or again by a command."""
+"""A test that pytest has collected, as the engine runs it: each time with new fixtures."""
 
 from __future__ import annotations
 
+import contextlib
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tester.base.shell_words import command_line, relative
-from tester.clusters.run import Options, Run
+from tester.base.course_parts import files_of_tests
+from tester.clusters.run import Run
+from tester.engine.debugged_run import DebuggedRun
 from tester.engine.find_test import file_name_of
+from tester.engine.run_spec import RunSpec
 from tester.plugin.prompt import without_prompts
+from tester.plugin.pytest_internals import run_item, tear_down
 
-__all__ = ["PytestTest"]
+__all__ = ["PytestTest", "is_lab_test"]
+
+_TEST = pytest.StashKey["PytestTest"]()
+
+
+def is_lab_test(item: pytest.Item) -> bool:
+    """Whether the test has a `Run`."""
+    return "lab_run" in getattr(item, "fixturenames", ())
 
 
 class PytestTest:
-    """See `tester.engine.attempt.LabTest`. Its fixtures are set up already, so every attempt gets the same `Run`."""
+    """See `tester.engine.attempt.LabTest`.
+
+    Attributes:
+        run: the run that its fixtures have, or will get. If it is None, the fixture `lab_run` makes one.
+        phases: pytest's report and the exception of each phase of its latest run: setup, call and teardown.
+        is_driven: whether the lab runs it now, and so will report on it.
+    """
 
     def __init__(self, item: pytest.Item) -> None:
-        self._item = item
+        self.item = item
+        self.run: Run | None = None
+        self.phases: list[tuple[pytest.TestReport, BaseException | None]] = []
+        self.is_driven = False
         self._function = getattr(item, "obj", None)  # --trace puts another in its place
+        self._properties = list(item.user_properties)
+
+    @classmethod
+    def of(cls, item: pytest.Item) -> PytestTest:
+        """The one object for `item`."""
+        return item.stash.get(_TEST, None) or item.stash.setdefault(_TEST, cls(item))
+
+    @property
+    def error(self) -> BaseException | None:
+        """The first exception of its latest run. An expected failure counts as a skip, even if it did not occur."""
+        for report, error in self.phases:
+            if hasattr(report, "wasxfail"):
+                return pytest.xfail.Exception(report.wasxfail or "it is expected to fail")
+            if error is not None or report.failed:
+                return error or AssertionError(report.longreprtext)
+        return None
 
     @property
     def name(self) -> str:
@@ -30,49 +66,41 @@ class PytestTest:
     @property
     def _case(self) -> str:
         """Its node ID within its file, without what --runs adds."""
-        name, _, case = self._item.nodeid.partition("::")[2].partition("[")
+        name, _, case = self.item.nodeid.partition("::")[2].partition("[")
         parts = case.removesuffix("]").split("-")
-        number = getattr(getattr(self._item, "callspec", None), "params", {}).get("run_number")
+        number = getattr(getattr(self.item, "callspec", None), "params", {}).get("run_number")
         if f"run{number}" in parts:
             parts.remove(f"run{number}")
         return f"{name}[{'-'.join(parts)}]" if case and parts else name
 
-    def attempt(self, run: Run) -> Exception | None:
-        """Runs it once more; returns what it raised. `run` must be the one that its fixtures have."""
-        item: Any = self._item
-        item.obj = self._function
+    def drive(self, nextitem: pytest.Item | None = None) -> None:
+        """Runs its three phases, which fill `phases`."""
+        self.phases, self.is_driven, self.item.user_properties[:] = [], True, self._properties
         try:
-            with without_prompts(item.config):
-                item.runtest()
-        except Exception as error:
-            return error
-        return None
+            run_item(self.item, nextitem)
+        finally:
+            self.is_driven = False
 
-    def arguments(self, run: Run, folder: Path, shrunk: Path | None) -> list[str]:
-        """What to give pytest, in `folder`, to have `run` again.
+    def attempt(self, run: Run) -> BaseException | None:
+        """Runs the test on `run`. Returns its exception, or None if it passed. Only a `DebuggedRun` opens prompts."""
+        item: Any = self.item
+        before, self.run = self.run, run
+        if item.config.option.trace:
+            item.obj = self._function
+        tear_down(item, item.parent)  # of a test in another file
+        item.repr_failure = lambda excinfo, **_: str(excinfo.value)  # pytest's own text takes longer than a short run
+        try:
+            with contextlib.nullcontext() if isinstance(run, DebuggedRun) else without_prompts(item.config):
+                self.drive()
+        finally:
+            del item.repr_failure
+            self.run = before
+        if isinstance(self.error, KeyboardInterrupt):  # with --pdb, pytest catches it
+            raise self.error
+        return self.error
 
-        Args:
-            shrunk: the file that holds what is left of the run; None: it is whole.
-        """
-        arguments = [f"{relative(self._item.path, folder)}::{self._case}", "--seed", str(run.seed)]
-        options = run.options
-        if options.is_real:
-            arguments += ["--clock", options.clock]
-        if options.switch_interval is not None:
-            arguments += ["--gil-switch-interval", f"{options.switch_interval:g}"]
-        if options.servers != "threads":
-            arguments += ["--servers", options.servers]
-        if options.solution is not None:
-            arguments += ["--solution", relative(options.solution, folder)]
-        if options.schedule != Options.schedule:
-            arguments += ["--schedule", options.schedule]
-        if shrunk is not None:
-            arguments += ["--shrunk", relative(shrunk, folder)]
-        return arguments
-
-    def replay_command(self, run: Run, folder: Path) -> str:
-        """The command that runs it on the virtual clock, under the same seed; to be typed in `folder`."""
-        command = ["tester", "replay", self._case.rpartition("::")[2], "--seed", str(run.seed)]
-        if run.options.solution is not None:
-            command += ["--solution", relative(run.options.solution, folder)]
-        return command_line(command)
+    def spec(self, run: Run, shrunk: Path | None, *, by_name: bool = False) -> RunSpec:
+        """What repeats `run`. With `by_name` it leaves out the test's file, if `tester replay` can find that."""
+        is_found = by_name and self.item.path in files_of_tests()
+        test = self._case if is_found and "::" not in self._case else f"{self.item.path}::{self._case}"
+        return RunSpec(test, run.seed, run.options, run.plan, shrunk)

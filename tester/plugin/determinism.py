@@ -1,11 +1,10 @@
-"""Is the same seed the same run? Runs it again in a process with another hash seed, and compares event by event."""
+"""Checks that a seed determines its run: repeats it under another PYTHONHASHSEED, and compares the events."""
 
 from __future__ import annotations
 
 import itertools
 import os
 import subprocess
-import sys
 import tempfile
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
@@ -13,6 +12,7 @@ from typing import Any
 
 from labrpc.errors import HarnessError
 from labrpc.wire.journal import UNHASHED, Journal
+from tester.engine.pytest_command import start_pytest
 
 __all__ = ["JOURNAL_FILE", "first_difference", "journal_of_replay"]
 
@@ -39,39 +39,15 @@ def journal_of_replay(command: Sequence[str], root: Path) -> list[Journal]:
     with tempfile.TemporaryDirectory(prefix="raftlab-determinism-") as folder:
         hash_seed = "1" if os.environ.get("PYTHONHASHSEED") != "1" else "2"
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed, "PYTHONBREAKPOINT": "0"}
-        for name in ("PYTEST_XDIST_WORKER", "PYTEST_ADDOPTS", "PYTEST_CURRENT_TEST"):
-            environment.pop(name, None)
-        arguments = [
-            sys.executable,
-            "-m",
-            "pytest",
-            *command,
-            "--journal",
-            folder,
-            "-q",
-            "-p",
-            "no:cacheprovider",
-            "-p",
-            "no:xdist",
-        ]
-        done = subprocess.run(
-            arguments,
-            cwd=root,
-            env=environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=_LIMIT_S,
-            check=False,
-        )
+        arguments = [*command, "--journal", folder, "-q", "-p", "no:xdist", f"--timeout={_LIMIT_S}", "--no-recording"]
+        streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+        printed, _ = start_pytest(arguments, environment, cwd=root, text=True, **streams).communicate()
         journals = []
         for path in sorted(Path(folder).glob("*.journal"), key=lambda path: int(path.stem.rpartition("-")[2])):
             with path.open("rb") as file:
                 journals.append(Journal.read(file))
         if not journals:
-            raise HarnessError(
-                f"the second run left no journal; it printed:\n{done.stdout[-2000:]}{done.stderr[-2000:]}"
-            )
+            raise HarnessError(f"the second run left no journal; it printed:\n{printed[-4000:]}")
         return journals
 
 

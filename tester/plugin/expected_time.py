@@ -5,14 +5,15 @@ Workers must be asked for that early. A wrong estimate costs time, and changes n
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
 
 import pytest
-from _pytest.mark.expression import Expression
 
 from tester.base.course_parts import files_of_tests, use_nearest_course
-from tester.engine.graded import GradedTest, graded_parts, graded_tests
+from tester.engine.graded import GradedTest, all_tests, graded_tests
 from tester.parts import TABLE, part_of
+from tester.plugin.pytest_internals import matcher
 
 __all__ = ["chosen_tests", "expected_seconds"]
 
@@ -23,7 +24,8 @@ _SANDBOXED = 2.7
 def expected_seconds(config: pytest.Config) -> float:
     """The CPU time of one run of each chosen test on a correct solution; 0 unless all are graded tests."""
     share = 1 / _SANDBOXED if config.option.servers == "threads" else 1
-    return share * sum(TABLE[part].seed_s / len(graded_tests(part)) for part, _ in chosen_tests(config))
+    chosen = Counter(part for part, _ in chosen_tests(config))
+    return share * sum(TABLE[part].seed_s * count / len(graded_tests(part)) for part, count in chosen.items())
 
 
 def chosen_tests(config: pytest.Config) -> list[tuple[str, GradedTest]]:
@@ -37,13 +39,11 @@ def chosen_tests(config: pytest.Config) -> list[tuple[str, GradedTest]]:
         files = {file.name: file.resolve() for file in files_of_tests() if part_of(f"tests/labs/{file.name}")}
         if not any(file.is_relative_to(path) for file in files.values() for path, _ in named):
             return []
-        marks, words = (
-            Expression.compile(text.lower()) if text else None for text in (option.markexpr, option.keyword)
-        )
+        marks, words = matcher(option.markexpr.lower()), matcher(option.keyword.lower())
         others = (file for path, _ in named for file in _test_files(path) if file not in files.values())
-        if (marks is None or marks.evaluate(lambda name, /, **_: False)) and any(others):
+        if marks(()) and any(others):
             return []
-        tests = [(part, test) for part in graded_parts() for test in graded_tests(part)]
+        tests = [(test.part, test) for test in all_tests() if test.part]
     except Exception:  # pytest will report the broken expression or file
         return []
 
@@ -52,8 +52,8 @@ def chosen_tests(config: pytest.Config) -> list[tuple[str, GradedTest]]:
         return (
             any(file is not None and file.is_relative_to(path) and name in ("", test.name) for path, name in named)
             and not node.startswith(tuple(option.deselect or ()))
-            and (marks is None or marks.evaluate(lambda name, /, **_: name in (part.lower(), "points")))
-            and (words is None or words.evaluate(lambda name, /, **_: name in f"{node} {part}".lower()))
+            and marks((part.lower(), "points"))
+            and words(f"{node} {part}".lower())
         )
 
     return [each for each in tests if is_chosen(*each)]

@@ -15,27 +15,35 @@ from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster
 from tester.clusters.run import Run
 from tester.engine import interrupts
-from tester.engine.attempt import Attempt
 from tester.engine.debugged_run import DebuggedRun
 from tester.plugin.collected_test import PytestTest
 from tester.plugin.likeliest_first import seed_of
 from tester.plugin.options import SETTINGS
+from tester.plugin.output import live_printer
 from tester.plugin.prompt import in_lab_tests, on_terminal
-from tester.plugin.report import ATTEMPT
-from tester.plugin.watch import NEXT_SEED
 from tester.tools.play.opening import saved_story
 from tester.tools.play.story import Story
 
-__all__ = ["MAKE_RUN", "run_of"]
+__all__ = ["MAKE_RUN", "new_run", "run_of"]
 
 MAKE_RUN = pytest.StashKey[Callable[..., Run]]()
 """In a config's stash: what makes its runs, if it is not `DebuggedRun`."""
 
 
 def run_of(item: pytest.Item) -> Run | None:
-    """The run of a test that is on; None of one that has none."""
-    attempt = item.stash.get(ATTEMPT, None)
-    return None if attempt is None else attempt.run
+    """Returns the running test's `Run`, or None if it is not a lab test."""
+    return PytestTest.of(item).run
+
+
+def new_run(config: pytest.Config, seed: int) -> Run:
+    """A run with the session's options, which a user may watch and debug."""
+    settings = config.stash[SETTINGS]
+    plan = settings.replayed.plan() if settings.replayed else None
+    if MAKE_RUN in config.stash:
+        return config.stash[MAKE_RUN](seed, settings.options, plan=plan)
+    run = DebuggedRun(seed, settings.options, plan=plan, terminal=functools.partial(on_terminal, config))
+    run.on_output = live_printer(config)
+    return run
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -54,20 +62,22 @@ def run_number() -> int:
 def lab_run(request: pytest.FixtureRequest, run_number: int) -> Iterator[Run]:
     """This test's run: its seed, its options, its clusters."""
     config = request.config
-    settings, test = config.stash[SETTINGS], PytestTest(request.node)
+    settings, test = config.stash[SETTINGS], PytestTest.of(request.node)
     replayed = settings.replayed
     if replayed is not None and replayed.test not in (test.name, test.name.partition("-")[0]):
         raise UsageError(f"--shrunk {config.option.shrunk} is a run of {replayed.test}, not of {test.name}")
-    make_run = config.stash.get(MAKE_RUN, None) or functools.partial(
-        DebuggedRun, terminal=functools.partial(on_terminal, config)
-    )
-    earlier = request.node.stash.get(NEXT_SEED, seed_of(request.node))
-    seed = settings.seed + run_number if earlier is None else earlier
-    run = make_run(seed, settings.options, plan=None if replayed is None else replayed.plan())
-    request.node.stash[ATTEMPT] = Attempt(test, run)
-    with interrupts.deferred(run), in_lab_tests(config):
-        yield run
-        run.close()
+    with in_lab_tests(config):
+        if test.run is not None:  # the engine has made it, and will close it
+            yield test.run
+            return
+        earlier = seed_of(request.node)
+        test.run = run = new_run(config, settings.seed + run_number if earlier is None else earlier)
+        with interrupts.deferred(run):
+            yield run
+            run.close()
+    if not test.is_driven:
+        test.run = None
+        run.discard()
 
 
 @pytest.fixture

@@ -1,48 +1,52 @@
 """The plugin of `tester hunt`: in place of one run of each test, pytest makes the runs that a hunt chooses.
 
 Each run has fixtures of its own. Runs of the search are not reported. The one that fails is then made again as any run
-of pytest is, so it is shrunk, explained and kept in the usual way.
+of pytest is, so it is shrunk, explained and kept in the usual way. With -n, each worker is the same pytest command.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator
+import functools
+import math
+import os
+import sys
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import msgspec
 import pytest
-from _pytest.runner import runtestprotocol
 from rich.console import Console
 from rich.live import Live
 from rich.text import Text
 
 from labrpc.base.code_rules import FIGURE_2
 from labrpc.base.random_streams import Overrides
-from labrpc.base.verdict import Verdict
 from labrpc.errors import HarnessError, UsageError
-from tester.base.shell_words import command_line
 from tester.base.text import listed
 from tester.clusters.run import Options, Run
-from tester.engine import interrupts
+from tester.engine.attempt import execute
+from tester.engine.graded import part_and_points
+from tester.engine.pool import Limits, WorkerProcess, is_worker, serve
+from tester.engine.pytest_command import start_pytest
+from tester.engine.run_spec import RunSpec
+from tester.engine.status import Status
 from tester.engine.waiting.line_pace import LinePace
-from tester.parts import PARTS
-from tester.plugin.collected_test import PytestTest
-from tester.plugin.fixtures import MAKE_RUN, run_of
+from tester.plugin.collected_test import PytestTest, is_lab_test
+from tester.plugin.conclusion import conclude, shrunk_file
 from tester.plugin.options import SETTINGS
-from tester.plugin.prompt import without_prompts
 from tester.plugin.report import wants_colour
-from tester.plugin.running import shrunk_file
-from tester.tools.hunt.command import Request
+from tester.tools.hunt.command import HuntRequest
 from tester.tools.hunt.never_ran import never_ran, tell_never_ran
 from tester.tools.hunt.placements import Placements, faults_of
 from tester.tools.hunt.search import Hunt
 from tester.tools.hunt.seeds import Seeds
-from tester.tools.hunt.trials import Outcome, Target, Trial
+from tester.tools.hunt.trials import Target, Trial, TrialResult
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
 __all__ = ["HuntUnderPytest"]
+
+_LIMITS = Limits(wall_s=math.inf, silence_s=600, memory=sys.maxsize)
+"""A run ends by its own limit of CPU time."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -50,32 +54,31 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.pluginmanager.register(HuntUnderPytest(config, msgspec.json.decode(config.option.hunt, type=Request)))
+    config.pluginmanager.register(HuntUnderPytest(config, msgspec.json.decode(config.option.hunt, type=HuntRequest)))
 
 
 class HuntUnderPytest:
     """Runs a session as a hunt."""
 
-    def __init__(self, config: pytest.Config, request: Request) -> None:
+    def __init__(self, config: pytest.Config, request: HuntRequest) -> None:
         self._config, self._request = config, request
-        self._items: dict[Target, pytest.Item] = {}
-        self._limit_s: float | None = None
-        """The CPU time that the current run of the search may take; None outside of such a run."""
-        self._outcome: Outcome | None = None
-        self._was_stopped = False
+        self._tests: dict[Target, PytestTest] = {}
+        self._exit_code: pytest.ExitCode | None = None
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool | None:
         if session.testsfailed:  # a file cannot be imported, and pytest's own loop says so
             return None
-        self._items = {
-            Target(item.nodeid, next((name for name in PARTS if item.get_closest_marker(name)), "")): item
-            for item in session.items
-            if "lab_run" in getattr(item, "fixturenames", ()) and not item.get_closest_marker("xfail")
+        self._tests = {
+            Target(item.nodeid, part_and_points(item.iter_markers())[0]): PytestTest.of(item)
+            for item in filter(is_lab_test, session.items)
         }
-        if not self._items:
+        if is_worker():
+            serve(self._answer)
+            return True
+        if not self._tests:
             raise pytest.UsageError("none of these tests builds a cluster; name a part, or tests that do")
-        targets, request, seed = list(self._items), self._request, self._config.stash[SETTINGS].seed
+        targets, request, seed = list(self._tests), self._request, self._config.stash[SETTINGS].seed
         most = request.most_faults
         strategy = Seeds(targets, seed) if most is None else Placements(targets, seed, most)
         hunt = Hunt(list(targets), strategy, request.seconds, request.skips_unwritten)
@@ -89,8 +92,10 @@ class HuntUnderPytest:
             self._search(hunt)
         except KeyboardInterrupt:
             _say(f"stopped after {_effort(hunt)}")
-            self._was_stopped = True
+            self._exit_code = pytest.ExitCode.INTERRUPTED
             return True
+        except UsageError as error:
+            raise pytest.UsageError(str(error)) from None
         except HarnessError as error:
             pytest.exit(str(error), returncode=pytest.ExitCode.INTERNAL_ERROR)
         self._tell_what_is_left_out(hunt)
@@ -99,10 +104,10 @@ class HuntUnderPytest:
                 if strategy.passed[target]:
                     _say(f"{self._name(target)}: {strategy.tell(target)}")
         if hunt.finding is not None:
-            trial, outcome = hunt.finding
-            assert outcome.verdict is not None
-            self._report(hunt, trial, outcome.verdict)
+            self._report(hunt, *hunt.finding)
             session.testsfailed = 1
+            if hunt.finding[1].status is Status.HARNESS:
+                self._exit_code = pytest.ExitCode.INTERNAL_ERROR
         elif not hunt.targets:
             remedy = "" if most is None else "; --exhaustive needs a test with a Storm"
             raise pytest.UsageError(f"no test is left to hunt in{remedy}")
@@ -111,15 +116,14 @@ class HuntUnderPytest:
         return True
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        if self._was_stopped:
-            session.exitstatus = pytest.ExitCode.INTERRUPTED
+        session.exitstatus = self._exit_code or session.exitstatus
 
     @property
     def _options(self) -> Options:
         return self._config.stash[SETTINGS].options
 
     def _name(self, target: Target) -> str:
-        return PytestTest(self._items[target]).name
+        return self._tests[target].name
 
     # -------------------------------------------------------------- the search
 
@@ -137,45 +141,21 @@ class HuntUnderPytest:
                 elif pace.is_due():
                     _say(line)
 
-            hunt.search(self._make, processes=self._request.processes, on_run=show)
+            if self._request.processes == 1:
+                return hunt.search(self._make, on_run=show)
+            start = functools.partial(start_pytest, self._config.invocation_params.args)
+            workers = [WorkerProcess(start, os.environ, _LIMITS) for _ in range(self._request.processes)]
+            return hunt.search_on(workers, on_run=show)
 
-    def _make(self, trial: Trial, limit_s: float) -> Outcome:
-        self._limit_s, self._outcome = limit_s, None
-        try:
-            reports = self._run(trial, replace(self._options, covers=True, breaches_fail=self._request.breaches_fail))
-        finally:
-            self._limit_s = None
-        if broken := [each for each in reports if each.failed]:
-            raise pytest.UsageError(f"{trial.target.name} cannot be run:\n{broken[0].longreprtext}")
-        return self._outcome or Outcome(is_skipped=True)
+    def _make(self, trial: Trial, limit_s: float) -> TrialResult:
+        options = replace(self._options, breaches_fail=self._request.breaches_fail)
+        return trial.make(self._tests[trial.target], options, limit_s)
 
-    def _run(self, trial: Trial, options: Options) -> list[pytest.TestReport]:
-        item = self._items[trial.target]
-        self._config.stash[MAKE_RUN] = lambda *_, **__: trial.run(options)
-        properties = list(item.user_properties)
+    def _answer(self, task: tuple[Trial, float]) -> TrialResult | UsageError:
         try:
-            with without_prompts(self._config):
-                return runtestprotocol(item, log=False)
-        finally:
-            item.user_properties[:], item._report_sections[:] = properties, []
-
-    @pytest.hookimpl(wrapper=True)
-    def pytest_pyfunc_call(self, pyfuncitem: pytest.Item) -> Generator[None, Any, Any]:
-        """Takes the outcome of a run of the search. For pytest the run passes."""
-        run = run_of(pyfuncitem)
-        if self._limit_s is None or run is None:
-            return (yield)
-        error: BaseException | None = None
-        try:
-            with interrupts.limits(cpu_s=self._limit_s):
-                yield
-                run.close()
-        except UsageError as mistake:
-            raise pytest.UsageError(str(mistake)) from None
-        except (Exception, pytest.fail.Exception) as raised:
-            error = raised
-        self._outcome = Outcome.of(run, error)
-        return True
+            return self._make(*task)
+        except UsageError as error:
+            return error
 
     # -------------------------------------------------------------- its end
 
@@ -183,10 +163,9 @@ class HuntUnderPytest:
         if hunt.unwritten:
             _say(f"left out, since not implemented yet: {_parts(hunt.unwritten)}")
         for trial in hunt.endless:
-            test, here = PytestTest(self._items[trial.target]), self._config.invocation_params.dir
+            test, here = self._tests[trial.target], self._config.invocation_params.dir
             file = self._save(trial, trial.plan.overrides) if trial.plan.calm else None
-            arguments = test.arguments(Run(trial.seed, self._options), here, file)
-            command = command_line(["pytest", *arguments, "--timeout", f"{hunt.limit_s:.0f}"])
+            command = test.spec(Run(trial.seed, self._options), file).command(here, "--timeout", f"{hunt.limit_s:.0f}")
             _say(f"left out, since a run had not ended after {hunt.limit_s:.0f} CPU seconds: {test.name}")
             _say(f"    to see what it does: {command}")
 
@@ -199,21 +178,26 @@ class HuntUnderPytest:
         else:
             _say("NOT finished: the budget has ended the search; give it more --seconds")
 
-    def _report(self, hunt: Hunt, trial: Trial, verdict: Verdict) -> None:
+    def _report(self, hunt: Hunt, trial: Trial, result: TrialResult) -> None:
         how = f"under seed {trial.seed}"
         if isinstance(hunt.strategy, Placements):
             how = f"with {_many(faults_of(trial), 'fault')}"
         _say(f"found after {_effort(hunt)}: {self._name(trial.target)} fails {how}")
-        is_breach = verdict.breaks(FIGURE_2)
+        is_breach = result.verdict is not None and result.verdict.breaks(FIGURE_2)
         options = replace(self._options, breaches_fail=is_breach)
         if trial.plan.overrides or is_breach:
             recorded = self._make(replace(trial, plan=replace(trial.plan, recorded=True)), 2 * hunt.limit_s)
             self._config.option.shrunk = self._save(trial, recorded.decisions, breaches_fail=is_breach)
-        failed = [each for each in self._run(trial, options) if each.failed]
-        if not failed:
-            _say(f"{verdict}\nit passed when it was repeated: the test or the code is not deterministic")
+        test = self._tests[trial.target]
+        with execute(RunSpec(test.name, trial.seed, options, trial.plan), test) as made:
+            failure = conclude(test, made)
+        if failure is None:
+            _say(
+                f"{result.verdict or result.fault}\n"
+                "it passed when it was repeated: the test or the code is not deterministic"
+            )
             return
-        _say(f"\n{failed[0].longrepr}".rstrip())
+        _say(f"\n{failure}".rstrip())
         if is_breach:
             _say("\nThis breach costs no points, but it is most likely a mistake. To hunt past it, add --no-watch.")
         elif hunt.skips_unwritten and trial.target.part:

@@ -13,6 +13,7 @@ import pytest
 
 from tester.engine.waiting.run_times import Record
 from tester.parts import PARTS
+from tester.plugin.collected_test import is_lab_test
 from tester.plugin.options import SETTINGS
 
 __all__ = ["order", "records_of", "seed_of", "test_of"]
@@ -41,7 +42,7 @@ def order(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Sorts the lab's tests among `items`. All others keep their places."""
     records = records_of(config)
     is_named = config.args_source is config.ArgsSource.ARGS and len(config.args) > 1
-    places = [place for place, item in enumerate(items) if "lab_run" in getattr(item, "fixturenames", ())]
+    places = [place for place, item in enumerate(items) if is_lab_test(item)]
     if not records or is_named:
         return
     parts = {name: number for number, name in enumerate(PARTS)}

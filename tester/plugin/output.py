@@ -8,40 +8,27 @@ The report of a failing run has a section of its own for it. Only the journal is
 
 from __future__ import annotations
 
-from collections.abc import Generator
-from typing import Any
+from collections.abc import Callable
 
 import pytest
 
 from labrpc.base.host_names import host_title
 from labrpc.wire.journal import Printed
-from tester.plugin.report import ATTEMPT
+from tester.clusters.run import Run
 
-__all__ = ["SILENT"]
-
-SILENT = pytest.StashKey[bool]()
-"""In a config's stash: whether a command has turned capturing off only for its own output."""
+__all__ = ["live_printer", "reported_output"]
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_fixture_setup(
-    fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
-) -> Generator[None, Any, Any]:
-    value = yield
-    if fixturedef.argname == "lab_run" and _is_live(request.config) and not request.config.stash.get(SILENT, False):
-        value.on_output = _Printer()
-    return value
+def live_printer(config: pytest.Config) -> Callable[[Printed], None] | None:
+    """What prints the lines of one run at once; None if that is not asked for."""
+    return _Printer() if _is_live(config) else None
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any, Any]:
-    result = yield
-    if ATTEMPT in item.stash and _is_reported(item.config) and not _is_live(item.config):
-        events = (event for cluster in item.stash[ATTEMPT].run.clusters for event in cluster.journal)
-        item.add_report_section(
-            "call", "stdout", "".join(f"{_line(each)}\n" for each in events if type(each) is Printed)
-        )
-    return result
+def reported_output(config: pytest.Config, run: Run) -> str:
+    """The lines of a run that has passed, if pytest will show them."""
+    if not _is_reported(config) or _is_live(config):
+        return ""
+    return "".join(f"{_line(each)}\n" for cluster in run.clusters for each in cluster.journal if type(each) is Printed)
 
 
 def _is_live(config: pytest.Config) -> bool:

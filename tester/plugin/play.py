@@ -10,8 +10,9 @@ from labrpc.errors import UsageError
 from tester.base.shell_words import relative
 from tester.clusters.run import Options, Run
 from tester.engine.graded import graded_test
-from tester.plugin.output import SILENT
-from tester.plugin.report import ATTEMPT
+from tester.plugin.collected_test import PytestTest
+from tester.plugin.fixtures import new_run
+from tester.plugin.options import SETTINGS
 from tester.tools.play.command import serve
 from tester.tools.play.opening import inside_a_test
 from tester.tools.play.session import Opening, Session
@@ -23,25 +24,22 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--play", help="seconds, number of the cluster, port, and whether to open a browser")
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    config.stash[SILENT] = True
-
-
 @pytest.hookimpl(tryfirst=True)
-def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> None:
-    option = pyfuncitem.config.option
-    if option.play is None:  # the session is running the test
+def pytest_runtestloop(session: pytest.Session) -> None:
+    if not session.items:
         return
-    (at, cluster, port, browser), option.play = map(float, option.play.split(",")), None
-    attempt = pyfuncitem.stash[ATTEMPT]
-    run, name = attempt.run, attempt.test.name
-    arguments = _arguments(name, run, int(cluster), pyfuncitem.config)
+    config, test = session.config, PytestTest.of(session.items[0])
+    at, cluster, port, browser = map(float, config.option.play.split(","))
+    run, name = new_run(config, config.stash[SETTINGS].seed), test.name
+    arguments = _arguments(name, run, int(cluster), config)
     title = f"{name}, seed {run.seed}"
-    opening = Opening(title, lambda _: inside_a_test(run, attempt.again, int(cluster)), arguments, int(cluster))
+    opening = Opening(
+        title, lambda its: inside_a_test(its, lambda: test.attempt(its), int(cluster)), arguments, int(cluster)
+    )
     try:
-        session = Session(run, opening)
-        session.skip_to(at)
-        serve(session, port=int(port), browser=bool(browser))
+        played = Session(run, opening)
+        played.skip_to(at)
+        serve(played, port=int(port), browser=bool(browser))
     except (AssertionError, UsageError) as error:
         pytest.exit(str(error), returncode=2)
     pytest.exit("", returncode=0)

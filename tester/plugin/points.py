@@ -1,4 +1,4 @@
-"""The points that a session of pytest has earned, part by part, and how much time its runs have lived."""
+"""The points that a session of pytest has earned, part by part, and how much virtual time its runs took."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 
+from tester.engine.graded import part_and_points
+from tester.engine.status import Status, counts_as
 from tester.parts import PARTS
 
 __all__ = ["mark_points", "summary"]
@@ -15,10 +17,9 @@ __all__ = ["mark_points", "summary"]
 def mark_points(items: Iterable[pytest.Item]) -> None:
     """Has the reports of graded tests say their part and what they are worth."""
     for item in items:
-        points = item.get_closest_marker("points")
-        part = next((name for name in PARTS if item.get_closest_marker(name)), None)
-        if points is not None and part is not None:
-            item.user_properties += [("part", part), ("points", str(points.args[0]))]
+        part, points = part_and_points(item.iter_markers())
+        if part and item.get_closest_marker("points"):
+            item.user_properties += [("part", part), ("points", str(points))]
 
 
 def summary(reports: Mapping[str, Sequence[Any]], clock: str) -> Iterator[str]:
@@ -28,17 +29,20 @@ def summary(reports: Mapping[str, Sequence[Any]], clock: str) -> Iterator[str]:
         reports: outcome -> pytest's reports.
         clock: the kind of time that the runs had: virtual or real.
     """
-    passed: dict[tuple[str, str, int], bool] = {}
+    statuses: dict[tuple[str, str, int], set[Status]] = {}
     runs, seconds = 0, 0.0
-    for outcome in ("passed", "failed", "error"):
-        for report in reports.get(outcome, ()):
-            properties = dict(getattr(report, "user_properties", ()))
-            if report.when == "call" and "virtual_seconds" in properties:
-                runs += 1
-                seconds += float(properties["virtual_seconds"])
-            if "points" in properties and (report.when == "call" or outcome == "error"):
-                test = (properties["part"], report.nodeid.partition("[")[0], int(properties["points"]))
-                passed[test] = passed.get(test, True) and outcome == "passed"
+    for report in (each for found in reports.values() for each in found if isinstance(each, pytest.TestReport)):
+        properties: dict[str, Any] = dict(report.user_properties)
+        if report.when == "call" and "virtual_seconds" in properties:
+            runs += 1
+            seconds += float(properties["virtual_seconds"])
+        status = Status("failed" if report.failed else properties.get("status", report.outcome))
+        # As in a grading, a test that is skipped before its first cluster, or expected to fail, does not apply.
+        applies = status is not Status.SKIPPED or ("journal_hash" in properties and "xfail" not in report.keywords)
+        if "points" in properties and applies and (report.when == "call" or report.failed):
+            test = (properties["part"], report.nodeid.partition("[")[0], int(properties["points"]))
+            statuses.setdefault(test, set()).add(status)
+    passed = {test: all(counts_as(each, its) is Status.PASSED for each in its) for test, its in statuses.items()}
     for part in PARTS:
         tests = {test: ok for test, ok in passed.items() if test[0] == part}
         if tests:

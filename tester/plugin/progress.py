@@ -26,6 +26,7 @@ from tester.engine.waiting.line_pace import LinePace
 from tester.engine.waiting.long_run import LongRuns
 from tester.engine.waiting.run_times import RunTimes
 from tester.engine.waiting.time_left import TimeLeft, announced
+from tester.plugin.collected_test import is_lab_test
 from tester.plugin.likeliest_first import test_of
 from tester.plugin.options import Settings
 from tester.plugin.spread_runs import FEWEST_RUNS, may_stop, needs_terminal, selection_of
@@ -89,7 +90,7 @@ class RunsUnderPytest:
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
         self._tests = Counter(test_of(item.nodeid) for item in session.items)
-        self._lab_runs = {item.nodeid for item in session.items if "lab_run" in getattr(item, "fixturenames", ())}
+        self._lab_runs = {item.nodeid for item in session.items if is_lab_test(item)}
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_xdist_node_collection_finished(self, ids: Sequence[str]) -> None:

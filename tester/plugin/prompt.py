@@ -23,6 +23,7 @@ from labrpc.errors import UsageError
 from labrpc.virtual.pdb_prompt import Prompt
 from tester.engine import interrupts
 from tester.engine.debugged_run import LeftDebugger
+from tester.plugin.pytest_internals import suspend_capture
 
 __all__ = ["LabPdb", "at_the_tests_line", "in_lab_tests", "on_terminal", "without_prompts"]
 
@@ -75,9 +76,7 @@ class LabPdb(Prompt):
                 raise context.HostEnded
             if frame is not None:
                 self._file = frame.f_code.co_filename
-            capture = getattr(self, "_pytest_capman", None)
-            if capture is not None:  # another server's prompt may have resumed it
-                capture.suspend_global_capture(in_=True)
+            suspend_capture(self)  # another server's prompt may have resumed it
             super().interaction(frame, *rest)
 
     def get_stack(self, f: FrameType | None, t: TracebackType | None) -> tuple[list[tuple[FrameType, int]], int]:
@@ -168,13 +167,14 @@ def _own(trace: TracebackType | None) -> TracebackType | None:
 
 @contextlib.contextmanager
 def without_prompts(config: pytest.Config) -> Iterator[None]:
-    """Within this block no breakpoint opens a prompt: a run is repeated, and nobody is to look into it."""
-    tracer = config.pluginmanager.unregister(name="pdbtrace")  # of --trace
+    """Within this block neither a breakpoint, nor --trace, nor --pdb opens a prompt."""
+    plugins = {name: config.pluginmanager.unregister(name=name) for name in ("pdbtrace", "pdbinvoke")}
     hook, set_trace = sys.breakpointhook, pdb.set_trace
     sys.breakpointhook = pdb.set_trace = lambda *_, **__: None
     try:
         yield
     finally:
         sys.breakpointhook, pdb.set_trace = hook, set_trace
-        if tracer is not None:
-            config.pluginmanager.register(tracer, "pdbtrace")
+        for name, plugin in plugins.items():
+            if plugin is not None:
+                config.pluginmanager.register(plugin, name)

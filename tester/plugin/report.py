@@ -6,32 +6,32 @@ import os
 import re
 import shutil
 import traceback
-from collections.abc import Generator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import msgspec
 import pytest
 
-from labrpc.base.verdict import Verdict
 from labrpc.real.mirrored_disk import LostSave
 from tester.base.material import is_packed
-from tester.base.shell_words import command_line, quoted, relative
+from tester.base.shell_words import quoted, relative
 from tester.base.terminal_excerpt import clipped, excerpt
+from tester.clusters.run import Options
 from tester.engine.attempt import Attempt
 from tester.engine.result import storable
+from tester.engine.run_spec import RunSpec
+from tester.engine.status import Status
 from tester.plugin.collected_test import PytestTest
 from tester.report.failures import folder
 from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import report_of
+from tester.report.failures.report import Report, place_in
+from tester.report.failures.report_text import report_text
 from tester.report.failures.second_run import SecondRun
+from tester.report.timeline.decisions_in_words import tell_how_many
 from tester.tools.shrink.run import Shrunk
 
-__all__ = ["ATTEMPT", "EXPLAINED", "Explained", "nothing_known", "pytest_runtest_makereport", "wants_colour"]
-
-ATTEMPT = pytest.StashKey[Attempt]()
-"""In an item's stash: the attempt that pytest makes of it."""
+__all__ = ["Explained", "PrintedReport", "explain", "nothing_known", "terminal_columns", "wants_colour"]
 
 
 @dataclass
@@ -39,7 +39,7 @@ class Explained:
     """What was found out about a failing run beside its verdict.
 
     Attributes:
-        shrunk: what shrinking has left of it, in place of the run itself; None: it is whole.
+        shrunk: the shrunk run, or None if the run was not shrunk.
         shrunk_file: where that is kept; or the file that the run was made from.
         not_shrunk: why shrinking has failed, "" if it has not.
         second: what repeating it has shown.
@@ -51,40 +51,36 @@ class Explained:
     second: SecondRun = SecondRun()  # noqa: RUF009  # a tuple
 
 
-EXPLAINED = pytest.StashKey[Explained]()
-"""In the stash of an item that has failed."""
-
-
 def nothing_known(item: pytest.Item) -> Explained:
     """What is known of a run before anybody has looked into it."""
     shrunk = item.config.option.shrunk
     return Explained(shrunk_file=None if shrunk is None else Path(shrunk))
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(
-    item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Gives a failing run the lab's report in place of pytest's."""
-    result = yield
-    attempt = item.stash.get(ATTEMPT, None)
-    if attempt is None or call.when != "call" or call.excinfo is None or not result.failed:
-        return result
-    report = _explain(item, attempt, call.excinfo, item.stash.get(EXPLAINED, None) or nothing_known(item))
-    result.user_properties.append(("verdict", report.reprcrash.message))
-    verdict = storable(Verdict.of(call.excinfo.value), text=report.reprcrash.message)
-    result.user_properties.append(("details", msgspec.json.encode(verdict).decode()))  # xdist sends only plain values
-    result.longrepr = report  # type: ignore[assignment]
-    return result
-
-
-class _PrintedReport:
+class PrintedReport:
     """A failing run's report as pytest prints it: the whole text below, the verdict alone in the short summary."""
 
-    def __init__(self, text: str, verdict: str, place: str) -> None:
+    def __init__(self, text: str, report: Report, place: str, shrunk: Shrunk | None) -> None:
+        assert report.verdict is not None
         path, _, line = place.rpartition(":") if place[-1].isdigit() else (place, "", "")
-        self.text = text
-        self.reprcrash = _Crash(path, int(line or 0), verdict)
+        self.text, self._seed = text, report.seed
+        self._verdict = storable(report.verdict, text=clipped(report.verdict.text))
+        self.reprcrash = _Crash(path, int(line or 0), self._verdict.text)
+        self.properties: list[tuple[str, str]] = []
+        if shrunk is not None:
+            facts = {"of": tell_how_many(shrunk.before, shrunk.after), "before": len(shrunk.before)}
+            facts |= {"after": len(shrunk.after), "runs": shrunk.runs, "seconds": f"{shrunk.seconds:.1f}"}
+            self.properties = [(f"shrunk_{name}", str(value)) for name, value in facts.items()]
+
+    def put_into(self, report: pytest.TestReport) -> None:
+        """Makes it the failure that `report` shows. pytest-xdist sends only plain properties."""
+        report.outcome, report.longrepr = "failed", self  # type: ignore[assignment]
+        own = {
+            "seed": str(self._seed),
+            "verdict": self._verdict.text,
+            "details": msgspec.json.encode(self._verdict).decode(),
+        }
+        report.user_properties = [*(each for each in report.user_properties if each[0] not in own), *own.items()]
 
     def toterminal(self, terminal: Any) -> None:
         terminal.write(self.text)
@@ -102,71 +98,50 @@ class _Crash:
         return f"{self.path}:{self.lineno}: {self.message}"
 
 
-def _explain(
-    item: pytest.Item, attempt: Attempt, excinfo: pytest.ExceptionInfo[BaseException], known: Explained
-) -> _PrintedReport:
+def explain(test: PytestTest, attempt: Attempt, known: Explained) -> PrintedReport:
     """The report of `attempt`, which has failed. Keeps the run, unless --keep-no-failures is given."""
-    config, run, error = item.config, attempt.run, excinfo.value
-    here = config.invocation_params.dir
-    test = PytestTest(item)
-    arguments = test.arguments(run, here, known.shrunk_file)
-    if config.option.check_determinism:
-        arguments.append("--check-determinism")
-    command = ["pytest", *arguments]
-    if is_packed(item.path) and not run.options.is_real and not config.option.check_determinism:
-        command = ["tester", "replay", test.name, *arguments[1:]]  # shorter than the path of the test
-    evidence = Evidence(run, error, test.name, command_line(command), recorder=known.second.recorder)
-    place = _place(item, excinfo)
-    text = report_of(
-        evidence,
-        title=item.name,
-        place=place,
-        colour=wants_colour(config),
-        columns=_columns(config),
-        notes=_notes(test, attempt, here, known, evidence),
-        symptoms=known.second.symptoms,
-        shrunk_from=None if known.shrunk is None else known.shrunk.before,
+    item, config, run, error = test.item, test.item.config, attempt.run, attempt.error
+    assert error is not None
+    here, more = config.invocation_params.dir, ["--check-determinism"] * config.option.check_determinism
+    by_name = is_packed(item.path) and not (run.options.is_real or more)  # shorter than the path of the test
+    command = test.spec(run, known.shrunk_file, by_name=by_name).command(here, *more)
+    evidence = Evidence(run, error, test.name, command, recorder=known.second.recorder)
+    # With --pdb pytest also reports Ctrl-C.
+    keeps = bool(run.clusters) and not (config.option.keep_no_failures or isinstance(error, KeyboardInterrupt))
+    before = None if known.shrunk is None else known.shrunk.before
+    report = Report.of(evidence, symptoms=known.second.symptoms, shrunk_from=before, checks_history=keeps)
+    place = place_in(item.path, relative(item.path, config.rootpath), error)
+    notes = _notes(test.spec(run, known.shrunk_file, by_name=True), here, known, report)
+    text = report_text(
+        report, title=item.name, place=place, colour=wants_colour(config), columns=terminal_columns(config), notes=notes
     )
-    if not isinstance(error, AssertionError):  # the harness's fault, or the test's own: the stack matters
+    if attempt.status is Status.HARNESS:  # the stack matters
         stack = traceback.format_exception(error)
         text += "\n" + "".join(entry for entry in stack if not re.match(r'  File ".*[/\\](_pytest|pluggy)[/\\]', entry))
-    was_stopped = isinstance(error, KeyboardInterrupt)  # with --pdb pytest reports that, too
     shown = excerpt(text)
-    if run.clusters and not (config.option.keep_no_failures or was_stopped):
-        shown += _keep(config, evidence, text, is_shrunk=known.shrunk_file is not None, is_longer=shown != text)
-    return _PrintedReport(shown, clipped(str(evidence.verdict)), place)
+    if keeps:
+        shown += _keep(config, evidence, report, text, is_shrunk=known.shrunk_file is not None, is_longer=shown != text)
+    return PrintedReport(shown, report, place, known.shrunk)
 
 
 def wants_colour(config: pytest.Config) -> bool:
     """Whether reports are to have colours."""
     if config.option.color != "auto":
         return bool(config.option.color == "yes")
-    return not os.environ.get("NO_COLOR") and _columns(config) is not None
+    return not os.environ.get("NO_COLOR") and terminal_columns(config) is not None
 
 
-def _columns(config: pytest.Config) -> int | None:
+def terminal_columns(config: pytest.Config) -> int | None:
     """The width of the terminal that shows the reports; None if there is none."""
     if hasattr(config, "workerinput"):
         columns: int | None = config.workerinput.get("raftlab_columns")
         return columns
-    return _terminal_width(config)
-
-
-def _terminal_width(config: pytest.Config) -> int | None:
     reporter = config.pluginmanager.getplugin("terminalreporter")
     return shutil.get_terminal_size().columns if reporter is not None and reporter.isatty() else None
 
 
-@pytest.hookimpl(optionalhook=True)
-def pytest_configure_node(node: Any) -> None:
-    """A worker of pytest-xdist cannot see the terminal."""
-    node.workerinput["raftlab_columns"] = _columns(node.config)
-
-
-def _notes(
-    test: PytestTest, attempt: Attempt, here: Path, known: Explained, evidence: Evidence
-) -> list[tuple[str, str]]:
-    options = attempt.run.options
+def _notes(spec: RunSpec, here: Path, known: Explained, report: Report) -> list[tuple[str, str]]:
+    options = spec.options
     notes = []
     if options.solution is not None:
         notes.append(("code", f"in {relative(options.solution)}"))
@@ -175,11 +150,11 @@ def _notes(
     elif known.shrunk is not None:
         notes.append(("shrunk", _effort(known.shrunk)))
     elif options.is_real:
-        command = test.replay_command(attempt.run, here)
+        command = replace(spec, options=Options(solution=options.solution)).command(here, inspects=True)
         notes.append(("or", f"{command}: on the virtual clock a run is the same each time"))
-    elif attempt.run.clusters and evidence.reading.gap is not None:
-        begin = f"{evidence.reading.gap.start / 1e9:.4f}"
-        notes.append(("or", f"{test.replay_command(attempt.run, here)} --until {begin}: what its servers do then"))
+    elif report.reading is not None and report.reading.gap is not None:
+        command = spec.command(here, "--until", f"{report.reading.gap.start / 1e9:.4f}", inspects=True)
+        notes.append(("or", f"{command}: what its servers do then"))
     return notes
 
 
@@ -190,20 +165,9 @@ def _effort(shrunk: Shrunk) -> str:
     return text
 
 
-def _place(item: pytest.Item, excinfo: pytest.ExceptionInfo[BaseException]) -> str:
-    """file:line of the statement in the test's own file that was running."""
-    line = 0
-    for entry in excinfo.traceback:
-        if str(entry.path) == str(item.path):
-            line = entry.lineno + 1
-    try:
-        path = item.path.relative_to(item.config.rootpath)
-    except ValueError:
-        path = item.path
-    return f"{path.as_posix()}:{line}" if line else path.as_posix()
-
-
-def _keep(config: pytest.Config, evidence: Evidence, text: str, *, is_shrunk: bool, is_longer: bool) -> str:
+def _keep(
+    config: pytest.Config, evidence: Evidence, report: Report, text: str, *, is_shrunk: bool, is_longer: bool
+) -> str:
     """Keeps what there is to look at; says where.
 
     Args:
@@ -214,7 +178,7 @@ def _keep(config: pytest.Config, evidence: Evidence, text: str, *, is_shrunk: bo
     here = config.invocation_params.dir
     root = here if is_packed(config.rootpath) else config.rootpath
     try:
-        kept = folder.keep(root, evidence, text, is_shrunk=is_shrunk, disk=disk)
+        kept = folder.keep(root, evidence, text, report=report, is_shrunk=is_shrunk, disk=disk)
     except Exception as reason:  # whatever it is, it must not take the verdict's place
         return f"\n(the run could not be kept: {type(reason).__name__}: {reason})\n"
     page = relative(kept.folder / "timeline.html", here)

@@ -22,6 +22,7 @@ from tester.plugin import likeliest_first, points
 from tester.plugin.options import SETTINGS, add_options, settings_of
 from tester.plugin.path_options import find_settings_again
 from tester.plugin.progress import follow_runs
+from tester.plugin.pytest_internals import mark_as_shown
 from tester.plugin.spread_runs import FEWEST_RUNS, order_in_rounds, spread
 from tester.plugin.watch import Watch
 from tester.report.failures import likeness
@@ -110,7 +111,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Genera
     kinds = likeness.tell_apart(each for each in runs_failed if id(each) not in repeated) if settings.runs > 1 else {}
     for kind in (*unwritten, *(kind for found in kinds.values() for kind in found)):
         for each in kind.runs[1:]:
-            each.source._pdbshown = True  # pytest's own mark of what was shown already, and is not shown again
+            mark_as_shown(each.source)
     if kinds or len(repeated) == len(failed):
         terminalreporter.reportchars = terminalreporter.reportchars.replace("f", "")
     yield

@@ -16,20 +16,19 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from _pytest.runner import runtestprotocol
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from tester.clusters.options import forget_compiled_code
 from tester.engine import interrupts
+from tester.engine.attempt import attempt
+from tester.plugin.collected_test import PytestTest, is_lab_test
+from tester.plugin.conclusion import conclude
+from tester.plugin.fixtures import new_run
 from tester.plugin.likeliest_first import seed_of, test_of
 from tester.plugin.options import SETTINGS
-from tester.plugin.report import ATTEMPT
 
-__all__ = ["NEXT_SEED", "Watch"]
-
-NEXT_SEED = pytest.StashKey[int]()
-"""In an item's stash: the seed of its next run, in place of the session's."""
+__all__ = ["Watch"]
 
 _LOOK_EVERY_S = 0.03
 
@@ -50,7 +49,7 @@ class Watch:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool | None:
-        items = [item for item in session.items if "lab_run" in getattr(item, "fixturenames", ())]
+        items = [item for item in session.items if is_lab_test(item)]
         if session.testsfailed or not items or self._config.option.collectonly:
             return None
         self._failed = next(((item, seed) for item in items if (seed := seed_of(item)) is not None), None)
@@ -71,16 +70,19 @@ class Watch:
 
     def _run_until_saved(self, items: Sequence[pytest.Item]) -> None:
         for rounds, item, seed in self._runs(items):
-            item.stash[NEXT_SEED] = seed
-            item.user_properties.clear()
-            del item._report_sections[:]
-            reports = runtestprotocol(item, log=False, nextitem=None)
-            if self._is_saved.is_set():
-                return
-            if failure := next((each for each in reports if each.failed), None):
-                self._failed = item, seed
-                self._say(f"{failure.longreprtext}\nwaiting for a file to be saved; Ctrl-C ends")
-                return
+            test = PytestTest.of(item)
+            with attempt(test, new_run(self._config, seed)) as made:
+                self._learn_folders(made.run.options)
+                if self._is_saved.is_set():
+                    return
+                if made.error is not None:  # at once, before the run is repeated for its report
+                    self._say(
+                        f"{test_of(item.nodeid)} fails under seed {seed}: {Verdict.of(made.error)}", red=True, bold=True
+                    )
+                if failure := conclude(test, made):
+                    self._failed = item, seed
+                    self._say(f"{failure}\nwaiting for a file to be saved; Ctrl-C ends")
+                    return
             if self._failed is not None:
                 self._failed = None
                 self._say(f"{test_of(item.nodeid)} now passes under seed {seed}", green=True)
@@ -93,20 +95,6 @@ class Watch:
             yield 0, *self._failed
         for rounds, seed in enumerate(self._seeds, 1):
             yield from ((rounds, item, seed) for item in items)
-
-    @pytest.hookimpl(wrapper=True, trylast=True)
-    def pytest_runtest_call(self, item: pytest.Item) -> Any:
-        """Says the verdict at once, before the run is repeated for its report."""
-        try:
-            return (yield)
-        except Exception as error:
-            if not self._is_saved.is_set():
-                line = f"{test_of(item.nodeid)} fails under seed {item.stash[NEXT_SEED]}: {Verdict.of(error)}"
-                with self._config.pluginmanager.getplugin("capturemanager").global_and_fixture_disabled():
-                    self._say(line, red=True, bold=True)
-            raise
-        finally:
-            self._learn_folders(item.stash[ATTEMPT].run.options)
 
     def _learn_folders(self, options: Any) -> None:
         """Only a run knows the code under test of servers of one's own."""

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import dataclasses
-import traceback
 from collections.abc import Sequence
 
-from tester.engine.graded import GradedTest, graded_test
+from tester.engine.graded import graded_test
 from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import report_of
+from tester.report.failures.report import Report, place_in
+from tester.report.failures.report_page import report_page
+from tester.report.failures.report_text import report_text
 
-__all__ = ["DRAWN_EVENTS", "NO_REPLAY", "artefacts_of", "replay_command"]
+__all__ = ["DRAWN_EVENTS", "NO_REPLAY", "artefacts_of"]
 
 NO_REPLAY = "this test is secret, so only your instructor can repeat the run"
 """What students are told in place of a replay command."""
@@ -22,20 +23,16 @@ DRAWN_EVENTS = (40_000, 10_000, 2_000)
 """Of a long run so many events at its end are drawn, or fewer, until the page is small enough."""
 
 
-def replay_command(test: str, seed: int) -> str:
-    """What a student runs to have a run again."""
-    return f"tester replay {test} --seed {seed}"
-
-
 def artefacts_of(evidence: Evidence, symptoms: Sequence[str]) -> dict[str, bytes]:
     """The name of each file that is kept of the run -> its content."""
-    return {"report.txt": _report(evidence, symptoms), "timeline.html": _page(evidence)}
+    report = Report.of(evidence, symptoms=symptoms)
+    return {"report.txt": _report(evidence, report), "timeline.html": _page(evidence, report)}
 
 
-def _report(evidence: Evidence, symptoms: Sequence[str]) -> bytes:
+def _report(evidence: Evidence, report: Report) -> bytes:
     """The report that pytest prints, its middle left out if it is very long."""
-    place = _place(graded_test(evidence.test), evidence.error)
-    text = report_of(evidence, place=place, symptoms=symptoms)
+    test = graded_test(evidence.test)
+    text = report_text(report, place=place_in(test.path, test.file, evidence.error))
     data = text.replace(evidence.unnamed, "").encode()
     if len(data) <= _MOST_REPORT:
         return data
@@ -46,22 +43,12 @@ def _report(evidence: Evidence, symptoms: Sequence[str]) -> bytes:
     )
 
 
-def _place(test: GradedTest, error: BaseException | None) -> str:
-    """file:line of the test's own statement that was running."""
-    lines = [
-        line
-        for frame, line in traceback.walk_tb(error.__traceback__ if error else None)
-        if frame.f_code.co_filename.endswith(test.file)
-    ]
-    return f"{test.file}:{lines[-1]}" if lines else test.file
-
-
-def _page(evidence: Evidence) -> bytes:
+def _page(evidence: Evidence, report: Report) -> bytes:
     """The run's timeline, with fewer events if it is too large to be kept with all."""
     for most_events in DRAWN_EVENTS:
         if most_events != evidence.most_events:
-            evidence = dataclasses.replace(evidence, most_events=most_events)
-        page = evidence.page().encode("utf-8", "replace")
+            report = Report.of(dataclasses.replace(evidence, most_events=most_events))
+        page = report_page(report).encode("utf-8", "replace")
         if len(page) <= _MOST_PAGE:
             return page
     return b"<!doctype html><title>too long</title>The timeline is too long to be kept. Replay: " + (

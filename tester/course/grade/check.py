@@ -9,10 +9,8 @@ from tempfile import TemporaryDirectory
 from rich.console import Console
 
 from labrpc.errors import UsageError
-from tester.base.shell_words import quoted
 from tester.clusters.run import reference_root
 from tester.course.grade import commands, grading_options
-from tester.course.grade.artefacts import replay_command
 from tester.course.grade.check_request import CheckRequest
 from tester.course.grade.commands import say, warn
 from tester.course.grade.course_rules import FILE, Course, load_course
@@ -129,7 +127,5 @@ def _show(out: Console, test: TestScore, folder: Path) -> None:
     first = _first(test)
     if first is not None:
         say(out, f"      {first.verdict}")
-        command = replay_command(rule.test, first.job.seed)
-        if folder.resolve() != reference_root().resolve():
-            command += f" --solution {quoted(folder)}"
+        command = first.job.replay_command(None if folder.resolve() == reference_root().resolve() else folder)
         say(out, f"      {command}", "bold")

@@ -18,7 +18,6 @@ from typing import Any
 
 from labrpc.errors import UsageError
 from labrpc.virtual.untrusted_child import harmless
-from tester.course.grade.artefacts import replay_command
 from tester.course.grade.classroom50_result import result_of, submission_in
 from tester.course.grade.scores import SubmissionScore, TestScore, shown
 
@@ -89,7 +88,7 @@ def _message(test: TestScore) -> str:
     text = str(first.verdict)
     verdict = harmless(text, len(text)).encode()
     cut = verdict[:_MOST_VERDICT].decode("utf-8", "ignore") + ("…" if len(verdict) > _MOST_VERDICT else "")
-    return f"{cut}; {replay_command(test.rule.test, first.job.seed)}"
+    return f"{cut}; {first.job.replay_command()}"
 
 
 def _row(test: TestScore) -> str:

@@ -44,7 +44,6 @@ def options(solution: Path) -> Options:
     return Options(servers="processes", solution=solution, sandbox=True) if CAN_FORK else Options(solution=solution)
 
 
-@functools.cache
 def graded_here(part: str) -> list[GradedTest]:
     """The graded tests of a part, except those that skip such runs: memory is not measured on the virtual clock.
 

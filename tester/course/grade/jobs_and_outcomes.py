@@ -4,11 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from enum import StrEnum
+from pathlib import Path
 
+import msgspec
+
+from tester.clusters.run import Options
 from tester.engine.result import Result
+from tester.engine.run_spec import RunSpec
+from tester.engine.status import Status
 
-__all__ = ["Job", "Outcome", "Refusal", "Status", "Submission"]
+__all__ = ["Job", "Outcome", "Refusal", "Status", "Submission", "Task"]
 
 
 @dataclass(frozen=True)
@@ -69,15 +74,26 @@ class Job:
     run: int
     seed: int
 
+    def replay_command(self, solution: Path | None = None) -> str:
+        """What a student runs to repeat it."""
+        return RunSpec(self.test, self.seed, Options(solution=solution)).command()
 
-class Status(StrEnum):
-    """How a job ended."""
 
-    PASSED = "passed"
-    FAILED = "failed"
-    """The submission is at fault; the verdict says why."""
-    HARNESS = "harness"
-    """The harness failed, twice. The run does not count until it has been repeated."""
+class Task(msgspec.Struct, frozen=True):
+    """A job with all that a worker needs for it.
+
+    Attributes:
+        files: the submission's files. In a message, None means the same as for the previous job.
+        explain: whether to return artefacts if the run fails.
+        schedule: as in `Options`. Submissions are always graded under the default.
+        wall_limit_s: the most seconds of real time for the run; the pool sets it.
+    """
+
+    job: Job
+    files: Mapping[str, bytes] | None
+    explain: bool = True
+    schedule: str = Options.schedule
+    wall_limit_s: float = 0.0
 
 
 class Outcome(Result, frozen=True):

@@ -124,7 +124,7 @@ class GradingProgress(RunProgress):
         digest = outcome.job.digest
         names = ", ".join(self._names[digest])
         self._runs[digest] += 1
-        self._failed[digest] += outcome.status is not Status.PASSED
+        self._failed[digest] += outcome.status in (Status.FAILED, Status.HARNESS)
         self._test_times.ended(outcome.job.test, outcome.wall_s)
         if self._times is not None and outcome.wall_s:
             self._times.add(outcome.job.test, outcome.wall_s, passed=outcome.status is Status.PASSED)

@@ -23,12 +23,13 @@ from tester.course.grade.needed_runs import NeededRuns
 from tester.course.grade.worker_pool import Lost, Pool, Task
 from tester.engine.result import Result
 
-__all__ = ["RUN_COMPLETED", "do_jobs", "needed_jobs", "outcome_of"]
+__all__ = ["NOT_SKIPPED", "RUN_COMPLETED", "do_jobs", "needed_jobs", "outcome_of"]
 
 BUSY = 0.25
 """Minimum CPU share at which a second time-out counts against the submission."""
 
 RUN_COMPLETED = Rule("run-completed", "The harness completes every run of a grading. This says nothing about the code.")
+NOT_SKIPPED = Rule("not-skipped", "A test earns points only if at least one of its runs passes without being skipped.")
 
 
 def needed_jobs(store: Store, rules: Sequence[TestRule]) -> list[Job]:
@@ -128,7 +129,7 @@ def _tasks(store: Store, jobs: Iterable[Job], files: Mapping[str, Mapping[str, b
 
 def is_doubtful(result: Result | Lost) -> bool:
     """Whether the job must be repeated before its result counts."""
-    return isinstance(result, Lost) or bool(result.fault) or result.depends
+    return isinstance(result, Lost) or result.status is Status.HARNESS or result.depends
 
 
 def outcome_of(job: Job, result: Result | Lost, *, attempts: int = 1) -> Outcome:
@@ -136,9 +137,11 @@ def outcome_of(job: Job, result: Result | Lost, *, attempts: int = 1) -> Outcome
     if isinstance(result, Lost):
         why, _, more = result.reason.partition("\n")
         return _unresolved(job, f"the worker that ran it was lost: {why}", more, attempts)
-    if result.fault:
+    if result.status is Status.HARNESS:
         return _unresolved(job, f"the harness failed: {result.fault.strip().splitlines()[-1]}", result.fault, attempts)
-    status = Status.FAILED if result.verdict else Status.PASSED
+    status: Status = result.status
+    if status is Status.SKIPPED:
+        result = replace(result, verdict=NOT_SKIPPED.broken(f"{job.test} skipped itself, and no run of it passed"))
     if result.verdict and result.is_over and (result.busy is None or result.busy < BUSY):
         status = Status.HARNESS
         share = "an unknown share" if result.busy is None else f"only {result.busy:.0%}"

@@ -22,6 +22,7 @@ from tester.course.grade.allowances import Allowance
 from tester.course.grade.course_rules import LateRule, TestRule
 from tester.course.grade.jobs_and_outcomes import Outcome, Status, Submission
 from tester.course.grade.needed_runs import NeededRuns
+from tester.engine.status import counts_as
 
 __all__ = [
     "Late",
@@ -178,8 +179,9 @@ def score_test(
     if absent:
         return TestScore(rule, (), (), (), 0, Decimal(0), Decimal(0), absent)
     by_status: dict[Status, list[Outcome]] = {status: [] for status in Status}
+    statuses = {outcome.status for outcome in runs.values()}
     for _, outcome in sorted(runs.items()):
-        by_status[outcome.status].append(outcome)
+        by_status[counts_as(outcome.status, statuses)].append(outcome)
     passed, failed, broken = (tuple(by_status[status]) for status in (Status.PASSED, Status.FAILED, Status.HARNESS))
     lowest, highest = _rounded(rule.earned(len(passed))), _rounded(rule.earned(rule.runs - len(failed)))
     return TestScore(

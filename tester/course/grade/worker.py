@@ -1,54 +1,47 @@
-"""A process that does one job after the other: python -P -m tester.course.grade.worker FD FOLDER.
+"""The worker process of a grading. Its one argument is a folder for the files of submissions.
 
-    Task --FD--> worker: the submission's files into FOLDER/trees/DIGEST, one graded test on them --FD--> Result
-                  \\-- its fork server --fork--> a process for each server and clerk: there the submission's code runs
+    Task --> the submission's files into FOLDER/trees/DIGEST, one graded test on them --> Result
 
-Nothing of a submission runs in this process: it is read, compiled and drawn here, no more. When the other end of the
-socket is gone the worker ends, at the next heartbeat at the latest, and all processes below it with it.
+This process only reads and compiles a submission. Its code runs in the sandboxed children of the fork server.
 """
 
 from __future__ import annotations
 
-import gc
+import contextlib
 import os
 import shutil
-import socket
 import sys
 import threading
 import time
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from pathlib import Path
 
+import psutil
 from msgspec.structs import replace
 
 from labrpc.errors import HarnessError
 from labrpc.hosts.fork_server import innermost_site
 from labrpc.virtual.processes import ProcessMachines
-from labrpc.wire.socket_messages import receive, send
 from tester.base.course_parts import use_inherited_course
 from tester.clusters.run import Run
-from tester.course.grade import grading_options, process_usage
-from tester.course.grade.artefacts import DRAWN_EVENTS, NO_REPLAY, artefacts_of, replay_command
-from tester.course.grade.jobs_and_outcomes import Job
+from tester.course.grade import grading_options
+from tester.course.grade.artefacts import DRAWN_EVENTS, NO_REPLAY, artefacts_of
+from tester.course.grade.jobs_and_outcomes import Job, Status, Task
 from tester.course.grade.submission_names import is_name
-from tester.course.grade.worker_messages import TOKEN, Beat, Task, decode_task, encode
 from tester.engine import interrupts
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import graded_test
+from tester.engine.pool import serve
 from tester.engine.result import Result, storable
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.second_run import later_symptoms
 
-__all__ = ["answer_of", "main", "run_worker"]
-
-BEAT_S = 1.0
-"""Seconds between two signs of life."""
+__all__ = ["answer_of", "run_worker"]
 
 _SYMPTOMS_S = 5.0
 """Seconds of the run's clock in which later symptoms are looked for."""
 _MOST_SENTENCE = 2_000
-_JOBS_A_COLLECTION = 20
 
 
 def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -> Result:
@@ -63,7 +56,7 @@ def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -
         watch = _Watch(run, wall_limit_s)
         test = graded_test(job.test)
         with test.source_hidden_if_secret(), attempt(test, run, during=watch) as made:
-            answer = _judge(made, watch, solution, explain=explain)
+            answer = _judge(job, made, watch, solution, explain=explain)
     except Exception as error:  # whatever it is, it is not the submission's
         answer = Result(fault="".join(traceback.format_exception(error)))
     cpu_s = time.process_time() - began + max(0.0, _cpu_below() - cpu_began)
@@ -71,15 +64,20 @@ def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -
 
 
 def _cpu_below() -> float:
-    return sum(map(process_usage.cpu_seconds, process_usage.below(os.getpid())))
+    """The CPU time of this process's descendants, with that of their ended children."""
+    seconds = 0.0
+    for process in psutil.Process().children(recursive=True):
+        with contextlib.suppress(psutil.Error):
+            seconds += sum(process.cpu_times()[:4])
+    return seconds
 
 
-def _judge(made: Attempt, watch: _Watch, solution: Path, *, explain: bool) -> Result:
+def _judge(job: Job, made: Attempt, watch: _Watch, solution: Path, *, explain: bool) -> Result:
     run, error = made.run, made.error
     result = Result.of(made)
-    if error is None or result.fault:
+    if result.status is not Status.FAILED:
         return result
-    replay = NO_REPLAY if graded_test(made.test.name).is_secret else replay_command(made.test.name, run.seed)
+    replay = NO_REPLAY if graded_test(made.test.name).is_secret else job.replay_command()
     submission = f"{solution.resolve()}{os.sep}"  # students know their files without it
     evidence = Evidence(run, error, made.test.name, replay, most_events=DRAWN_EVENTS[0], unnamed=submission)
     assert evidence.verdict is not None
@@ -98,11 +96,9 @@ def _judge(made: Attempt, watch: _Watch, solution: Path, *, explain: bool) -> Re
 
 
 class _Watch:
-    """In the last half of the wall limit: how busy the run's servers are, and shortly before the end where one is.
+    """Limits a run's wall time. In the second half of that time it measures how busy the servers are, and where.
 
-    A run whose servers computed is slow; one whose servers did not was kept waiting, or the supervisor took that time.
-
-    While it is on, the test fails when the wall limit is over.
+    If the servers used the CPU, the submission is slow. Otherwise the machine or the supervisor took the time.
     """
 
     def __init__(self, run: Run, limit_s: float) -> None:
@@ -163,55 +159,13 @@ def _tree(task: Task, trees: Path) -> Path:
     return path
 
 
-def main(connection: socket.socket, folder: Path, answer_to: Callable[[Task, Path], Result]) -> None:
-    """Answers what is asked over `connection` until that is closed."""
-    sending = threading.Lock()
-    threading.Thread(target=_beat, args=(connection, sending, folder), name="beat", daemon=True).start()
-    done = 0
-    gc.collect()
-    gc.freeze()
-    while (asked := receive(connection)) is not None:
-        task = decode_task(asked)
-        solution = _tree(task, folder / "trees")
-        answer = answer_to(task, solution)
-        with sending:
-            send(connection, encode(answer))
-        del task, asked, answer
-        done += 1
-        if done % _JOBS_A_COLLECTION == 0:
-            gc.collect()
-
-
-def _beat(connection: socket.socket, sending: threading.Lock, folder: Path) -> None:
-    """Says that this process is there; ends it, and removes its files, when there is nobody to hear it."""
-    while True:
-        with sending:
-            try:
-                send(connection, encode(Beat(process_usage.memory_of_self())))
-            except OSError:
-                shutil.rmtree(folder, ignore_errors=True)
-                os._exit(1)
-        time.sleep(BEAT_S)
-
-
-def run_worker(arguments: Sequence[str], answer_to: Callable[[Task, Path], Result]) -> None:
-    """Runs this process as a worker of `tester.course.grade.worker_pool`.
-
-    Args:
-        arguments: the number of the socket's file descriptor (on Windows, of the pool's port), and the worker's folder.
-        answer_to: does the job that is asked for on the solution in the given folder.
-    """
-    descriptor, folder = arguments
+def run_worker(answer_to: Callable[[Task, Path], Result]) -> None:
+    """Runs this process as a `Worker`. `answer_to` does a job on the solution in the given folder."""
+    folder = Path(sys.argv[1])
     use_inherited_course()
-    held = process_usage.take_cpu()
-    if held is not None:
-        os.environ["PYTEST_XDIST_WORKER"] = f"gw{held[0]}"  # which CPU a run takes, is asked there
-    if TOKEN in os.environ:
-        connection = socket.create_connection(("127.0.0.1", int(descriptor)))
-        connection.sendall(os.environ[TOKEN].encode())
-    else:
-        connection = socket.socket(fileno=int(descriptor))
-    main(connection, Path(folder), answer_to)
+    serve(
+        lambda task: answer_to(task, _tree(task, folder / "trees")), lambda: shutil.rmtree(folder, ignore_errors=True)
+    )
 
 
 def _answer(task: Task, solution: Path) -> Result:
@@ -219,4 +173,4 @@ def _answer(task: Task, solution: Path) -> Result:
 
 
 if __name__ == "__main__":
-    run_worker(sys.argv[1:], _answer)
+    run_worker(_answer)

@@ -12,7 +12,7 @@ from decimal import Decimal
 from types import MappingProxyType
 from typing import Any
 
-from tester.course.grade.artefacts import NO_REPLAY, replay_command
+from tester.course.grade.artefacts import NO_REPLAY
 from tester.course.grade.course_rules import VISIBILITIES
 from tester.course.grade.days_late import shown_days
 from tester.course.grade.jobs_and_outcomes import Job, Refusal
@@ -228,7 +228,7 @@ def _output(test: TestScore, reports: Mapping[Job, bytes]) -> Iterator[str]:
         count = len(kind.failures)
         yield ""
         yield f"{count} {'run' if count == 1 else 'runs'}: {kind.verdict}"
-        command = replay_command(test.rule.test, kind.failures[0].job.seed)
+        command = kind.failures[0].job.replay_command()
         yield NO_REPLAY if test.rule.is_secret else f"replay: {command}"
     if len(found) > MOST_KINDS:
         yield f"\nand {len(found) - MOST_KINDS} more kinds of failure"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from tester.base.pages.markup import Markup, join, tag
-from tester.course.grade.artefacts import NO_REPLAY, replay_command
+from tester.course.grade.artefacts import NO_REPLAY
 from tester.course.grade.jobs_and_outcomes import Job, Outcome, Refusal
 from tester.course.grade.scores import PartScore, SubmissionScore, TestScore, shown
 from tester.instructor.grading.html_elements import Column, anchor, badge, code, link, passes, points, render, table
@@ -162,7 +162,7 @@ def _kind(kind: SimilarFailures, artefacts: Mapping[Job, Mapping[str, bytes]], *
     count = len(kind.failures)
     kept = [failure for failure in kind.failures if artefacts.get(failure.job)]
     example = kept[0] if kept else kind.failures[0]
-    command = tag("code", replay_command(example.job.test, example.job.seed), class_="command", tabindex=0)
+    command = tag("code", example.job.replay_command(), class_="command", tabindex=0)
     pieces = [
         tag("p", kind.verdict, class_="verdict"),
         tag("p", "1 run" if count == 1 else f"{count} runs that fail alike", class_="soft"),

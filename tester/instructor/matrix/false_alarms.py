@@ -24,6 +24,7 @@ from tester.clusters.run import Options, reference_root
 from tester.course.grade.commands import say
 from tester.engine.graded import graded_tests
 from tester.engine.interrupts import STOPPED
+from tester.engine.run_spec import RunSpec
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import REFERENCE, Variant
 from tester.instructor.markdown import markdown_table
@@ -135,10 +136,9 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
     say(out, _verdict(tallies))
     failed = list(_failed(tallies))
     for name, trial in failed:
-        solution = f" --solution {designs[name].plant(root, _KEPT / name)}" if name != REFERENCE else ""
+        solution = designs[name].plant(root, _KEPT / name) if name != REFERENCE else None
         say(out, f"{name}: {trial.verdict}", "bold red")
-        how = "" if schedule == Options.schedule else f" --schedule {schedule}"
-        say(out, f"    tester replay {trial.test} --seed {trial.seed}{solution}{how}")
+        say(out, f"    {RunSpec(trial.test, trial.seed, Options(solution=solution, schedule=schedule)).command()}")
     return 1 if failed else 0
 
 

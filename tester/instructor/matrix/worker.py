@@ -1,4 +1,4 @@
-"""A worker process for solutions of our own: python -P -m tester.instructor.matrix.worker FD FOLDER.
+"""A worker process for solutions of our own.
 
 It answers the same questions as `tester.course.grade.worker`. But servers are threads of this process, without a
 sandbox: the code can be trusted, and a run takes less CPU time.
@@ -6,16 +6,14 @@ sandbox: the code can be trusted, and a run takes less CPU time.
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
 
-from tester.clusters.run import Options, Run
+from tester.clusters.run import Options
+from tester.course.grade.jobs_and_outcomes import Task
 from tester.course.grade.worker import run_worker
-from tester.course.grade.worker_messages import Task
-from tester.engine import interrupts
-from tester.engine.attempt import attempt
-from tester.engine.graded import graded_test
+from tester.engine.attempt import execute
 from tester.engine.result import Result
+from tester.engine.run_spec import RunSpec
 
 __all__ = ["CPU_LIMIT_S"]
 
@@ -25,10 +23,9 @@ CPU_LIMIT_S = 120.0
 
 def _answer(task: Task, solution: Path) -> Result:
     options = Options(solution=solution, schedule=task.schedule)
-    limits = interrupts.limits(cpu_s=CPU_LIMIT_S)
-    with attempt(graded_test(task.job.test), Run(task.job.seed, options), during=limits) as made:
+    with execute(RunSpec(task.job.test, task.job.seed, options, cpu_s=CPU_LIMIT_S)) as made:
         return Result.of(made)
 
 
 if __name__ == "__main__":
-    run_worker(sys.argv[1:], _answer)
+    run_worker(_answer)

@@ -31,8 +31,7 @@ from labrpc.wire.journal import Journal
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import some
 from tester.report.failures.changed_sources import SourceFile, note_on_changes
-from tester.report.failures.evidence import RECORDING
-from tester.report.failures.folder import FOLDER, JOURNAL, Failure, failure_in, kept
+from tester.report.failures.folder import FOLDER, JOURNAL, RECORDING, Failure, failure_in, kept
 
 __all__ = ["KeptRun", "find_run", "hosts_named", "load", "period_ns"]
 

@@ -17,6 +17,8 @@ A run with several clusters keeps the last one, which failed. Of all failures th
 from __future__ import annotations
 
 import contextlib
+import itertools
+import re
 import shutil
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -24,23 +26,31 @@ from pathlib import Path
 
 import msgspec
 
+from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from tester.base.pages.document import static_page
 from tester.base.pages.markup import Markup, join, tag
 from tester.base.stored_files import load
+from tester.clusters.service_cluster import WithClerks
 from tester.engine.result import storable
+from tester.judge.histories.history_file import save_history
 from tester.judge.old_verdicts import read_old_verdict
 from tester.parts import PACKAGES
+from tester.porcupine import visualize
 from tester.report.failures.changed_sources import SourceFile
-from tester.report.failures.evidence import JOURNAL, Evidence
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import Report
+from tester.report.failures.report_page import report_page
 
-__all__ = ["FOLDER", "JOURNAL", "MOST_KEPT", "Failure", "Kept", "failure_in", "keep", "kept"]
+__all__ = ["FOLDER", "JOURNAL", "MOST_KEPT", "RECORDING", "Failure", "Kept", "failure_in", "keep", "kept", "write_run"]
 
 FOLDER = Path(".raftlab") / "failures"
 """Below the folder that pytest calls its root."""
 
+JOURNAL, RECORDING = "run.journal", "run.recording"
 MOST_KEPT = 100
+_MOST_FILES = 1000
 
 
 class Failure(msgspec.Struct, kw_only=True, frozen=True):
@@ -87,12 +97,19 @@ class Kept:
 
 
 def keep(
-    root: Path, evidence: Evidence, report: str, *, is_shrunk: bool = False, disk: Mapping[str, bytes] | None = None
+    root: Path,
+    evidence: Evidence,
+    text: str,
+    *,
+    report: Report | None = None,
+    is_shrunk: bool = False,
+    disk: Mapping[str, bytes] | None = None,
 ) -> Kept:
     """Writes the folder of a failure below `root`, over an earlier one of the same test and seed.
 
     Args:
-        report: what was printed of it.
+        text: what was printed of it.
+        report: that of `evidence`, if it is known already.
         is_shrunk: whether the run is what a search has left of a longer one.
         disk: file name -> content, of a disk that is to blame.
 
@@ -105,7 +122,7 @@ def keep(
         test=evidence.test,
         seed=evidence.run.seed,
         text=verdict.text,
-        virtual_seconds=evidence.seconds,
+        virtual_seconds=evidence.run.clusters[-1].now,
         journal_hash=evidence.run.journal_hash,
         replay=evidence.replay,
         is_shrunk=is_shrunk,
@@ -115,17 +132,50 @@ def keep(
     failure = msgspec.structs.replace(failure, sources=_sources(evidence, folder))
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
-    (folder / "report.txt").write_text(report, encoding="utf-8")
+    (folder / "report.txt").write_text(text, encoding="utf-8")
     for name, content in (disk or {}).items():
         (folder / "disk").mkdir(exist_ok=True)
         (folder / "disk" / name).write_bytes(content)
-    evidence.keep(folder)
+    write_run(folder, evidence, report or Report.of(evidence))
     (folder / "failure.json").write_bytes(msgspec.json.format(msgspec.json.encode(failure)) + b"\n")
     everything = kept(root)
     for old in everything[MOST_KEPT:]:
         shutil.rmtree(old.folder, ignore_errors=True)
     (root / FOLDER / "index.html").write_text(_index(everything[:MOST_KEPT]), encoding="utf-8")
     return Kept(folder, failure)
+
+
+def write_run(folder: Path, evidence: Evidence, report: Report, title: str | None = None) -> None:
+    """Writes journal, timeline, the hosts' files and, if clerks did anything, their history into `folder`.
+
+    Raises:
+        OSError: they cannot be written.
+    """
+    cluster = evidence.run.clusters[-1]
+    with (folder / JOURNAL).open("wb") as file:
+        evidence.journal.write(file)
+    if report.history is not None and isinstance(cluster, WithClerks):
+        save_history(folder / "history.jsonl", cluster.clerks.model_name, cluster.clerks.history)
+    if report.history is not None:
+        visualize(*report.history, folder / "history.html", time_unit="ns")
+    if report.recording is not None:
+        (folder / RECORDING).write_bytes(msgspec.msgpack.encode(report.recording))
+    _keep_files(folder / "files", cluster.coordinator.written_files())
+    page = report_page(report, title)
+    (folder / "timeline.html").write_text(page, encoding="utf-8", newline="\n")
+
+
+def _keep_files(folder: Path, files: Mapping[tuple[str, int, str], bytes | bytearray]) -> None:
+    """The code under test chose the paths, so only a plain name is made of each. The start's number comes first."""
+    taken: set[Path] = set()
+    for (host, incarnation, path), content in itertools.islice(files.items(), _MOST_FILES):
+        name = re.sub(r"[^\w.-]", "_", path.rpartition("/")[2], flags=re.ASCII)[-80:].rstrip(".")
+        file = folder / re.sub(r"\W", "-", host_title(host)) / f"{incarnation}-{name}"
+        while file in taken:
+            file = file.with_name(f"{incarnation}-{len(taken)}-{file.name.partition('-')[2]}")
+        taken.add(file)
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_bytes(content)
 
 
 def _sources(evidence: Evidence, folder: Path) -> dict[str, SourceFile]:

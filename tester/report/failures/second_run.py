@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import io
 import math
 import warnings
@@ -21,7 +22,7 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import InvariantViolation, RunLimitExceeded
 from tester.clusters.run import Enough, Run, Stretch
 from tester.engine import interrupts
-from tester.engine.attempt import Attempt
+from tester.engine.attempt import Attempt, execute
 
 __all__ = ["RECORDED_EVENTS", "SecondRun", "later_symptoms", "second_run"]
 
@@ -69,15 +70,18 @@ def second_run(attempt: Attempt, *, within_s: float | None = None, records: bool
         return SecondRun()
     plan = dataclasses.replace(run.plan, carries_on=goes_on, records_code=_stretch(run) if records else None)
     wall_s = _LONGEST_WALL_S + sum(len(each.journal) for each in run.clusters) / 1000
-    limit: contextlib.AbstractContextManager[None] = interrupts.ended_after(run, wall_s, Enough())
     if within_s is None:
         plan = dataclasses.replace(plan, most_events=max(len(each.journal) for each in run.clusters) + _LATER_EVENTS)
     else:
-        limit = contextlib.nullcontext()
         plan = dataclasses.replace(plan, longest_s=run.clusters[-1].now + within_s)
-    with warnings.catch_warnings(action="ignore"), contextlib.redirect_stdout(io.StringIO()), run.aside(plan), limit:
-        ended, recorder = attempt.again(), run.code_recorder
-        found: list[Exception] = [each for cluster in run.clusters for each in cluster.coordinator.tolerated or ()]
+    limit = functools.partial(interrupts.ended_after, seconds=wall_s, error=Enough()) if within_s is None else None
+    with warnings.catch_warnings(action="ignore"), contextlib.redirect_stdout(io.StringIO()):
+        again = execute(dataclasses.replace(attempt.spec, plan=plan), attempt.test, during=limit)
+    with again:
+        ended, recorder = again.error, again.run.code_recorder
+        found: list[Exception] = [
+            each for cluster in again.run.clusters for each in cluster.coordinator.tolerated or ()
+        ]
     # The run was ended on purpose, by one of the limits: that is no symptom.
     is_cut = isinstance(ended, RunLimitExceeded) and plan.longest_s < math.inf
     if isinstance(ended, AssertionError) and not (is_cut or isinstance(ended, Enough)):

@@ -1,6 +1,6 @@
 """`tester hunt`: spends CPU time on the runs that are most likely to fail.
 
-    command --pytest--> tester.plugin.hunt --> Hunt <--outcomes-- runs, in one process or several
+    command --pytest--> tester.plugin.hunt --> Hunt <--results-- runs, in one process or several
                                                  |                   ^
                                                  +--- a strategy ----+ trials
 

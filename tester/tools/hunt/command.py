@@ -14,19 +14,19 @@ from rich.console import Console
 
 from labrpc.base.systems import demand_fork
 from labrpc.errors import HarnessError, UsageError
-from tester.base.course_parts import files_of_tests, use_nearest_course
-from tester.base.shell_words import relative
+from tester.base.course_parts import use_nearest_course
 from tester.clusters.run import Options, parse_seed
 from tester.engine.find_test import find_test, own_test_files
+from tester.engine.nearest_code import nearest_code
 from tester.engine.pytest_command import run_pytest
 from tester.parts import NAME, PACKAGES, PARTS, packages_of
 from tester.tools.shrink.command import Solution
 from tester.tools.shrink.delta_debugging import parse_budget
 
-__all__ = ["Request", "hunt", "register"]
+__all__ = ["HuntRequest", "hunt", "register"]
 
 
-class Request(msgspec.Struct):
+class HuntRequest(msgspec.Struct):
     """What the command asks of `tester.plugin.hunt`, beside pytest's own options."""
 
     seconds: float
@@ -85,7 +85,7 @@ def hunt(
     use_nearest_course([Path()])
     tests = [test for name in where for test in _tests_named(name)] if where else _all_tests(options)
     console = Console()
-    request = Request(seconds, processes, skips_unwritten=not where, most_faults=exhaustive, breaches_fail=watch)
+    request = HuntRequest(seconds, processes, skips_unwritten=not where, most_faults=exhaustive, breaches_fail=watch)
     arguments = [
         *dict.fromkeys(tests), f"--hunt={msgspec.json.encode(request).decode()}", "--shrink-budget", budget,
         "-p", "raftlab.plain_imports", "-p", "tester.plugin.hunt", "-p", "no:xdist", "-qq", "--no-header",
@@ -96,7 +96,7 @@ def hunt(
     ]  # fmt: skip
     code = run_pytest(arguments)
     if code == 3:
-        raise HarnessError("what pytest says of it is above")
+        raise HarnessError("a test or the harness failed, not the code under test; see the output above")
     raise typer.Exit(min(code, 2))
 
 
@@ -117,9 +117,7 @@ def _all_tests(options: Options) -> list[str]:
     """The graded tests of the parts that the code has packages for; without such code, the project's own tests."""
     from tester.engine.graded import graded_parts
 
-    here = Path.cwd()
-    above = (each for each in (here, *here.parents) if any((each / p / "__init__.py").is_file() for p in PACKAGES))
-    root = options.solution or next(above, None)
+    root = options.solution or nearest_code(Path(), ())
     if root is None:
         if own := own_test_files():
             return list(map(str, own))
@@ -136,5 +134,4 @@ def _all_tests(options: Options) -> list[str]:
 def _tests_of(parts: Sequence[str]) -> list[str]:
     from tester.engine.graded import graded_tests
 
-    files = {file.name: relative(file) for file in files_of_tests()}
-    return [f"{files[Path(test.file).name]}::{test.name}" for part in parts for test in graded_tests(part)]
+    return [test.node_id for part in parts for test in graded_tests(part)]

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 
 from tester.clusters.run import Plan
 from tester.clusters.storm.small_scenario import SMALL
-from tester.tools.hunt.trials import Key, Outcome, Target, Trial
+from tester.tools.hunt.trials import Key, Target, Trial, TrialResult
 
 __all__ = ["Placements", "faults_of"]
 
@@ -47,15 +47,15 @@ class Placements:
                 level.popleft()
         return None
 
-    def learn(self, trial: Trial, outcome: Outcome) -> None:
+    def learn(self, trial: Trial, result: TrialResult) -> None:
         """Takes note of a run that has passed."""
         faults = faults_of(trial)
         self.passed[trial.target][faults] += 1
-        if faults < self.most and outcome.placements:
+        if faults < self.most and result.placements:
             if len(self._open) == faults + 1:
                 self._open.append(deque())
-            self._open[faults + 1].append((trial.target, tuple(trial.plan.overrides), deque(outcome.placements)))
-            self.known[trial.target][faults + 1] += len(outcome.placements)
+            self._open[faults + 1].append((trial.target, tuple(trial.plan.overrides), deque(result.placements)))
+            self.known[trial.target][faults + 1] += len(result.placements)
 
     def leave_out(self, target: Target) -> None:
         """Chooses no more runs of `target`."""

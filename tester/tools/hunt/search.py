@@ -6,30 +6,24 @@ hunt.finding, hunt.runs, hunt.cpu_s
 
 from __future__ import annotations
 
-import multiprocessing
-import signal
-import time
-import warnings
 from collections.abc import Callable, Iterable, Sequence
-from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
-from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass, field, replace
 from typing import Protocol
 
 from labrpc.base.code_rules import IS_IMPLEMENTED
-from labrpc.errors import HarnessError
+from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.code.project import Project
 from tester.clusters.run import Options
-from tester.engine import interrupts
-from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test, graded_tests
+from tester.engine.pool import Lost, WorkerProcess, in_parallel
+from tester.engine.status import Status
 from tester.parts import packages_of
 from tester.tools.hunt.seeds import Seeds
-from tester.tools.hunt.trials import Outcome, Target, Trial
+from tester.tools.hunt.trials import Target, Trial, TrialResult
 
 __all__ = ["Hunt", "Make", "Strategy", "hunt_graded"]
 
-Make = Callable[[Trial, float], Outcome]
+Make = Callable[[Trial, float], TrialResult]
 """Makes a run, and ends it after so many seconds of CPU time."""
 
 LONG_S = 15.0
@@ -40,9 +34,9 @@ class Strategy(Protocol):
     """Chooses runs."""
 
     def next(self) -> Trial | None:
-        """The next run; None if there is none until more outcomes are known."""
+        """The next run; None if there is none until more results are known."""
 
-    def learn(self, trial: Trial, outcome: Outcome) -> None:
+    def learn(self, trial: Trial, result: TrialResult) -> None:
         """Takes note of a run that has passed."""
 
     def leave_out(self, target: Target) -> None:
@@ -57,7 +51,7 @@ class Hunt:
         targets: those that are not left out.
         seconds: the budget, in CPU seconds of all processes.
         skips_unwritten: whether a part that is not implemented is left out. Otherwise that is a finding.
-        finding: the first run that failed.
+        finding: the first run that failed, or that ended in a harness error.
         unwritten: the parts that were left out.
         endless: the runs that were given up. Their tests are left out.
         branches: the code under test (None: the solution) -> its branches that have run.
@@ -69,40 +63,39 @@ class Hunt:
     skips_unwritten: bool = False
     runs: int = 0
     cpu_s: float = 0.0
-    finding: tuple[Trial, Outcome] | None = None
+    finding: tuple[Trial, TrialResult] | None = None
     unwritten: list[str] = field(default_factory=list)
     endless: list[Trial] = field(default_factory=list)
     branches: dict[Project | None, set[int]] = field(default_factory=dict)
 
-    def search(self, make: Make, *, processes: int = 1, on_run: Callable[[], object] = lambda: None) -> None:
-        """Searches. With more than one process, `make` is called in forks of this one.
+    def search(self, make: Make, *, on_run: Callable[[], object] = lambda: None) -> None:
+        """Searches in this process."""
+        while trial := self._next():
+            self._learn(trial, make(trial, self.limit_s))
+            on_run()
+
+    def search_on(self, workers: Sequence[WorkerProcess], *, on_run: Callable[[], object]) -> None:
+        """Searches on workers that serve a `Make`, and ends them.
 
         Raises:
-            HarnessError: the lab or the machine has failed in a run. That is no finding.
+            UsageError: a test misuses the lab.
+            HarnessError: a worker was lost.
         """
-        if processes > 1:
-            return self._search_in_forks(make, processes, on_run)
-        while trial := self._next():
-            self._learn(trial, *_timed(make, trial, self.limit_s))
-            on_run()
-        return None
-
-    def _search_in_forks(self, make: Make, processes: int, on_run: Callable[[], object]) -> None:
-        under_way: dict[Future[tuple[Outcome, float]], Trial] = {}
-        context = multiprocessing.get_context("fork")
-        with ProcessPoolExecutor(processes, context, initializer=_begin_fork, initargs=(make,)) as pool:
-            while self.finding is None:
-                while len(under_way) < processes and (trial := self._next()):
-                    under_way[pool.submit(_in_fork, trial, self.limit_s)] = trial
-                if not under_way:
+        results = in_parallel(workers, self._next, lambda worker, trial: worker.ask((trial, self.limit_s)))
+        try:
+            for trial, result in results:
+                if isinstance(result, Lost):
+                    raise HarnessError(f"the worker that ran {trial.target.name} was lost: {result.reason}")
+                if isinstance(result, UsageError):
+                    raise result
+                self._learn(trial, result)
+                on_run()
+                if self.finding is not None:
                     return
-                for future in wait(under_way, return_when=FIRST_COMPLETED).done:
-                    trial = under_way.pop(future)
-                    try:
-                        self._learn(trial, *future.result())
-                    except BrokenProcessPool:
-                        raise HarnessError("a process of the hunt has died; hunt without -n to see why") from None
-                    on_run()
+        finally:
+            results.close()
+            for worker in workers:
+                worker.end()
 
     def _next(self) -> Trial | None:
         return self.strategy.next() if self.finding is None and self.cpu_s < self.seconds else None
@@ -112,58 +105,34 @@ class Hunt:
         """The CPU time that one run may take, also the last one."""
         return max(LONG_S, self.seconds / 4)
 
-    def _learn(self, trial: Trial, outcome: Outcome, cpu_s: float) -> None:
-        target, verdict = trial.target, outcome.verdict
-        self.cpu_s += cpu_s
-        self.runs += not outcome.is_skipped
-        if outcome.branches:
-            self.branches.setdefault(outcome.project, set()).update(outcome.branches)
+    def _learn(self, trial: Trial, result: TrialResult) -> None:
+        target, verdict = trial.target, result.verdict
+        self.cpu_s += max(result.cpu_s, 0.001)  # it is rounded
+        self.runs += not result.skipped
+        if result.branches:
+            self.branches.setdefault(result.project, set()).update(result.branches)
         if target not in self.targets or self.finding is not None:
             return
-        if outcome.is_skipped:
+        if result.status is Status.SKIPPED:
             self._leave_out([target])
-        elif verdict is None:
-            self.strategy.learn(trial, outcome)
-        elif outcome.is_harness_error:
-            raise HarnessError(f"in {target.name} under seed {trial.seed}: {verdict.text}")
-        elif verdict.breaks(interrupts.TIME_LIMIT):
+        elif result.status is Status.PASSED:
+            self.strategy.learn(trial, result)
+        elif result.is_over:
             self.endless.append(trial)
             self._leave_out([target])
-        elif verdict.breaks(IS_IMPLEMENTED) and self.skips_unwritten and target.part:
+        elif verdict and verdict.breaks(IS_IMPLEMENTED) and self.skips_unwritten and target.part:
             # Later parts of the same packages build on it, and may fail before they come to what is missing.
             packages = packages_of(target.part)
             later = [each for each in self.targets if each.part >= target.part and packages_of(each.part) == packages]
             self.unwritten = sorted({*self.unwritten, *(each.part for each in later)})
             self._leave_out(later)
         else:
-            self.finding = trial, outcome
+            self.finding = trial, result
 
     def _leave_out(self, targets: Iterable[Target]) -> None:
         for target in targets:
             self.targets.remove(target)
             self.strategy.leave_out(target)
-
-
-def _timed(make: Make, trial: Trial, limit_s: float) -> tuple[Outcome, float]:
-    began = time.process_time()
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
-        outcome = make(trial, limit_s)
-    return outcome, time.process_time() - began
-
-
-_make: Make
-"""In a fork: what makes its runs."""
-
-
-def _begin_fork(make: Make) -> None:
-    global _make
-    _make = make
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # between runs; the parent ends the search
-
-
-def _in_fork(trial: Trial, limit_s: float) -> tuple[Outcome, float]:
-    return _timed(_make, trial, limit_s)
 
 
 def hunt_graded(
@@ -181,6 +150,7 @@ def hunt_graded(
 
     Raises:
         UsageError: there is no such part or test.
+        HarnessError: a test, the lab or the machine has failed in a run.
     """
     targets = [
         target
@@ -190,11 +160,11 @@ def hunt_graded(
         )
     ]
 
-    def make(trial: Trial, limit_s: float) -> Outcome:
-        run = trial.run(replace(options, covers=True, breaches_fail=True))
-        with attempt(graded_test(trial.target.name), run, during=interrupts.limits(cpu_s=limit_s)) as made:
-            return Outcome(is_skipped=True) if made.skipped else Outcome.of(run, made.error)
+    def make(trial: Trial, limit_s: float) -> TrialResult:
+        return trial.make(graded_test(trial.target.name), replace(options, breaches_fail=True), limit_s)
 
     hunt = Hunt(targets, strategy(targets, seed), seconds)
     hunt.search(make)
+    if hunt.finding is not None and hunt.finding[1].status is Status.HARNESS:
+        raise HarnessError(hunt.finding[1].fault)
     return hunt

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from tester.tools.hunt.trials import Outcome, Target, Trial
+from tester.tools.hunt.trials import Target, Trial, TrialResult
 
 __all__ = ["Seeds"]
 
@@ -29,7 +29,7 @@ class _Account:
 
 
 class Seeds:
-    """Chooses runs of `targets`, from `seed` on. The same outcomes lead to the same choices."""
+    """Chooses runs of `targets`, from `seed` on. The same results lead to the same choices."""
 
     def __init__(self, targets: Sequence[Target], seed: int) -> None:
         self._seed = seed
@@ -51,11 +51,11 @@ class Seeds:
         account.cost += _USUAL_COST
         return Trial(target, self._seed + account.runs - 1)
 
-    def learn(self, trial: Trial, outcome: Outcome) -> None:
+    def learn(self, trial: Trial, result: TrialResult) -> None:
         """Takes note of a run that has passed."""
         account = self._accounts[trial.target]
-        account.is_stormy = outcome.is_stormy
-        account.cost += outcome.cost - _USUAL_COST
+        account.is_stormy = result.is_stormy
+        account.cost += result.cost - _USUAL_COST
 
     def leave_out(self, target: Target) -> None:
         """Chooses no more runs of `target`."""

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+import warnings
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import pytest
+from msgspec.structs import asdict
 
-from labrpc.base.verdict import Verdict
-from labrpc.errors import HarnessError
+from labrpc.errors import UsageError
 from labrpc.hosts.code.project import Project
 from tester.clusters.run import Options, Plan, Run, World
 from tester.clusters.storm.small_scenario import is_small
+from tester.engine.attempt import LabTest, attempt
+from tester.engine.interrupts import limits
+from tester.engine.result import Result
 
-__all__ = ["Key", "Outcome", "Target", "Trial"]
+__all__ = ["Key", "Target", "Trial", "TrialResult"]
 
 Key = tuple[str, int]
 """(stream, decision number)"""
@@ -43,9 +47,25 @@ class Trial:
     seed: int
     plan: Plan = field(default_factory=Plan)
 
-    def run(self, options: Options) -> Run:
-        """The run to give to the test."""
-        return _TrialRun(self.seed, options, plan=self.plan)
+    def make(self, test: LabTest, options: Options, limit_s: float) -> TrialResult:
+        """Makes the run, and ends it after `limit_s` seconds of CPU time.
+
+        Raises:
+            UsageError: the test misuses the lab.
+        """
+        run, limit = _TrialRun(self.seed, replace(options, covers=True), plan=self.plan), limits(cpu_s=limit_s)
+        with warnings.catch_warnings(action="ignore"), attempt(test, run, during=limit) as made:
+            if isinstance(made.error, UsageError):
+                raise made.error
+            return TrialResult(
+                **asdict(Result.of(made)),
+                cost=_EVENTS_OF_A_START + sum(len(cluster.journal) for cluster in run.clusters),
+                is_stormy=run.is_stormy,
+                project=run.options.project,
+                branches=run.options.coverage().take() if run.clusters else frozenset(),
+                placements=tuple(run.placements),
+                decisions={(each.stream, each.number): each.value for each in run.decisions},
+            )
 
 
 class _TrialRun(Run):
@@ -55,44 +75,20 @@ class _TrialRun(Run):
         return super().world(**options)
 
 
-@dataclass(frozen=True)
-class Outcome:
-    """What a run has shown.
+class TrialResult(Result, frozen=True, kw_only=True):
+    """A result, with what a hunt learns from the run.
 
     Attributes:
-        verdict: why it failed; None if it passed.
         cost: its work in events. Unlike its time, that is the same whenever the run is repeated.
-        is_skipped: whether the test does not run here.
-        is_harness_error: whether `verdict` accuses the lab or the machine, not the code under test.
         project: the code under test, if it is no solution of the lab.
         branches: those of that code that have run; see `labrpc.hosts.code.coverage`.
         placements: see `Run.placements`.
         decisions: all that disturbed it, if its plan is recorded.
     """
 
-    verdict: Verdict | None = None
     cost: int = 0
     is_stormy: bool = False
-    is_skipped: bool = False
-    is_harness_error: bool = False
     project: Project | None = None
     branches: frozenset[int] = frozenset()
     placements: tuple[Key, ...] = ()
-    decisions: dict[Key, int] = field(default_factory=dict)
-
-    @classmethod
-    def of(cls, run: Run, error: BaseException | None) -> Outcome:
-        """The outcome of `run`, which has ended with `error`."""
-        verdict = None if error is None else Verdict.of(error)
-        cost = _EVENTS_OF_A_START + sum(len(cluster.journal) for cluster in run.clusters)
-        branches = run.options.coverage().take() if run.options.covers and run.clusters else frozenset()
-        return cls(
-            verdict,
-            cost,
-            run.is_stormy,
-            is_harness_error=isinstance(error, HarnessError),
-            project=run.options.project,
-            branches=branches,
-            placements=tuple(run.placements),
-            decisions={(each.stream, each.number): each.value for each in run.decisions},
-        )
+    decisions: dict[Key, int] = {}  # noqa: RUF012  # msgspec copies it

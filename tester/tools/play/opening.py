@@ -6,6 +6,7 @@ import contextlib
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import cast
 
 from greenlet import GreenletExit, getcurrent, greenlet
 
@@ -13,6 +14,7 @@ from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import Disturbance
 from labrpc.simulation.network_climate import Climate
+from tester.clusters.cluster import Cluster
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
@@ -65,14 +67,14 @@ def inside_a_test(run: Run, test: Callable[[], BaseException | None], cluster: i
     def run_the_test() -> None:
         error = test()
         if error is None and len(run.clusters) > cluster:
-            run.clusters[cluster].sleep(LONGEST_S)  # it has passed, and the story goes on
+            cast(Cluster, run.clusters[cluster]).sleep(LONGEST_S)  # it has passed, and the story goes on
         raise error or UsageError("the test has ended without building that cluster")
 
     run.on_simulator = lambda coordinator: coordinator.admit(guest) if len(run.clusters) == cluster else None
     host = greenlet(run_the_test)
     try:
         host.switch()
-        yield Story(run.clusters[cluster])
+        yield Story(cast(Cluster, run.clusters[cluster]))
     finally:
         run.on_simulator = None
         with contextlib.suppress(Exception):  # of the test's own `finally`

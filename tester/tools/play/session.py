@@ -57,7 +57,7 @@ def new_cluster(title: str, seed: int, servers: int, *, store: bool = False, sna
 
 
 class Session:
-    """Plays on `run`. After a verdict no step is possible, only a way back."""
+    """Plays on new runs like `run`. After a verdict no step is possible, only a way back."""
 
     story: Story
     reader: Reader
@@ -198,7 +198,8 @@ class Session:
     def _retell(self, steps: list[Step], until: int) -> None:
         self._open.close()
         stretch = Stretch(self.opening.cluster, max(0, until - _RECORDED_NS))
-        self.run.restart(replace(self._plan, records_code=stretch), self._options)
+        self.run.discard()
+        self.run = Run(self.run.seed, self._options, plan=replace(self._plan, records_code=stretch))
         self.steps: list[tuple[int, Step]] = []
         """(when it began, the step)"""
         self.verdict = self._cut = None

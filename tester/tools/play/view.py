@@ -11,9 +11,8 @@ from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.service_cluster import WithClerks
 from tester.judge.trace import message_text
 from tester.judge.trace.run_elements import Reading
-from tester.report.clues.code_behind import code_behind
+from tester.report.causes.find_causes import Causes, find_causes
 from tester.report.clues.find_clues import find_clues
-from tester.report.clues.leading_events import leading_events
 from tester.report.timeline.page_code import code_of
 from tester.report.timeline.page_data import data_of
 from tester.tools.play.session import Session
@@ -30,15 +29,14 @@ def view_of(session: Session) -> dict[str, Any]:
     assert recorder is not None
     cluster, reading = story.cluster, session.reader.so_far(now)
     clues = find_clues(reading, verdict, cluster.protocol) if verdict and reading.is_whole else []
-    marked = [order for clue in clues for order in clue.orders]
-    deeds = code_behind(leading_events(reading, verdict, marked), recorder, verdict) if verdict else []
+    causes = find_causes(reading, verdict, clues, recorder) if verdict else Causes()
     run = data_of(reading, verdict_at=now if verdict else None, named=verdict.events if verdict else ())
     margin = max(now - reading.begin, 10**6) // 50
     run |= {
         "is_live": True,
         "span": [reading.begin - margin, now + margin],
-        "cause": [*(verdict.events if verdict else ()), *marked],
-        "behind": [deed.happening.order for deed in deeds],
+        "cause": [*(verdict.events if verdict else ()), *causes.marked],
+        "behind": causes.behind,
         "code": code_of(_recent(recorder.recording, reading), run["hosts"]),
     }
     coordinator = cluster.coordinator

@@ -19,10 +19,10 @@ from rich.console import Console
 
 from labrpc.base.host_names import host_named
 from labrpc.errors import UsageError
-from labrpc.simulation.disturbance import SCHEDULES, check_schedule
-from tester.clusters.run import SERVERS, Options, parse_seed
+from labrpc.simulation.disturbance import SCHEDULES
+from tester.clusters.run import Options, parse_seed
 from tester.engine.find_test import file_name_of, find_test, has_own_servers
-from tester.tools.replay.request import Request
+from tester.tools.replay.request import ReplayRequest
 from tester.tools.shrink.command import Solution, Test
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
@@ -98,10 +98,6 @@ def replay(
     console = Console(highlight=False)
     if seed is None and shrunk is None:
         raise UsageError("which run? name its seed with --seed N, or a shrunk run with --shrunk FILE")
-    if servers not in SERVERS:
-        raise UsageError(f"--servers {servers} is not one of {', '.join(SERVERS)}")
-    if schedule is not None:
-        check_schedule(schedule)
     if breaks and servers != "threads":
         raise UsageError("--break works only without --servers processes; the run is the same")
     if record and server is None:
@@ -113,15 +109,14 @@ def replay(
         schedule = Options.schedule if kept is None else kept.schedule
     test = find_test(test)
     name = test.rpartition("::")[2]
-    request = Request(
+    request = ReplayRequest(
         test=test,
         name=name,
         seed=number,
         folder=FOLDER / f"{file_name_of(test)}-seed-{number}",
         until_ns=None if until is None else parse_end("--until", until),
         breaks=[parse_break(text, server=host) for text in breaks or ()],
-        servers=servers,
-        options=Options(solution=solution, schedule=schedule),
+        options=Options(servers=servers, solution=solution, schedule=schedule),
         shrunk=shrunk,
     )
     if not has_own_servers(Path(test.partition("::")[0])):  # else only the run knows the code under test

@@ -14,7 +14,7 @@ from labrpc.errors import UsageError
 from labrpc.virtual.debugger import DebuggedMachines
 from labrpc.virtual.recorded_inbox import Inbox, Lived, replay_alone, this_python
 from tester.engine.debugged_run import calls_breakpoint, check_lines
-from tester.tools.replay.request import Request
+from tester.tools.replay.request import ReplayRequest
 from tester.tools.replay.server_trace import both_in_words, tell_life
 
 __all__ = ["replay_server"]
@@ -22,7 +22,7 @@ __all__ = ["replay_server"]
 _PASSED, _FAILED = 0, 1
 
 
-def replay_server(console: Console, request: Request, server: str, *, anew: bool) -> int:
+def replay_server(console: Console, request: ReplayRequest, server: str, *, anew: bool) -> int:
     """Replays `server` alone; the exit code: 0 if it behaved as recorded, 1 if it did something else.
 
     Args:
@@ -70,7 +70,7 @@ def replay_server(console: Console, request: Request, server: str, *, anew: bool
     return _FAILED
 
 
-def _usable(console: Console, path: Path, request: Request, server: str) -> Inbox | None:
+def _usable(console: Console, path: Path, request: ReplayRequest, server: str) -> Inbox | None:
     """The inbox recorded in `path`; None if there is none, or if it was recorded with other code or options.
 
     Raises:
@@ -93,7 +93,7 @@ def _usable(console: Console, path: Path, request: Request, server: str) -> Inbo
     return inbox
 
 
-def _record(console: Console, path: Path, request: Request, server: str) -> Inbox:
+def _record(console: Console, path: Path, request: ReplayRequest, server: str) -> Inbox:
     console.print(f"recording {host_title(server)}: the whole run, once …")
     path.unlink(missing_ok=True)
     request.run(console, ["--replay-record", server, "--replay-world", request.world, "--replay-quiet"])

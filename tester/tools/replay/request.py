@@ -12,18 +12,19 @@ from rich.console import Console
 from labrpc.errors import HarnessError, UsageError
 from tester.clusters.run import Options
 from tester.engine.pytest_command import run_pytest
+from tester.engine.run_spec import RunSpec
 
 if TYPE_CHECKING:
     from labrpc.virtual.debugger import Break
 
-__all__ = ["HARNESS_FAULT", "Request"]
+__all__ = ["HARNESS_FAULT", "ReplayRequest"]
 
 HARNESS_FAULT = 3
 """pytest's exit code for a fault of the harness."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class Request:
+class ReplayRequest:
     """The run to repeat, with its options."""
 
     test: str
@@ -32,7 +33,6 @@ class Request:
     folder: Path
     until_ns: int | None
     breaks: list[Break]
-    servers: str
     options: Options
     shrunk: Path | None
 
@@ -51,19 +51,15 @@ class Request:
         """Repeats the whole run under pytest; 0 if it passed, 1 if it failed."""
         colour = "yes" if console.is_terminal and not console.no_color else "no"
         command = [
-            self.test, "--seed", str(self.seed), "--servers", self.servers,
-            "--schedule", self.options.schedule, "--replay-folder", str(self.folder), f"--color={colour}",
+            *RunSpec(self.test, self.seed, self.options, shrunk=self.shrunk).arguments(),
+            "--replay-folder", str(self.folder), f"--color={colour}",
             "-p", "raftlab.plain_imports", "-p", "tester.plugin.replay", "-p", "no:xdist",
             "-qq", "--capture=no", "--no-header", "--no-summary", "-o", "console_output_style=classic",
             *(["--timeout=0"] if self.breaks else []), *arguments,
         ]  # fmt: skip
-        if self.options.solution is not None:
-            command += ["--solution", str(self.options.solution)]
-        if self.shrunk is not None:
-            command += ["--shrunk", str(self.shrunk)]
         code = run_pytest(command)
         if code == HARNESS_FAULT:
-            raise HarnessError("what pytest says of it is above")
+            raise HarnessError("the test or the harness failed, not the code under test; see the output above")
         if code in (4, 5):
             raise UsageError(f"there is no run of {self.test} to replay; what pytest says is above")
         if code not in (0, 1):

@@ -11,7 +11,7 @@ from rich.text import Text
 from labrpc.base.host_names import host_title, is_clerk
 from tester.clusters.cluster import Cluster
 from tester.judge.trace.journal_reader import read
-from tester.report.failures.report import section
+from tester.report.failures.report_text import section
 from tester.report.timeline import terminal
 
 __all__ = ["standstill_text"]

@@ -10,10 +10,10 @@ from rich.console import Console
 from rich.text import Text
 
 from labrpc.errors import UsageError
-from labrpc.simulation.disturbance import check_schedule
 from tester.clusters.run import Options, parse_seed
 from tester.engine.find_test import file_name_of, find_test
 from tester.engine.pytest_command import run_pytest
+from tester.engine.run_spec import RunSpec
 from tester.tools.shrink.delta_debugging import parse_budget
 
 __all__ = ["Solution", "Test", "register", "shrink"]
@@ -53,11 +53,9 @@ def shrink(
     console = Console(highlight=False)
     number = parse_seed(seed)
     parse_budget(budget)
-    check_schedule(schedule)
     test = find_test(test)
-    command = [test, "--seed", str(number), "--shrink", "--shrink-budget", budget, "-q", "--schedule", schedule]
-    if solution is not None:
-        command += ["--solution", str(solution)]
+    spec = RunSpec(test, number, Options(solution=solution, schedule=schedule))
+    command = [*spec.arguments(), "--shrink", "--shrink-budget", budget, "-q"]
     name = file_name_of(test)
     file = Path(".raftlab") / "shrunk" / f"{name}-{number}.json"
     before = _changed_at(file)

@@ -27,16 +27,15 @@ import warnings
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NoReturn
 
 import labrpc
 import tester
 from labrpc.base.decision_ledger import Decision
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, InvariantViolation, RunLimitExceeded
-from tester.clusters.run import Options, Plan, reference_root
+from tester.clusters.run import Options, Plan, Run, reference_root
 from tester.engine import interrupts
-from tester.engine.attempt import Attempt
+from tester.engine.attempt import Attempt, execute
 from tester.judge.trace.decision_origins import COMMANDS, origin_of
 from tester.tools.shrink.delta_debugging import Budget, Shrinker
 
@@ -62,7 +61,7 @@ class CannotShrink(Exception):
 
 @dataclass(frozen=True)
 class Shrunk:
-    """The result of shrinking. The shrunk run itself is the `Run` that was passed to `shrink_run`.
+    """The result of shrinking. The shrunk run itself is that of the attempt that was passed to `shrink_run`.
 
     Attributes:
         error: the exception that the shrunk run raised.
@@ -71,7 +70,7 @@ class Shrunk:
         is_complete: whether every decision that is left is needed; else the budget ended the search.
     """
 
-    error: Exception
+    error: BaseException
     before: list[Decision]
     after: list[Decision]
     runs: int
@@ -93,7 +92,7 @@ def shrink_run(
         on_try: called after each run with the number of runs so far and the number of decisions that are left.
 
     Raises:
-        CannotShrink: the failure does not repeat. `attempt.run` is then the original failing run again.
+        CannotShrink: the failure does not repeat. The attempt is then unchanged.
     """
     budget = budget or Budget()
     began = budget.clock()
@@ -136,25 +135,25 @@ class _Search:
     def __init__(self, attempt: Attempt, budget: Budget) -> None:
         assert attempt.error is not None
         run, error = attempt.run, attempt.error
-        self._run = run
+        self._attempt = attempt
         self._patience: float | None = None
         """Seconds that a run may take; None: no limit."""
         self._clock = budget.clock
         self.expected_tries = math.inf
         self.deadline = budget.clock() + budget.seconds
-        self._attempt_again = attempt.again
         self._wanted = likeness(error)
-        self._original = run.plan
         self._options = dataclasses.replace(run.options, servers="threads")  # the same run, and one that is recorded
         self._reference: Options | None = None
         """The options to run the reference Raft with, if it must not fail in the same way; else None."""
-        journal_hash = run.journal_hash
+        self._decisions: list[Decision] = []
+        self._journal_hash = ""
+        """Both are those of the latest repetition."""
         longest_s = max((cluster.now for cluster in run.clusters), default=0.0)
         began = budget.clock()
         found = self._fails(dataclasses.replace(run.plan, recorded=True), self._options)
-        if found != self._wanted or run.journal_hash != journal_hash:
-            self._give_up("the same seed did not fail in the same way again: the run is not deterministic")
-        self.before = run.decisions
+        if found != self._wanted or run.journal_hash != self._journal_hash:
+            raise CannotShrink("the same seed did not fail in the same way again: the run is not deterministic")
+        self.before = self._decisions
         self._values = _values(self.before)
         factor, more = (_STORM_SLACK, _STORM_SLACK_S) if run.is_stormy else (_SLACK, _SLACK_S)
         self._longest_s = math.inf if isinstance(error, RunLimitExceeded) else factor * longest_s + more
@@ -166,7 +165,7 @@ class _Search:
         self._last: frozenset[Key] = frozenset(self.optional)
         """The latest part of the decisions with which the run failed in the same way."""
         if self._fails(self._plan(self._last), self._options) != self._wanted:
-            self._give_up("what was recorded of the run does not make it fail again")
+            raise CannotShrink("what was recorded of the run does not make it fail again")
         if math.isfinite(budget.seconds):
             twice = budget.clock() - began
             self._patience = _SLACK_S + _SLACK * twice
@@ -177,7 +176,7 @@ class _Search:
         """Whether the run fails in the same way with only the decisions in `kept` and the fixed ones."""
         if self._fails(self._plan(kept), self._options) != self._wanted:
             return False
-        self._effects = list(_values(self._run.decisions))
+        self._effects = list(_values(self._decisions))
         if self._reference is not None and self._fails(self._plan(kept), self._reference) == self._wanted:
             return False
         self._last = kept
@@ -191,19 +190,20 @@ class _Search:
         """The decisions of the latest run that differ from a fault-free run."""
         return self._effects
 
-    def replay(self, kept: list[Key]) -> Exception:
-        """Repeats the run with the decisions in `kept`, and returns what it raised."""
+    def replay(self, kept: list[Key]) -> BaseException:
+        """Replaces the attempt's run by one with the decisions in `kept`, and returns what that raised."""
         self._patience = None
-        error = self._again(self._plan(frozenset(kept)), self._options)
-        if error is None or likeness(error) != self._wanted:  # a decision that seemed to have no effect is needed
-            error = self._again(self._plan(self._last), self._options)
-        if error is None or likeness(error) != self._wanted:
-            self._give_up("the shrunk run does not fail again")
-        return error
+        for decisions in (frozenset(kept), self._last):  # a decision that seemed to have no effect may be needed
+            made = self._execute(self._plan(decisions), self._options)
+            if made.error is not None and likeness(made.error) == self._wanted:
+                self._attempt.replace_by(made)
+                return made.error
+            made.run.discard()
+        raise CannotShrink("the shrunk run does not fail again")
 
-    def _what_may_go(self, error: Exception) -> Callable[[Key], bool]:
+    def _what_may_go(self, error: BaseException) -> Callable[[Key], bool]:
         """Tells for each decision whether it may be left out, as the module's docstring explains."""
-        if isinstance(error, InvariantViolation | CodeFault) or self._run.is_stormy:
+        if isinstance(error, InvariantViolation | CodeFault) or self._attempt.run.is_stormy:
             return lambda key: True
         # `Clerk.demand` only raises what its caller has found.
         innermost = [each for each in traceback.extract_tb(error.__traceback__) if each.name != "demand"][-1]
@@ -221,25 +221,21 @@ class _Search:
         return Plan(overrides, calm=True, recorded=True, longest_s=self._longest_s)
 
     def _fails(self, plan: Plan, options: Options) -> Hashable:
-        error = self._again(plan, options)
-        return None if error is None else likeness(error)
+        with self._execute(plan, options) as made:
+            self._decisions, self._journal_hash = made.run.decisions, made.run.journal_hash
+            return made.error and likeness(made.error)
 
-    def _again(self, plan: Plan, options: Options) -> Exception | None:
-        self._run.restart(plan, options)
-        with warnings.catch_warnings(), self._limited():
-            warnings.simplefilter("ignore")
-            return self._attempt_again()
+    def _execute(self, plan: Plan, options: Options) -> Attempt:
+        spec = dataclasses.replace(self._attempt.spec, plan=plan, options=options)
+        with warnings.catch_warnings(action="ignore"):
+            return execute(spec, self._attempt.test, during=self._limited)
 
-    def _limited(self) -> contextlib.AbstractContextManager[None]:
+    def _limited(self, run: Run) -> contextlib.AbstractContextManager[None]:
         """Ends a run that takes longer than it may, or longer than the budget allows."""
         if self._patience is None:
             return contextlib.nullcontext()
         seconds = min(self._patience, self.deadline - self._clock())
-        return interrupts.ended_after(self._run, seconds, _TooSlow("it took too long to be tried"), clock=self._clock)
-
-    def _give_up(self, reason: str) -> NoReturn:
-        self._again(self._original, self._options)
-        raise CannotShrink(reason)
+        return interrupts.ended_after(run, seconds, _TooSlow("it took too long to be tried"), clock=self._clock)
 
 
 def _values(decisions: list[Decision]) -> dict[Key, int]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import textwrap
 
 import pytest
+from tester.failures.evidence import Evidence as OldEvidence
 
 from labrpc.base.code_rules import FIGURE_2
 from labrpc.errors import CodeFault
@@ -15,7 +16,8 @@ from tester.clusters import options as options_module
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Run
 from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import report_of
+from tester.report.failures.report import Report
+from tester.report.failures.report_text import report_text
 
 SOURCE = """\
 import threading, time
@@ -203,12 +205,19 @@ def test_a_breach_can_be_a_failure(acted):
     with pytest.raises(CodeFault) as raised:
         acted("self.current_term = 2", breaches_fail=True)
     evidence = Evidence(acted.runs[0], raised.value, "test")
-    assert (evidence.verdict.kind, evidence.clues, evidence.run.warnings) == ((FIGURE_2.name, place(1)), [], [])
+    assert (evidence.verdict.kind, Report.of(evidence).causes.clues, evidence.run.warnings) == (
+        (FIGURE_2.name, place(1)),
+        [],
+        [],
+    )
 
 
 def test_a_breach_is_the_first_clue(acted):
     run, _ = acted("self.current_term = 2")
     evidence, [breach] = Evidence(run, AssertionError("it failed"), "test"), run.breaches
-    assert (evidence.clues[0].text, evidence.clues[0].orders) == (breach.text, breach.events)
-    assert report_of(evidence, place="").count(breach.text) == 1
-    assert evidence.report(place="") == report_of(evidence, place="")
+    assert (Report.of(evidence).causes.clues[0].text, Report.of(evidence).causes.clues[0].orders) == (
+        breach.text,
+        breach.events,
+    )
+    assert report_text(Report.of(evidence), place="").count(breach.text) == 1
+    assert OldEvidence(run, evidence.error, "test").report(place="") == report_text(Report.of(evidence), place="")

@@ -13,7 +13,6 @@ from labrpc.errors import UsageError
 from tester.base.course_parts import use_course, use_nearest_course
 from tester.clusters.run import Options, Run
 from tester.course.grade.course_rules import Course, load_course
-from tester.course.grade.grading_options import graded_here
 from tester.course.grade.read_submissions import take_folder
 from tester.course.update.update_tree import update_tree
 from tester.engine import code_fingerprint, graded
@@ -32,7 +31,7 @@ CODE, TESTS, HANDOUT = "quorum/__init__.py", "tests/labs/test_7a_register.py", "
 def course(tmp_path, pytestconfig) -> Iterator[Path]:
     """A copy of the worked example. A command has one course, so the caches of tests are emptied around it."""
     pytestconfig.addinivalue_line("markers", "7A: of the example, whose tests this process imports")
-    caches = graded.graded_test, graded._tests_of, graded_here, code_fingerprint.without_tests
+    caches = graded.tests_in, code_fingerprint.without_tests
     for cached in caches:
         cached.cache_clear()
     yield shutil.copytree(ROOT / "docs" / "examples" / "own_part", tmp_path / "course")

@@ -13,6 +13,7 @@ from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.job_output import ALL_KEYS, KEY_ONCE, OUTPUT_FILES, RIGHT_LINES, ExpectedOutput
 from tester.judge.trace.journal_reader import read
 from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import Report
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
@@ -25,7 +26,7 @@ def first_failure(solution, tests) -> str:
                 if made.error is not None:
                     assert isinstance(made.error, AssertionError), made.error
                     evidence = Evidence(made.run, made.error, test.name)
-                    return "; ".join([str(evidence.verdict), *(clue.text for clue in evidence.clues)])
+                    return "; ".join([str(evidence.verdict), *(clue.text for clue in Report.of(evidence).causes.clues)])
     return ""
 
 

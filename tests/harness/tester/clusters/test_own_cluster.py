@@ -20,7 +20,9 @@ from tester.clusters.own_cluster import OwnCluster, Undecided
 from tester.clusters.run import Options, Run
 from tester.judge.linearizability import LINEARIZABLE, NotLinearizable
 from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import report_of
+from tester.report.failures.folder import write_run
+from tester.report.failures.report import Report
+from tester.report.failures.report_text import report_text
 from tests.harness.docs.documents import DOCS, ROOT, run
 from tests.harness.verdicts import assert_breaks
 
@@ -316,8 +318,8 @@ def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in
     write, read = evidence.reading.calls
     events = read.order, read.end_order, write.order, write.end_order
     assert_breaks(evidence.verdict, LINEARIZABLE, "c0", events=events, called_ns=read.start, returned_ns=read.end)
-    evidence.keep(tmp_path)
-    report = report_of(evidence, place="")
+    write_run(tmp_path, evidence, Report.of(evidence))
+    report = report_text(Report.of(evidence), place="")
     assert "0 answers c0's request_vote(Lease(term=7)): '0'" in report
     shown = report + open_in_browser(tmp_path / "timeline.html").locator("html[data-ready] body").inner_text()
     assert [word for word in ("follower", "leader", "votes", "commit", "term 7") if word in shown] == []

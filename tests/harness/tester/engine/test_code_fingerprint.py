@@ -242,7 +242,7 @@ from tester.course.grade import grading_options, worker
 from tester.course.grade.jobs_and_outcomes import Job
 from tester.course.grade.run_jobs import outcome_of
 from tester.instructor.matrix import worker as matrix_worker
-from tester.course.grade.worker_messages import Task
+from tester.course.grade.jobs_and_outcomes import Task
 from tester.parts import PARTS
 
 called = set()

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tester.course.grade.worker_messages import Task
+from tester.course.grade.jobs_and_outcomes import Task
 from tester.engine.result import Result
 from tester.instructor.matrix import run_missing, worker
 

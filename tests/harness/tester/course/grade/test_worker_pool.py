@@ -10,12 +10,13 @@ import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+import psutil
 import pytest
 
 from labrpc.base.code_rules import RUN_BUDGET, STARTS
 from labrpc.base.verdict import ASSERTION
+from tester.base.cpu_reservation import take_cpu
 from tester.clusters.run import Options, Run
-from tester.course.grade import process_usage
 from tester.course.grade.grades_database import Store
 from tester.course.grade.grading_options import graded_here
 from tester.course.grade.jobs_and_outcomes import Job, Outcome, Status, Submission
@@ -193,7 +194,7 @@ def test_a_worker_that_is_killed_costs_its_own_job_which_is_tried_again(tmp_path
 
 
 def test_a_worker_lost_twice_is_the_harness_fault(tmp_path, monkeypatch):
-    monkeypatch.setattr("tester.course.grade.worker_pool.sys.executable", "/bin/false")
+    monkeypatch.setattr("sys.executable", "/bin/false")
     jobs = [Job(digest_of(REFERENCE), "2A", "test_initial_election", 0, 1)]
     (outcome,), _ = graded(tmp_path, REFERENCE, jobs, Limits())
     assert (outcome.status, outcome.attempts) == (Status.HARNESS, 2)
@@ -206,7 +207,7 @@ def test_workers_are_spread_over_the_cpus_also_if_there_are_more_of_them(monkeyp
     uid = os.getuid()
     monkeypatch.setattr(os, "getuid", lambda: f"{uid}-test")  # other workers on this machine count, too
     count = len(os.sched_getaffinity(0))
-    taken = [process_usage.take_cpu() for _ in range(3 * count)]
+    taken = [take_cpu() for _ in range(3 * count)]
     places = [each[0] for each in taken if each is not None]
     assert sorted(places) == sorted([*range(count)] * 3)
     for each in taken:
@@ -243,7 +244,7 @@ def test_no_process_outlives_its_pool(tmp_path):
         running = pool.run(task(REFERENCE, seed=seed) for seed in range(10))
         next(running)
         pids = pool.pids
-        pids += [child for pid in pids for child in process_usage.below(pid)]
+        pids += [child.pid for pid in pids for child in psutil.Process(pid).children(recursive=True)]
         running.close()
     assert len(pids) >= 4
     deadline = time.monotonic() + 60

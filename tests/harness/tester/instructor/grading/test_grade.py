@@ -319,7 +319,7 @@ def wait_for(count: int, running: subprocess.Popen[str]) -> None:
 
 KILLED = f"""
 import os, signal
-from tester.course.grade import process_usage
+import psutil
 from tester.course.grade.grades_database import Store
 
 keep = Store.add
@@ -327,7 +327,7 @@ keep = Store.add
 def keep_two(self, outcome):
     keep(self, outcome)
     if len(self.outcomes(outcome.job.digest)) == 2:
-        print(*process_usage.below(os.getpid()), flush=True)
+        print(*(each.pid for each in psutil.Process().children(recursive=True)), flush=True)
         os.kill(os.getpid(), signal.SIGKILL)
 
 Store.add = keep_two

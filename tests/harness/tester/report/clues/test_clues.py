@@ -12,6 +12,7 @@ from tester.judge.clerk_rules import ONE_HOLDER
 from tester.judge.progress import LEADER_IN_TIME
 from tester.report.clues.find_clues import find_clues
 from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import Report
 from tests.harness.conftest import ROOT
 
 TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
@@ -107,7 +108,9 @@ def test_a_clue_tells_what_the_mistake_does(mistake, tmp_path):
     planted = mutants.find(ROOT / mutants.FOLDER, mistake).plant(ROOT, tmp_path)
     with attempt(graded_test(test), Run(seed, Options(solution=planted))) as made:
         assert made.error is not None
-        clues = [clue.text for clue in Evidence(made.run, made.error, test).clues]
+        clues = [
+            clue.text for clue in Report.of(Evidence(made.run, made.error, test), checks_history=False).causes.clues
+        ]
     assert any(told in clue for clue in clues), clues
 
 

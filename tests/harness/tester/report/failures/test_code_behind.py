@@ -17,7 +17,8 @@ from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tester.report.failures import folder
 from tester.report.failures.evidence import Evidence
-from tester.report.failures.report import report_of
+from tester.report.failures.report import Report
+from tester.report.failures.report_text import report_text
 from tester.report.failures.second_run import second_run
 from tests.harness.conftest import ROOT
 from tests.harness.pages import settle
@@ -41,7 +42,9 @@ def failed(tmp_path):
 
 
 def functions(evidence):
-    return {line.statement.function for deed in evidence.deeds for line in (*deed.earlier, *deed.way)}
+    return {
+        line.statement.function for deed in Report.of(evidence).causes.events for line in (*deed.earlier, *deed.way)
+    }
 
 
 @pytest.mark.parametrize(
@@ -55,7 +58,7 @@ def functions(evidence):
 def test_a_report_ends_with_a_few_lines_and_the_faulty_function_is_among_them(failed, mutant, test, function):
     evidence = failed(mutant, test)
     assert function in functions(evidence)
-    section = report_of(evidence, place="").partition("the code behind it")[2]
+    section = report_text(Report.of(evidence), place="").partition("the code behind it")[2]
     assert function.rpartition(".")[2] in section
     assert 5 < len(section.splitlines()) < 45
 
@@ -69,12 +72,12 @@ def test_a_stale_value_is_followed_back_through_the_freeze_to_its_put(failed, tm
     text = file.read_text().replace(put, f"    shard.stale = dict(shard.entries)\n{put}")
     file.write_text(text.replace("FreezeReply(dict(shard.entries)", "FreezeReply(getattr(shard, 'stale', {})"))
     evidence = failed(solution, "test_shard_storm", range(1, 9))
-    assert {"_freeze", "_put"} <= functions(evidence), report_of(evidence, place="")[-3000:]
+    assert {"_freeze", "_put"} <= functions(evidence), report_text(Report.of(evidence), place="")[-3000:]
 
 
 def test_a_verdict_about_logs_has_them_side_by_side(failed):
     evidence = failed("log-not-restored", "test_persist_basic")
-    rows = report_of(evidence, place="").partition("\nthe logs ")[2].splitlines()[1:5]
+    rows = report_text(Report.of(evidence), place="").partition("\nthe logs ")[2].splitlines()[1:5]
     assert rows[0].split() == ["index", "1*"]
     assert ["server", evidence.verdict.hosts[0], "1"] in [row.split() for row in rows]
 
@@ -82,12 +85,12 @@ def test_a_verdict_about_logs_has_them_side_by_side(failed):
 def test_code_in_another_process_is_not_run_in_this_one(failed):
     evidence = failed("double-vote", "test_many_elections", [2], servers="processes")
     assert evidence.recorder is None
-    assert "the code behind it" not in report_of(evidence, place="")
+    assert "the code behind it" not in report_text(Report.of(evidence), place="")
 
 
 def test_a_narrow_terminal_gets_whole_words_and_a_command_that_still_works(failed):
     evidence = failed("log-not-restored", "test_persist_basic")
-    head = report_of(evidence, place="", columns=80).partition("\n\n")[0]
+    head = report_text(Report.of(evidence), place="", columns=80).partition("\n\n")[0]
     assert max(map(len, head.splitlines())) <= 80
     assert evidence.verdict.text in " ".join(head.split())
     command = "pytest tests/labs/test_2a_election.py::test_many_elections --seed 2 --solution 'a folder/with blanks'"

@@ -16,7 +16,7 @@ from tester.engine.interrupts import TIME_LIMIT
 from tester.tools.hunt.placements import Placements, faults_of
 from tester.tools.hunt.search import LONG_S, Hunt, hunt_graded
 from tester.tools.hunt.seeds import Seeds
-from tester.tools.hunt.trials import Outcome, Target, Trial
+from tester.tools.hunt.trials import Target, Trial, TrialResult
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.solutions import changed_reference, plant_mutant
@@ -32,7 +32,7 @@ def test_storms_get_most_of_the_work_and_cheap_tests_more_runs_than_dear_ones():
     for _ in range(500):
         trial = strategy.next()
         seeds[trial.target].append(trial.seed)
-        strategy.learn(trial, Outcome(cost=costs[trial.target], is_stormy=trial.target == STORM))
+        strategy.learn(trial, TrialResult(cost=costs[trial.target], is_stormy=trial.target == STORM))
     work = {target: len(seeds[target]) * cost for target, cost in costs.items()}
     assert work[STORM] / sum(work.values()) == pytest.approx(0.75, abs=0.02)
     assert work[CHEAP] == pytest.approx(work[DEAR], abs=1000)
@@ -55,8 +55,8 @@ def hunted(targets, outcome_of, **options):
 
 
 def test_an_endless_run_is_given_up_and_the_hunt_goes_on_without_its_test():
-    endless = Outcome(TIME_LIMIT.broken("too long"))
-    hunt = hunted([STORM, CHEAP], lambda trial: endless if trial.target == STORM else Outcome(cost=1))
+    endless = TrialResult(TIME_LIMIT.broken("too long"))
+    hunt = hunted([STORM, CHEAP], lambda trial: endless if trial.target == STORM else TrialResult(cost=1))
     assert (hunt.finding, hunt.endless, hunt.targets) == (None, [Trial(STORM, 1)], [CHEAP])
     assert (hunt.cpu_s, hunt.runs) == (60, 1 + 60 - LONG_S)
 
@@ -64,9 +64,9 @@ def test_an_endless_run_is_given_up_and_the_hunt_goes_on_without_its_test():
 @pytest.mark.parametrize("is_named", [False, True], ids=["all-parts", "named"])
 def test_an_unwritten_part_is_left_out_with_those_that_build_on_it_unless_it_is_named(is_named):
     targets = [Target(f"test_{part}_storm", part) for part in ("2A", "2B", "2C", "3A")]
-    missing = Outcome(IS_IMPLEMENTED.broken("start is missing"))
+    missing = TrialResult(IS_IMPLEMENTED.broken("start is missing"))
     hunt = hunted(
-        targets, lambda trial: missing if trial.target.part == "2B" else Outcome(), skips_unwritten=not is_named
+        targets, lambda trial: missing if trial.target.part == "2B" else TrialResult(), skips_unwritten=not is_named
     )
     assert hunt.finding == ((Trial(targets[1], 1), missing) if is_named else None)
     assert hunt.unwritten == ([] if is_named else ["2B", "2C"])
@@ -79,7 +79,7 @@ def test_each_set_of_placements_is_tried_once_and_smaller_sets_first():
         assert not strategy.is_finished
         placed = [key for key in trial.plan.overrides if key in points]
         tried.append(frozenset(placed))
-        strategy.learn(trial, Outcome(placements=tuple(key for key in points if key > max(placed, default=()))))
+        strategy.learn(trial, TrialResult(placements=tuple(key for key in points if key > max(placed, default=()))))
     assert [len(each) for each in tried] == [0] + [1] * 5 + [2] * 10 + [3] * 10
     assert len(set(tried)) == len(tried)
     assert strategy.is_finished

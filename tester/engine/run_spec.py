@@ -1,0 +1,56 @@
+"""Everything that determines one run of one test, and the command that replays it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from tester.base.shell_words import command_line, relative
+from tester.clusters.run import Options, Plan, Run
+
+__all__ = ["RunSpec"]
+
+
+@dataclass(frozen=True)
+class RunSpec:
+    """One run. It can be pickled.
+
+    Attributes:
+        test: a pytest node ID, or the name of a graded test.
+        shrunk: the file that holds `plan`. A command can name a plan only by such a file.
+        cpu_s: the CPU time that the run may take; None: there is no limit.
+    """
+
+    test: str
+    seed: int
+    options: Options = field(default_factory=Options)
+    plan: Plan = field(default_factory=Plan)
+    shrunk: Path | None = None
+    cpu_s: float | None = None
+
+    def new_run(self) -> Run:
+        return Run(self.seed, self.options, plan=self.plan)
+
+    def arguments(self, folder: Path | None = None) -> list[str]:
+        """The arguments with which pytest repeats the run in `folder`, by default the current one."""
+        options, (file, _, name) = self.options, self.test.partition("::")
+        given = {
+            "--seed": str(self.seed),
+            "--clock": options.clock != Options.clock and options.clock,
+            "--gil-switch-interval": options.switch_interval and f"{options.switch_interval:g}",
+            "--servers": options.servers != Options.servers and options.servers,
+            "--solution": options.solution and relative(options.solution, folder),
+            "--schedule": options.schedule != Options.schedule and options.schedule,
+            "--shrunk": self.shrunk and relative(self.shrunk, folder),
+        }
+        test = f"{relative(Path(file), folder)}::{name}" if name else self.test
+        return [test, *(word for option, value in given.items() if value for word in (option, str(value)))]
+
+    def command(self, folder: Path | None = None, *more: str, inspects: bool = False) -> str:
+        """The command line that repeats the run in `folder`, followed by `more` arguments.
+
+        It is one of `tester replay` if `inspects` is set, or if only the test's name is known. Otherwise it is
+        pytest's.
+        """
+        program = ["pytest"] if "::" in self.test and not inspects else ["tester", "replay"]
+        return command_line([*program, *self.arguments(folder), *more])

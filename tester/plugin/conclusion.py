@@ -1,0 +1,143 @@
+"""What pytest does with a run at its end: keeps its journals, warns, shrinks it, and explains its failure."""
+
+from __future__ import annotations
+
+import contextlib
+from pathlib import Path
+from typing import Any
+
+import pytest
+from rich.console import Console
+
+from tester.clusters.run import Run
+from tester.clusters.service_cluster import WithClerks
+from tester.engine.attempt import Attempt
+from tester.engine.status import Status
+from tester.judge.histories.history_file import save_history
+from tester.plugin import determinism
+from tester.plugin.collected_test import PytestTest
+from tester.plugin.options import SETTINGS
+from tester.plugin.report import Explained, PrintedReport, explain, nothing_known, wants_colour
+from tester.report.failures.second_run import second_run
+from tester.tools.shrink.progress import ShrinkProgress
+from tester.tools.shrink.run import CannotShrink, shrink_run
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
+
+__all__ = ["LabWarning", "conclude", "properties_of", "shrunk_file"]
+
+_breached_key = pytest.StashKey[set[str]]()
+
+
+class LabWarning(UserWarning):
+    """What the lab warns of in the code under test."""
+
+
+def conclude(test: PytestTest, made: Attempt, warning: str = "") -> PrintedReport | None:
+    """Does what the options ask for. Returns the report of a run that has failed; `made` may then be the shrunk run."""
+    item, option = test.item, test.item.config.option
+    known = nothing_known(item)
+    try:
+        _keep_journals(test, made.run)
+        if option.check_determinism and made.run.clusters:
+            _check_determinism(test, made.run)
+        if warning:
+            item.warn(LabWarning(warning))
+        _warn(item, made)
+    except Exception as error:  # also a warning under -W error
+        made.end_with(error)
+        return explain(test, made, known)
+    if made.error is None:
+        return None
+    if made.run.clusters and not isinstance(made.error, KeyboardInterrupt):
+        if option.shrink:
+            _shrink(item, made, known)
+        known.second = second_run(made, records=not option.no_recording)
+    return explain(test, made, known)
+
+
+def properties_of(run: Run) -> list[tuple[str, object]]:
+    """What reports and JUnit files say of every run."""
+    seconds = sum(cluster.now for cluster in run.clusters)
+    of_clusters = [("journal_hash", run.journal_hash), ("virtual_seconds", f"{seconds:.6f}")] if run.clusters else []
+    return [("seed", str(run.seed)), *of_clusters]
+
+
+def _warn(item: pytest.Item, made: Attempt) -> None:
+    run, option = made.run, item.config.option
+    replayed = item.config.stash[SETTINGS].replayed
+    if replayed is not None and replayed.has_test_changed:
+        text = f"{replayed.test} has changed since {option.shrunk} was shrunk, so this may be another run"
+        item.warn(LabWarning(f"{text}; find the failure again with --runs 20 --shrink"))
+    if made.status is not Status.PASSED:
+        return
+    # A breach's text has its host and time, so pytest cannot group them. Each line of code warns once a session.
+    warned = item.config.stash.setdefault(_breached_key, set())
+    known = {each.text for cluster in run.clusters for each in cluster.coordinator.breaches if each.place in warned}
+    warned.update(each.place for each in run.breaches)
+    for text in run.warnings:
+        if text not in known:
+            item.warn(LabWarning(text))
+
+
+def _shrink(item: pytest.Item, attempt: Attempt, known: Explained) -> None:
+    """Makes the attempt's run the smallest one that fails like it."""
+    config, run = item.config, attempt.run
+    budget = config.stash[SETTINGS].budget
+    with _uncaptured(config), ShrinkProgress(_progress_console(config), attempt.test.name, run.seed) as progress:
+        try:
+            shrunk = shrink_run(attempt, budget=budget, on_try=progress.tried)
+        except CannotShrink as reason:
+            known.not_shrunk = str(reason)
+            return
+    known.shrunk = shrunk
+    known.shrunk_file = shrunk_file(config, attempt.test.name, run.seed)
+    kept = ShrunkRun(
+        attempt.test.name,
+        run.seed,
+        shrunk.decisions,
+        len(shrunk.before),
+        run.options.schedule,
+        run.options.breaches_fail,
+    )
+    kept.save(known.shrunk_file)
+
+
+def shrunk_file(config: pytest.Config, test: str, seed: int) -> Path:
+    """Where the shrunk run of a test is kept."""
+    return config.invocation_params.dir / ".raftlab" / "shrunk" / f"{test}-{seed}.json"
+
+
+def _uncaptured(config: pytest.Config) -> contextlib.AbstractContextManager[None]:
+    capture: Any = config.pluginmanager.getplugin("capturemanager")
+    return contextlib.nullcontext() if capture is None else capture.global_and_fixture_disabled()
+
+
+def _progress_console(config: pytest.Config) -> Console | None:
+    """Where progress is shown: on stderr, and not by one of several workers."""
+    if hasattr(config, "workerinput"):
+        return None
+    return Console(stderr=True, no_color=not wants_colour(config), highlight=False)
+
+
+def _keep_journals(test: PytestTest, run: Run) -> None:
+    folder = test.item.config.option.journal
+    if folder is not None:
+        for number, cluster in enumerate(run.clusters):
+            name = determinism.JOURNAL_FILE.format(test=test.name, seed=run.seed, number=number)
+            with (Path(folder) / name).open("wb") as file:
+                cluster.journal.write(file)
+            if isinstance(cluster, WithClerks):
+                history = (Path(folder) / name).with_suffix(".history.jsonl")
+                save_history(history, cluster.clerks.model_name, cluster.clerks.history)
+
+
+def _check_determinism(test: PytestTest, run: Run) -> None:
+    root = test.item.config.rootpath
+    arguments = test.spec(run, nothing_known(test.item).shrunk_file).arguments(root)
+    again = determinism.journal_of_replay(arguments, root)
+    for cluster, journal in zip(run.clusters, again, strict=False):
+        difference = determinism.first_difference(cluster.journal, journal)
+        if difference:
+            raise AssertionError(f"seed {run.seed} is not the same run twice: {difference}")
+    if len(again) != len(run.clusters):
+        raise AssertionError(f"seed {run.seed} made {len(run.clusters)} clusters, and {len(again)} the second time")

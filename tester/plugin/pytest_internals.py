@@ -1,0 +1,63 @@
+"""All that the lab uses of pytest's private interfaces.
+
+If a version of pytest lacks one, the lab either does without it, or stops with an error that names that version.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import operator
+from collections.abc import Callable, Container
+from typing import Any
+
+import _pytest
+import pytest
+
+__all__ = ["mark_as_shown", "matcher", "run_item", "suspend_capture", "tear_down"]
+
+
+def run_item(item: pytest.Item, nextitem: pytest.Item | None = None) -> list[pytest.TestReport]:
+    """Sets `item` up, calls it and tears it down, as often as wanted. Logs no report.
+
+    The fixtures of wider scopes stay until `tear_down`, so repetitions share them.
+    """
+    getattr(item, "_report_sections", []).clear()
+    following = nextitem if nextitem is not None and nextitem.parent is item.parent else item.parent
+    try:
+        return list(_private(_pytest, "runner.runtestprotocol")(item, log=False, nextitem=following))
+    except BaseException:  # Ctrl-C ends only the search of --shrink, which then runs the item again
+        with contextlib.suppress(Exception):
+            tear_down(item, following)
+        vars(item)["_request"] = False
+        raise
+
+
+def tear_down(item: pytest.Item, following: Any) -> None:
+    """Ends the fixtures that the node `following` does not share; all of them if it is None."""
+    _private(item.session, "_setupstate.teardown_exact")(following)
+
+
+def matcher(expression: str) -> Callable[[Container[str]], bool]:
+    """Evaluates an expression of `-m` or `-k`, given what contains the names that are true. An empty one is true."""
+    compiled = _private(_pytest, "mark.expression.Expression").compile(expression)
+    return lambda names: not expression or compiled.evaluate(lambda name, /, **_: name in names)
+
+
+def mark_as_shown(report: Any) -> None:
+    """Keeps pytest from printing a failure at the end. If pytest ignores the mark, it only prints more."""
+    report._pdbshown = True
+
+
+def suspend_capture(debugger: Any) -> None:
+    """Gives the terminal to a debugger that pytest has made, if pytest captures it."""
+    if (capture := getattr(debugger, "_pytest_capman", None)) is not None:
+        capture.suspend_global_capture(in_=True)
+
+
+def _private(owner: object, name: str) -> Any:
+    try:
+        return operator.attrgetter(name)(owner)
+    except AttributeError:
+        raise pytest.UsageError(
+            f"pytest {pytest.__version__} has no {name}, which the lab needs; install the version in constraints.txt"
+        ) from None

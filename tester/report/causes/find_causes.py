@@ -1,0 +1,43 @@
+"""Collects what is known of a failure's cause, for reports and for `tester play`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from labrpc.analysis.recording.host import Recorder
+from labrpc.base.verdict import Verdict
+from tester.judge.trace.run_elements import Reading
+from tester.report.clues.clue import Clue
+from tester.report.clues.code_behind import Deed, code_behind
+from tester.report.clues.leading_events import leading_events
+from tester.report.timeline.terminal import named_events
+
+__all__ = ["Causes", "find_causes"]
+
+_MOST_NAMED = 12
+
+
+class Causes(NamedTuple):
+    """The clues, and the events behind a failure with their lines of code."""
+
+    clues: Sequence[Clue] = ()
+    events: Sequence[Deed] = ()
+
+    @property
+    def marked(self) -> list[int]:
+        """The numbers of the events that the clues name."""
+        return [number for clue in self.clues for number in clue.orders]
+
+    @property
+    def behind(self) -> list[int]:
+        """The numbers of `events`."""
+        return [each.happening.order for each in self.events]
+
+
+def find_causes(reading: Reading, verdict: Verdict, clues: Sequence[Clue], recorder: Recorder | None) -> Causes:
+    """Goes back from the events that `verdict` and `clues` name. Without a recorder there are no lines of code."""
+    if recorder is None:
+        return Causes(clues)
+    named = Causes(clues).marked + named_events(reading, verdict)[:_MOST_NAMED]
+    return Causes(clues, code_behind(leading_events(reading, verdict, named), recorder, verdict))

@@ -1,0 +1,27 @@
+"""Renders a `Report` as an HTML page."""
+
+from __future__ import annotations
+
+from tester.report.failures.report import Report
+from tester.report.timeline.html_page import page_html
+
+__all__ = ["report_page"]
+
+
+def report_page(report: Report, title: str | None = None) -> str:
+    """The timeline of a run that has a cluster."""
+    assert report.reading is not None
+    facts = {**report.facts, "replay": report.replay, "note": report.reading.what_is_left_out}
+    if report.recording is not None:  # a file cannot notice later edits
+        facts["source"] = "as it was in this run; tester timeline names the files that you edit later"
+    return page_html(
+        report.reading,
+        title=title or f"{report.test}, seed {report.seed}",
+        verdict=report.verdict,
+        facts={name: fact for name, fact in facts.items() if fact},
+        operations_verdict=report.history,
+        clues=[clue.text for clue in report.causes.clues],
+        marked=report.causes.marked,
+        recording=report.recording,
+        behind=report.causes.behind,
+    )
