@@ -1,11 +1,11 @@
 """The tester: clusters to test on, the judge, timelines, and the pytest plugin that ties them to a seed.
 
-    plugin/, grade/, play/, replay/, …     pytest and the commands
-    failures/, clues/, timeline/           what reports a run
-    attempts/                              one test, one seed, one result
-    cluster.py, *_cluster.py, run.py       what a test controls; the code under test runs on labrpc's hosts
-    judge/                                 the rules
-    trace/                                 the journal, read once
+    instructor/, course/      releases, grading and updates
+    plugin/, tools/           pytest's hooks; hunt, shrink, replay and play
+    report/                   explains a run
+    engine/                   runs a test
+    clusters/                 what a test controls; the code under test runs on labrpc's hosts
+    judge/                    reads the journal, and checks the rules
 
 A layer imports only those below it. The tester never imports the code under test: it knows only the journal.
 """

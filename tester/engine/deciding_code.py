@@ -35,6 +35,8 @@ LEFT_OUT = frozenset(
         "raftlab.__getattr__",
         # It only names modules by their earlier paths.
         "tester.base.old_paths",
+        # It only chooses the lab, before any of it is loaded.
+        "raftlab",
         # They choose which runs to make, store them, or look them up.
         "tester.engine.code_fingerprint",
         "tester.course.grade.course_rules",

@@ -182,7 +182,10 @@ class HuntUnderPytest:
         how = f"under seed {trial.seed}"
         if isinstance(hunt.strategy, Placements):
             how = f"with {_many(faults_of(trial), 'fault')}"
-        _say(f"found after {_effort(hunt)}: {self._name(trial.target)} fails {how}")
+        if result.status is Status.HARNESS:
+            _say(f"stopped by an error in {self._name(trial.target)} {how}: {result.fault.splitlines()[-1]}")
+        else:
+            _say(f"found after {_effort(hunt)}: {self._name(trial.target)} fails {how}")
         is_breach = result.verdict is not None and result.verdict.breaks(FIGURE_2)
         options = replace(self._options, breaches_fail=is_breach)
         if trial.plan.overrides or is_breach:

@@ -10,9 +10,10 @@ It replaces pytest's own output. Users do not set these options themselves: `tes
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
@@ -23,7 +24,6 @@ from labrpc.errors import RunLimitExceeded, UsageError
 from labrpc.virtual.debugger import Break
 from labrpc.virtual.recorded_inbox import InboxHead, RecordingMachines, this_python
 from labrpc.virtual.step_machine import StepMachines
-from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Plan, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.debugged_run import DebuggedRun, LeftDebugger
@@ -89,20 +89,11 @@ def pytest_configure(config: pytest.Config) -> None:
 class _ReplayedRun(DebuggedRun):
     """A run with a debugger, a recorder, or an earlier end. If the test has several clusters, the last is recorded."""
 
-    def __init__(self, seed: int, options: Options, plan: Plan, wishes: _Wishes, *, colour: bool) -> None:
+    def __init__(self, seed: int, options: Options, plan: Plan, wishes: _Wishes) -> None:
         until = plan if wishes.until_ns is None else dataclasses.replace(plan, longest_s=wishes.until_ns / 1e9)
         super().__init__(seed, options, plan=until, breaks=wishes.breaks, stops=wishes.record is None)
-        self._wishes, self._colour = wishes, colour
+        self._wishes = wishes
         self.recorder: RecordingMachines | None = None
-        self.last_state = ""
-        """What its servers did when `--replay-until` ended it."""
-
-    def close(self) -> None:
-        if not self.last_state and (self.stopped_at_until or self.failed_at_until):
-            cluster = cast(Cluster, self.clusters[-1])
-            at = min(cluster.coordinator.now, self._wishes.until_ns or 0)
-            self.last_state = standstill_text(cluster, at, colour=self._colour)
-        super().close()
 
     def machines(self, ledger: Ledger | None = None) -> StepMachines:
         factory = super().machines(ledger)
@@ -128,18 +119,33 @@ class _ReplayedRun(DebuggedRun):
         return 0 <= until - self.clusters[-1].coordinator.now <= _ROUNDED_NS
 
 
+class _Inspected:
+    """A test whose servers are looked at before they are ended."""
+
+    def __init__(self, test: PytestTest, wishes: _Wishes) -> None:
+        self._test, self._wishes, self.name = test, wishes, test.name
+
+    def attempt(self, run: Any) -> BaseException | None:
+        config, wishes = self._test.item.config, self._wishes
+        with contextlib.nullcontext() if wishes.record is None else without_prompts(config):
+            error = self._test.attempt(run)
+        _save_inbox(self._test.item, run, wishes)
+        if run.stopped_at_until or run.failed_at_until:
+            at = min(run.clusters[-1].coordinator.now, wishes.until_ns)
+            _say(config, standstill_text(run.clusters[-1], at, colour=wants_colour(config)))
+        return error
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_protocol(item: pytest.Item) -> bool:
     """Makes the run, and prints its result. A run that ends because the user has asked for it is no failure."""
     config, test = item.config, PytestTest.of(item)
     wishes, settings = config.stash[_wishes_key], config.stash[SETTINGS]
     plan = settings.replayed.plan() if settings.replayed else Plan()
-    run = _ReplayedRun(settings.seed, settings.options, plan, wishes, colour=wants_colour(config))
+    run = _ReplayedRun(settings.seed, settings.options, plan, wishes)
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-    with attempt(test, run, during=None if wishes.record is None else without_prompts(config)) as made:
-        run.plan = plan  # a repetition goes on to its own end
-        _save_inbox(item, run, wishes)
-        _say(config, run.last_state)
+    with attempt(_Inspected(test, wishes), run) as made:
+        made.test, run.plan = test, plan  # a repetition is not inspected, and goes on to its own end
         title = f"{item.name} under seed {run.seed}"
         if isinstance(made.error, LeftDebugger):
             _say(config, f"{title} was left at {run.clusters[-1].now:.6f} s, before its end\n")

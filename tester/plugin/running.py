@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import inspect
 import threading
+import time
 from collections.abc import Generator
 from typing import Any
 
@@ -59,12 +60,13 @@ def _attempt_of(test: PytestTest) -> Attempt:
 
 def _complete(test: PytestTest, made: Attempt, reports: list[pytest.TestReport], retried: str) -> None:
     """Adds the lab's findings to pytest's reports."""
-    properties = properties_of(made.run)
+    properties, began = properties_of(made.run), time.monotonic()
     failure = conclude(test, made, retried)
     test.run = made.run
     for report in reports:
         report.user_properties += [*properties, ("status", made.status.value), *(failure.properties if failure else ())]
     decisive = next((report for report in reports if report.failed), reports[-2])
+    decisive.duration += time.monotonic() - began
     if failure is not None:
         failure.put_into(decisive)
     elif output := reported_output(test.item.config, made.run):

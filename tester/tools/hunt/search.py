@@ -15,6 +15,7 @@ from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.code.project import Project
 from tester.clusters.run import Options
 from tester.engine.graded import graded_test, graded_tests
+from tester.engine.interrupts import TIME_LIMIT
 from tester.engine.pool import Lost, WorkerProcess, in_parallel
 from tester.engine.status import Status
 from tester.parts import packages_of
@@ -117,7 +118,7 @@ class Hunt:
             self._leave_out([target])
         elif result.status is Status.PASSED:
             self.strategy.learn(trial, result)
-        elif result.is_over:
+        elif verdict and verdict.breaks(TIME_LIMIT):
             self.endless.append(trial)
             self._leave_out([target])
         elif verdict and verdict.breaks(IS_IMPLEMENTED) and self.skips_unwritten and target.part:

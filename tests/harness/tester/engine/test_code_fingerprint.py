@@ -218,11 +218,13 @@ def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(c
     assert [name for name in covered if name.startswith(shown) or b"import typer" in sources[name].code] == []
 
 
-@pytest.mark.parametrize(("function", "is_same"), [("keep", True), ("page", True), ("verdict", False)])
-def test_a_verdict_counts_and_its_page_does_not(function, is_same):
-    name = "tester.report.failures.evidence"
-    code = (ROOT / "tester" / "report" / "failures" / "evidence.py").read_bytes()
-    changed = code.replace(f"    def {function}(".encode(), f"    def {function}(added, ".encode())
+@pytest.mark.parametrize(
+    ("name", "function", "is_same"),
+    [("tester.course.grade.artefacts", "_page", True), ("tester.report.failures.evidence", "verdict", False)],
+)
+def test_a_verdict_counts_and_its_page_does_not(name, function, is_same):
+    code = own_sources()[name].code
+    changed = code.replace(f"def {function}(".encode(), f"def {function}(added, ".encode())
     assert changed != code
     before, after = (deciding_code({name: Source(each)}, [name]) for each in (code, changed))
     assert (before == after) is is_same

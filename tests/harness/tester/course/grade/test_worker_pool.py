@@ -363,4 +363,4 @@ def test_a_worker_is_used_from_one_thread_and_stopped_from_another(tmp_path):
     worker.stop()
     thread.join()
     assert isinstance(found[0], Lost)
-    assert worker.do(task(REFERENCE)) == Lost("the grading was stopped")
+    assert worker.do(task(REFERENCE)) == Lost("its pool was stopped")

@@ -7,7 +7,7 @@ import dataclasses
 import pytest
 
 from tester.clusters.run import Options, Plan, Run
-from tester.engine.attempt import attempt
+from tester.engine.attempt import attempt, execute
 from tester.engine.graded import graded_test
 from tester.report.failures.second_run import later_symptoms
 from tests.harness.solutions import plant_mutant
@@ -30,8 +30,8 @@ def test_two_votes_make_two_leaders(failing):
 
 def test_the_end_of_a_shortened_run_is_no_symptom(failing):
     run = failing.run
-    run.restart(dataclasses.replace(run.plan, longest_s=run.clusters[-1].now + 0.0001))
-    failing.error = failing.again()
+    failing.replace_by(execute(dataclasses.replace(failing.spec, plan=Plan(longest_s=run.clusters[-1].now + 0.0001))))
+    assert failing.error is not None
     assert later_symptoms(failing) == []
 
 

@@ -163,7 +163,7 @@ def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path
 def test_a_test_goes_on_to_its_verdict_unless_a_step_takes_over(tmp_path):
     run, test = Run(2, Options(solution=plant_mutant("double-vote", tmp_path))), graded_test("test_many_elections")
     with contextlib.closing(
-        Session(run, Opening("", lambda _: inside_a_test(run, lambda: test.attempt(run)), {}))
+        Session(run, Opening("", lambda run: inside_a_test(run, lambda: test.attempt(run)), {}))
     ) as session:
         session.advance(5)
         assert session.verdict.rule == "one-vote"
