@@ -17,6 +17,7 @@ from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tester.report.failures import folder
 from tester.report.failures.evidence import Evidence
+from tester.report.failures.folder import write_run
 from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
 from tester.report.failures.second_run import second_run
@@ -112,7 +113,8 @@ def test_watch_lists_the_changes_of_a_field_with_their_lines(failed, tmp_path):
 
 @pytest.mark.slow
 def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_path, open_in_browser):
-    failed("log-not-restored", "test_persist_basic").keep(tmp_path)
+    evidence = failed("log-not-restored", "test_persist_basic")
+    write_run(tmp_path, evidence, Report.of(evidence))
     page = open_in_browser(tmp_path / "timeline.html")
     page.locator("#code li.here").wait_for()
     assert page.locator("#clues p").is_visible()
@@ -141,7 +143,10 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
     shutil.copytree(ROOT / "tests/correct/async/raft", tmp_path / "raft")
     file = tmp_path / "raft" / "raft.py"
     file.write_text(file.read_text().replace("self.voted_for in (None, args.candidate_id) and ", ""))
-    ways = [[line.statement.function for line in deed.way] for deed in failed(tmp_path, "test_many_elections").deeds]
+    ways = [
+        [line.statement.function for line in deed.way]
+        for deed in Report.of(failed(tmp_path, "test_many_elections")).causes.events
+    ]
     assert {"Raft.request_vote", "Raft.become_candidate"} <= {way[-1] for way in ways}
     assert any("Raft.watch_leader" in way for way in ways)
     assert not any("Raft.watch_leader" in way for way in ways if way[-1] == "Raft.request_vote")

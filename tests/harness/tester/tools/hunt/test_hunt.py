@@ -9,6 +9,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from labrpc.base.code_rules import FIGURE_2, IS_IMPLEMENTED
 from tester.clusters.run import Options
@@ -41,21 +42,18 @@ def test_storms_get_most_of_the_work_and_cheap_tests_more_runs_than_dear_ones():
 
 def hunted(targets, outcome_of, **options):
     """A hunt in which a run costs a second, unless it meets its limit."""
-    hunt, now = Hunt(list(targets), Seeds(targets, 1), 60, **options), [0.0]
+    hunt = Hunt(list(targets), Seeds(targets, 1), 60, **options)
 
     def make(trial, limit_s):
         outcome = outcome_of(trial)
-        now[0] += limit_s if outcome.verdict and outcome.verdict.breaks(TIME_LIMIT) else 1
-        return outcome
+        return replace(outcome, cpu_s=limit_s if outcome.verdict and outcome.verdict.breaks(TIME_LIMIT) else 1)
 
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("time.process_time", lambda: now[0])
-        hunt.search(make)
+    hunt.search(make)
     return hunt
 
 
 def test_an_endless_run_is_given_up_and_the_hunt_goes_on_without_its_test():
-    endless = TrialResult(TIME_LIMIT.broken("too long"))
+    endless = TrialResult(verdict=TIME_LIMIT.broken("too long"))
     hunt = hunted([STORM, CHEAP], lambda trial: endless if trial.target == STORM else TrialResult(cost=1))
     assert (hunt.finding, hunt.endless, hunt.targets) == (None, [Trial(STORM, 1)], [CHEAP])
     assert (hunt.cpu_s, hunt.runs) == (60, 1 + 60 - LONG_S)
@@ -64,7 +62,7 @@ def test_an_endless_run_is_given_up_and_the_hunt_goes_on_without_its_test():
 @pytest.mark.parametrize("is_named", [False, True], ids=["all-parts", "named"])
 def test_an_unwritten_part_is_left_out_with_those_that_build_on_it_unless_it_is_named(is_named):
     targets = [Target(f"test_{part}_storm", part) for part in ("2A", "2B", "2C", "3A")]
-    missing = TrialResult(IS_IMPLEMENTED.broken("start is missing"))
+    missing = TrialResult(verdict=IS_IMPLEMENTED.broken("start is missing"))
     hunt = hunted(
         targets, lambda trial: missing if trial.target.part == "2B" else TrialResult(), skips_unwritten=not is_named
     )
@@ -93,7 +91,8 @@ def test_the_same_seed_finds_the_same_run(tmp_path):
     options = Options(solution=plant_mutant("double-vote", tmp_path))
     first, second = (hunt_graded(["2A"], options, seconds=60, seed=1) for _ in range(2))
     assert first.finding is not None
-    assert (first.runs, first.finding) == (second.runs, second.finding)
+    assert (first.runs, first.finding[0]) == (second.runs, second.finding[0])
+    assert replace(first.finding[1], cpu_s=0) == replace(second.finding[1], cpu_s=0)
 
 
 def test_one_placed_fault_shows_a_double_vote(tmp_path):

@@ -8,7 +8,6 @@ import os
 import re
 import shlex
 import signal
-import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -538,10 +537,11 @@ def test_what_was_found_before_stays_until_there_is_more(tmp_path, monkeypatch, 
 
 @pytest.mark.parametrize(("code", "ends"), [(2, True), (1, False)])
 def test_ctrl_c_ends_a_command_if_it_has_ended_its_pytest(monkeypatch, code, ends):
-    def run(*command: object, **options: object) -> subprocess.CompletedProcess[str]:
-        signal.raise_signal(signal.SIGINT)
-        return subprocess.CompletedProcess([], code)
+    class Interrupted:
+        def wait(self):
+            signal.raise_signal(signal.SIGINT)
+            return code
 
-    monkeypatch.setattr("tester.engine.pytest_command.subprocess.run", run)
+    monkeypatch.setattr("tester.engine.pytest_command.start_pytest", lambda *_, **__: Interrupted())
     with pytest.raises(KeyboardInterrupt) if ends else contextlib.nullcontext():
         assert run_pytest([]) == code
