@@ -8,19 +8,13 @@ from __future__ import annotations
 import graphlib
 
 from grimp import ImportGraph
-from importlinter import Contract, ContractCheck, fields, output
+from importlinter import Contract, ContractCheck, output
 
 
 class NoCycles(Contract):
     """No module imports itself through others. Every import statement counts, wherever it stands."""
 
-    ignore_imports = fields.ListField(subfield=fields.StringField(), required=False)
-
     def check(self, graph: ImportGraph, verbose: bool) -> ContractCheck:
-        for line in self.contract_options.get("ignore_imports", ()):
-            importer, imported = line.split(" -> ")
-            if {importer, imported} <= graph.modules:
-                graph.remove_import(importer=importer, imported=imported)
         importers = {name: sorted(graph.find_modules_that_directly_import(name)) for name in sorted(graph.modules)}
         try:
             graphlib.TopologicalSorter(importers).prepare()

@@ -23,7 +23,7 @@ VERSION_DEPENDENT = (
     "tests/harness/labrpc/base/test_python_internals.py",
     "tests/harness/labrpc/virtual/test_loop_monitor.py",
     "tests/harness/released/test_old_paths.py",
-    *map(str, ROOT.glob("tests/harness/tester/plugin/test_pytest_internals.py")),
+    "tests/harness/tester/plugin/test_pytest_internals.py",
 )
 ALL_PARTS = ("tests/labs", *VERSION_DEPENDENT, "--seed=1", "-n", "auto", "--dist=worksteal")
 
