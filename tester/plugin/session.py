@@ -25,7 +25,7 @@ from tester.plugin.progress import follow_runs
 from tester.plugin.pytest_internals import mark_as_shown
 from tester.plugin.spread_runs import FEWEST_RUNS, order_in_rounds, spread
 from tester.plugin.watch import Watch
-from tester.report.failures import likeness
+from tester.report.failures import failure_kinds
 from tester.report.failures.folder import FOLDER
 
 
@@ -105,10 +105,12 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Genera
     """Has pytest report the first of the runs that fail alike; then says how many there are, and the points."""
     settings = terminalreporter.config.stash[SETTINGS]
     failed = terminalreporter.stats.get("failed", ())
-    runs_failed = likeness.reported(failed)
-    unwritten = likeness.of_the_code_itself(runs_failed)
+    runs_failed = failure_kinds.reported(failed)
+    unwritten = failure_kinds.of_the_code_itself(runs_failed)
     repeated = {id(each) for kind in unwritten for each in kind.runs}
-    kinds = likeness.tell_apart(each for each in runs_failed if id(each) not in repeated) if settings.runs > 1 else {}
+    kinds = (
+        failure_kinds.tell_apart(each for each in runs_failed if id(each) not in repeated) if settings.runs > 1 else {}
+    )
     for kind in (*unwritten, *(kind for found in kinds.values() for kind in found)):
         for each in kind.runs[1:]:
             mark_as_shown(each.source)
@@ -116,8 +118,8 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Genera
         terminalreporter.reportchars = terminalreporter.reportchars.replace("f", "")
     yield
     ended = (each for outcome in ("passed", "failed") for each in terminalreporter.stats.get(outcome, ()))
-    runs = Counter(likeness.test_of(each) for each in ended if each.when == "call")
-    for line in likeness.summary(kinds, runs) if kinds else ():
+    runs = Counter(failure_kinds.test_of(each) for each in ended if each.when == "call")
+    for line in failure_kinds.summary(kinds, runs) if kinds else ():
         terminalreporter.write_line(line)
     for kind in unwritten:
         tests = len({each.test for each in kind.runs})

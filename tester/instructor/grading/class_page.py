@@ -16,7 +16,7 @@ from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_failures import kinds, verdict_of
 from tester.instructor.grading.svg_charts import bar, histogram
 from tester.parts import PARTS
-from tester.report.failures.likeness import alike
+from tester.report.failures.failure_kinds import alike
 
 __all__ = ["REPORT", "class_page"]
 

@@ -1,4 +1,4 @@
-"""Groups similar failures: those that break one rule at one place (see tester.report.failures.likeness)."""
+"""Groups similar failures: those that break one rule at one place (see tester.report.failures.failure_kinds)."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from tester.course.grade.jobs_and_outcomes import Outcome
 from tester.course.grade.scores import TestScore
 from tester.instructor.grading.safe_text import plain
-from tester.report.failures.likeness import alike
+from tester.report.failures.failure_kinds import alike
 
 __all__ = ["NO_VERDICT", "SimilarFailures", "failing_alike", "kinds", "verdict_of"]
 

@@ -8,9 +8,9 @@ from typing import NamedTuple
 from labrpc.analysis.recording.host import Recorder
 from labrpc.base.verdict import Verdict
 from tester.judge.trace.run_elements import Reading
+from tester.report.causes.code_behind import Deed, code_behind
+from tester.report.causes.leading_events import leading_events
 from tester.report.clues.clue import Clue
-from tester.report.clues.code_behind import Deed, code_behind
-from tester.report.clues.leading_events import leading_events
 from tester.report.timeline.terminal import named_events
 
 __all__ = ["Causes", "find_causes"]

@@ -10,7 +10,7 @@ from rich.text import Text
 from labrpc.base.host_names import host_title
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened
-from tester.report.clues.code_behind import CodeLine, Deed
+from tester.report.causes.code_behind import CodeLine, Deed
 from tester.report.timeline.terminal_code import change_text
 
 __all__ = ["code_lines"]

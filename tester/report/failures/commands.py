@@ -82,8 +82,8 @@ def failures_command(root: Root = Path()) -> None:
 
     Names the timeline and the replay command of the latest run of each kind.
     """
+    from tester.report.failures import failure_kinds
     from tester.report.failures import folder as failures
-    from tester.report.failures import likeness
     from tester.report.failures.find_run import KeptRun
 
     console = Console(highlight=False)
@@ -91,11 +91,15 @@ def failures_command(root: Root = Path()) -> None:
     if not found:
         console.print(f"no failing run is kept in {root / failures.FOLDER}")
         return
-    runs = [likeness.FailedRun(each.failure.test, each.failure.seed_text, each.failure.verdict, each) for each in found]
-    for test, kinds in likeness.tell_apart(runs).items():
+    runs = [
+        failure_kinds.FailedRun(each.failure.test, each.failure.seed_text, each.failure.verdict, each) for each in found
+    ]
+    for test, kinds in failure_kinds.tell_apart(runs).items():
         count = sum(len(kind.runs) for kind in kinds)
         console.print(
-            Text(test, style="bold"), f": {count} run{'s' if count > 1 else ''}{likeness.told_apart(kinds)}", sep=""
+            Text(test, style="bold"),
+            f": {count} run{'s' if count > 1 else ''}{failure_kinds.told_apart(kinds)}",
+            sep="",
         )
         for kind in kinds:
             verdict, seeds = kind.lines()

@@ -16,7 +16,7 @@ from labrpc.base.verdict import Verdict
 from tester.base.shell_words import folded
 from tester.base.terminal_excerpt import clipped
 from tester.judge.trace.run_elements import Reading
-from tester.report.clues.code_behind import Deed
+from tester.report.causes.code_behind import Deed
 from tester.report.failures.code_section import code_lines
 from tester.report.failures.report import Report
 from tester.report.timeline import terminal, terminal_logs

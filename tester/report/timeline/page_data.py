@@ -22,7 +22,7 @@ from tester.judge.trace.message_text import KINDS, call_text, fields_of, kind_of
 from tester.judge.trace.run_elements import Band, Call, Message, Reading
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
-from tester.report.timeline.lock_holds import holds_of
+from tester.report.causes.lock_holds import holds_of
 from tester.report.timeline.page_linearization import order_of
 
 __all__ = ["Interned", "data_of"]

@@ -24,8 +24,8 @@ from labrpc.base.verdict import Verdict
 from tester.base.text import shortened
 from tester.judge.linearizability import time_of_failure
 from tester.judge.trace.run_elements import RAFT, STORE, Band, Reading, RoleSpan
-from tester.report.timeline.terminal_row_selection import Gap, between, names, near, quieten_groups, single_out
-from tester.report.timeline.terminal_rows import DETAIL, Row, rows_of
+from tester.report.causes.event_rows import DETAIL, Row, rows_of
+from tester.report.causes.row_selection import Gap, between, names, near, quieten_groups, single_out
 
 __all__ = ["LEGEND", "legend", "lines", "named_events"]
 

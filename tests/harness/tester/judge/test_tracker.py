@@ -10,7 +10,7 @@ from labrpc.wire.codec import encode
 from labrpc.wire.journal import Booted, Controlled, Faulted, Returned, Saved, Saving, Stopped
 from tester.judge.trace.journal_reader import Reader, read
 from tester.judge.trace.raft_run import RaftRun
-from tester.report.timeline.terminal_rows import rows_of
+from tester.report.causes.event_rows import rows_of
 from tests.harness.tester.judge.log_wire import LogWire
 from tests.harness.tester.judge.wire import MS, RaftWire
 

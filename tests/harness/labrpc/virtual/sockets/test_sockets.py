@@ -11,7 +11,7 @@ from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run
 from tester.judge.trace.journal_reader import read
-from tester.report.timeline.terminal_rows import rows_of
+from tester.report.causes.event_rows import rows_of
 
 HERE = Path(__file__).parent
 pytestmark = pytest.mark.filterwarnings("error")

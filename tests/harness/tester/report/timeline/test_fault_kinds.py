@@ -16,11 +16,11 @@ from labrpc.wire.journal import Booted, Faulted
 from tester.judge.trace.faults import FAULTS, fault_of
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import Reading
+from tester.report.causes.event_rows import rows_of
 from tester.report.timeline.decisions_in_words import tell
 from tester.report.timeline.page_data import data_of
 from tester.report.timeline.perfetto import trace_events
 from tester.report.timeline.terminal import lines
-from tester.report.timeline.terminal_rows import rows_of
 
 ROOT = Path(__file__).parents[5]
 
@@ -139,7 +139,7 @@ sys.modules["tester.judge.trace.faults"] = faults = type(sys)("faults")
 vars(faults).update(runpy.run_path("tester/judge/trace/faults.py"))
 from labrpc.wire.journal import Faulted
 from labrpc.base.random_streams import Streams
-from tester.report.timeline.terminal_rows import rows_of
+from tester.report.causes.event_rows import rows_of
 from tester.judge.trace.journal_reader import read
 
 network, events = runpy.run_path("labrpc/simulation/network.py")["Network"](Streams(1)), []

@@ -13,7 +13,7 @@ from tester.judge.linearizability import refutation_of, time_of_failure
 from tester.judge.shard_rules import NO_LOST_PUT
 from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Operation, kv_model
-from tester.report.timeline.lock_holds import holds_of
+from tester.report.causes.lock_holds import holds_of
 from tester.report.timeline.terminal import lines
 from tests.harness.journals import MS, sent
 

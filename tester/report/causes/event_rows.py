@@ -24,7 +24,7 @@ from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, pre_vote_term
 from tester.judge.trace.run_elements import Call, Message, Note, Reading
 from tester.judge.trace.shard_moves import shard_in
-from tester.report.timeline.lock_holds import Hold, holds_of
+from tester.report.causes.lock_holds import Hold, holds_of
 
 __all__ = ["DETAIL", "KEY", "ROUTINE", "Row", "rows_of"]
 

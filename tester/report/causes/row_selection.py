@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 
 from labrpc.base.host_names import group_of, is_clerk
 from labrpc.base.verdict import Verdict
-from tester.report.timeline.terminal_rows import DETAIL, KEY, ROUTINE, Row
+from tester.report.causes.event_rows import DETAIL, KEY, ROUTINE, Row
 
 __all__ = ["Gap", "between", "names", "near", "quieten_groups", "single_out"]
 

@@ -20,7 +20,7 @@ from labrpc.analysis.recording.host import Recorder
 from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.base.verdict import Verdict
 from tester.judge.trace.source_lines import SourceLines, Statement
-from tester.report.clues.leading_events import Happening
+from tester.report.causes.leading_events import Happening
 
 __all__ = ["CodeLine", "Deed", "code_behind"]
 
