@@ -21,7 +21,7 @@ from tester.clusters.run import Options
 from tester.engine.attempt import Attempt
 from tester.engine.first import first
 from tester.instructor import mutants
-from tester.report.timeline.decisions_in_words import tell_how_many
+from tester.report.timeline.decisions_in_words import remaining_text
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import CannotShrink, shrink_run
 
@@ -72,7 +72,7 @@ def shrink(mutant: mutants.Mutant, test: str, folder: Path) -> Result | None:
         shrunk = shrink_run(attempt, budget=parse_budget(BUDGET))
         return Result(
             mutant.name, mutant.part, test, attempt.run.seed, len(shrunk.before), len(shrunk.after),
-            tell_how_many(shrunk.before, shrunk.after), shrunk.runs, shrunk.seconds,
+            remaining_text(shrunk.before, shrunk.after), shrunk.runs, shrunk.seconds,
         )  # fmt: skip
 
     solution = mutant.plant(ROOT, folder / mutant.name)

@@ -220,7 +220,7 @@ class Clerks:
         return self.handle(self, name)
 
     def story(self) -> OperationStory:
-        """What the run's journal tells so far. Reads all of it: for error messages alone."""
+        """The trace of the run so far. It reads the whole journal, so use it only for error messages."""
         return OperationStory(read(self.coordinator.journal))
 
     def who_answered(self, operation: Operation) -> str:

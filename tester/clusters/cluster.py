@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Cluster", "Server", "Task"]
 
-__tracebackhide__ = True  # what a test waits for is told by its own line, not by one of these
+__tracebackhide__ = True  # the test's own line shows what it waits for
 
 
 class Server:
@@ -252,7 +252,7 @@ class Cluster:
         return None
 
     def clues(self, reading: Reading, verdict: str) -> list[Clue]:
-        """What a failed run tells about the cause. A subclass may override it to give clues of its own."""
+        """Returns clues to the cause of a failure. A subclass may override it to give clues of its own."""
         from tester.report.clues.find_clues import find_clues
 
         failure = self.coordinator.failure

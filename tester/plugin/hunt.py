@@ -36,7 +36,7 @@ from tester.plugin.conclusion import conclude, shrunk_file
 from tester.plugin.options import SETTINGS
 from tester.plugin.report import wants_colour
 from tester.tools.hunt.command import HuntRequest
-from tester.tools.hunt.never_ran import never_ran, tell_never_ran
+from tester.tools.hunt.never_ran import never_ran, never_ran_lines
 from tester.tools.hunt.placements import Placements, faults_of
 from tester.tools.hunt.search import Hunt
 from tester.tools.hunt.seeds import Seeds
@@ -172,7 +172,7 @@ class HuntUnderPytest:
     def _tell_that_nothing_is_found(self, hunt: Hunt) -> None:
         _say(f"nothing found in {_effort(hunt)}")
         if not isinstance(hunt.strategy, Placements):
-            _say("\n".join(tell_never_ran(never_ran(self._options, hunt.branches))))
+            _say("\n".join(never_ran_lines(never_ran(self._options, hunt.branches))))
         elif hunt.strategy.is_finished:
             _say(f"finished: every placement of up to {_many(hunt.strategy.most, 'fault')} has passed")
         else:

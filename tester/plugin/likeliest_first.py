@@ -30,7 +30,7 @@ def test_of(node_id: str) -> str:
 
 
 def records_of(config: pytest.Config) -> Mapping[str, Record]:
-    """What earlier sessions tell; nothing if this one is not the lab's to order."""
+    """The results of earlier sessions. Empty if the tests must keep their order."""
     if RECORDS not in config.stash:
         settings = config.stash[SETTINGS]
         is_free = settings.has_fresh_seed and not any(getattr(config.option, name, False) for name in _ORDERING)

@@ -39,7 +39,7 @@ from tester.report.failures.folder import write_run
 from tester.report.failures.report import Report
 from tester.tools.replay.breakpoints import parse_break
 from tester.tools.replay.request import HARNESS_FAULT
-from tester.tools.replay.stopped_run import standstill_text
+from tester.tools.replay.stopped_run import stopped_run_text
 
 __all__: list[str] = []
 
@@ -132,7 +132,7 @@ class _Inspected:
         _save_inbox(self._test.item, run, wishes)
         if run.stopped_at_until or run.failed_at_until:
             at = min(run.clusters[-1].coordinator.now, wishes.until_ns)
-            _say(config, standstill_text(run.clusters[-1], at, colour=wants_colour(config)))
+            _say(config, stopped_run_text(run.clusters[-1], at, colour=wants_colour(config)))
         return error
 
 

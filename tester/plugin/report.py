@@ -28,7 +28,7 @@ from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report, place_in
 from tester.report.failures.report_text import report_text
 from tester.report.failures.second_run import SecondRun
-from tester.report.timeline.decisions_in_words import tell_how_many
+from tester.report.timeline.decisions_in_words import remaining_text
 from tester.tools.shrink.run import Shrunk
 
 __all__ = ["Explained", "PrintedReport", "explain", "nothing_known", "terminal_columns", "wants_colour"]
@@ -68,7 +68,7 @@ class PrintedReport:
         self.reprcrash = _Crash(path, int(line or 0), self._verdict.text)
         self.properties: list[tuple[str, str]] = []
         if shrunk is not None:
-            facts = {"of": tell_how_many(shrunk.before, shrunk.after), "before": len(shrunk.before)}
+            facts = {"of": remaining_text(shrunk.before, shrunk.after), "before": len(shrunk.before)}
             facts |= {"after": len(shrunk.after), "runs": shrunk.runs, "seconds": f"{shrunk.seconds:.1f}"}
             self.properties = [(f"shrunk_{name}", str(value)) for name, value in facts.items()]
 

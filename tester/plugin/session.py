@@ -102,14 +102,16 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Generator[None, None, None]:
-    """Has pytest report the first of the runs that fail alike; then says how many there are, and the points."""
+    """Reports one run for each kind of failure, then the number of such runs, and the points."""
     settings = terminalreporter.config.stash[SETTINGS]
     failed = terminalreporter.stats.get("failed", ())
     runs_failed = failure_kinds.reported(failed)
     unwritten = failure_kinds.of_the_code_itself(runs_failed)
     repeated = {id(each) for kind in unwritten for each in kind.runs}
     kinds = (
-        failure_kinds.tell_apart(each for each in runs_failed if id(each) not in repeated) if settings.runs > 1 else {}
+        failure_kinds.group_by_kind(each for each in runs_failed if id(each) not in repeated)
+        if settings.runs > 1
+        else {}
     )
     for kind in (*unwritten, *(kind for found in kinds.values() for kind in found)):
         for each in kind.runs[1:]:

@@ -28,7 +28,7 @@ class _Entry:
     """A file or folder at the top of the class.
 
     Attributes:
-        archives: the paths in the whole archive of those that may be the hand-in.
+        archives: the paths in the whole archive of those that may be the submission.
         inside: path in the folder -> the member.
     """
 
@@ -123,7 +123,7 @@ def _is_archive(path: str) -> bool:
 
 
 def archives_below(source: SubmissionSource) -> list[str]:
-    """The archives in a student's folder that may be the hand-in."""
+    """The archives in a student's folder that may be the submission."""
     return [
         member.path
         for member in source.members()

@@ -24,7 +24,7 @@ __all__ = ["GradingProgress", "RunProgress", "announce", "do_with_progress"]
 
 
 def announce(err: Console, jobs: Sequence[Job], workers: int, times: RunTimes) -> None:
-    """Says how long `jobs` will take, if that is long and if earlier runs tell it."""
+    """Says how long `jobs` will take, if earlier runs predict a long time."""
     tests = Counter(job.test for job in jobs)
     known, must_pass = times.known(tests)
     line = announced(len(jobs), TimeLeft(tests, workers, known).seconds, must_pass=must_pass)

@@ -57,7 +57,7 @@ _FEW = 5
 """This many folders with a raft/ are taken for a class without asking; fewer may be versions of one student's work."""
 _MOST_METADATA = 64 << 20
 _MOST_ARCHIVES = 8
-"""The most archives of one student that are opened to find the hand-in."""
+"""The most archives of one student that are opened to find the submission."""
 
 _BUNDLE = ".bundle"
 _LOOSE = (*OTHER_ARCHIVES, ".py", _BUNDLE)
@@ -407,7 +407,7 @@ def _take_student(folder: Path, parts: Collection[str]) -> Taken:
 def _take_inner(
     name: str, source: Callable[[], SubmissionSource], archives: Sequence[bytes], parts: Collection[str]
 ) -> Taken:
-    """Reads the archives of one student that are inside `source`, and chooses the one that is the hand-in.
+    """Reads the archives of one student that are inside `source`, and chooses the one that is the submission.
 
     Args:
         archives: their paths there, as bytes: not every name is text.

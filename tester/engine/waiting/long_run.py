@@ -1,4 +1,4 @@
-"""Tells whoever waits that one run takes very long: it may never end by itself."""
+"""Warns the user about a run that takes very long and may never end."""
 
 from __future__ import annotations
 

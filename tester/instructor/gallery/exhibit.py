@@ -22,7 +22,7 @@ from tester.instructor.mutants import Mutant
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.second_run import later_symptoms
 from tester.report.timeline import terminal
-from tester.report.timeline.decisions_in_words import Sentence, tell, tell_how_many
+from tester.report.timeline.decisions_in_words import Sentence, remaining_text, tell
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import shrink_run
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
@@ -117,7 +117,7 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
             detail=error.detail if isinstance(error, CodeFault) else "",
             symptoms=later_symptoms(made, within_s=_LATER_S),
             warnings=list(run.warnings),
-            left=tell_how_many(range(kept.of or len(left)), left),
+            left=remaining_text(range(kept.of or len(left)), left),
             story=tell(left, [cluster.journal for cluster in run.clusters]),
             picture=list(rows),
         )

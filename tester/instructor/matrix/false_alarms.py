@@ -30,7 +30,7 @@ from tester.instructor.correct_designs import REFERENCE, Variant
 from tester.instructor.markdown import markdown_table
 from tester.instructor.matrix import passed_runs_file
 from tester.instructor.matrix.false_alarms_request import FalseAlarmsRequest
-from tester.instructor.matrix.kept_results import Known, Results, Trial
+from tester.instructor.matrix.kept_results import Known, Results, StoredRun
 from tester.instructor.matrix.kill_matrix import check_arguments, command_words
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
@@ -83,7 +83,7 @@ class _Tally:
 
     seeds: Sequence[int]
     """For each test, the number of seeds it has run under."""
-    failed: Sequence[Trial]
+    failed: Sequence[StoredRun]
     carried_over: int
     """How many of the runs were made under an earlier judge."""
 
@@ -190,7 +190,7 @@ def _tallies(variant: Variant, known: Known) -> dict[str, _Tally]:
     return tallies
 
 
-def _failed(tallies: Mapping[str, Mapping[str, _Tally]]) -> Iterator[tuple[str, Trial]]:
+def _failed(tallies: Mapping[str, Mapping[str, _Tally]]) -> Iterator[tuple[str, StoredRun]]:
     for name, parts in tallies.items():
         for tally in parts.values():
             for trial in tally.failed:

@@ -18,10 +18,10 @@ import msgspec
 from labrpc.storage.files import replacing
 from tester.engine.result import Result
 
-__all__ = ["Known", "Results", "Subject", "Trial"]
+__all__ = ["Known", "Results", "StoredRun", "Subject"]
 
 
-class Trial(Result, frozen=True):
+class StoredRun(Result, frozen=True):
     """The result of a test under a seed.
 
     Attributes:
@@ -36,7 +36,7 @@ class Trial(Result, frozen=True):
 Subject = tuple[str, str]
 """A solution's name and a schedule."""
 
-Known = Mapping[tuple[str, int], Trial]
+Known = Mapping[tuple[str, int], StoredRun]
 """(test, seed) -> the run's result."""
 
 
@@ -61,10 +61,10 @@ class Results:
         self.keys = keys
         self.tests = tests or {}
         self._lock = threading.Lock()
-        self._known: dict[Subject, dict[tuple[str, int], Trial]] = {subject: {} for subject in keys}
+        self._known: dict[Subject, dict[tuple[str, int], StoredRun]] = {subject: {} for subject in keys}
         lines = file.read_text(encoding="utf-8").splitlines() if file.exists() else []
         kept = [line for line in lines if self._take(line)]
-        self._again: dict[Subject, dict[tuple[str, int], Trial]] = {subject: {} for subject in fresh}
+        self._again: dict[Subject, dict[tuple[str, int], StoredRun]] = {subject: {} for subject in fresh}
         file.parent.mkdir(parents=True, exist_ok=True)
         with replacing(file) as written:
             written.write_text("".join(f"{line}\n" for line in kept), encoding="utf-8")
@@ -74,7 +74,7 @@ class Results:
         try:
             data = json.loads(line)
             subject, key = (data.pop("solution"), data.pop("schedule")), data.pop("key")
-            trial = msgspec.convert(data, Trial)
+            trial = msgspec.convert(data, StoredRun)
         except (ValueError, TypeError, KeyError, AttributeError, msgspec.ValidationError):
             return False
         if subject in self.keys:
@@ -83,7 +83,7 @@ class Results:
             self._known[subject][trial.test, trial.seed] = trial
         return True
 
-    def _key(self, subject: Subject, trial: Trial) -> str:
+    def _key(self, subject: Subject, trial: StoredRun) -> str:
         return self.keys[subject] + self.tests.get(trial.test, "")
 
     def known(self, subject: Subject) -> Known:
@@ -96,13 +96,13 @@ class Results:
         with self._lock:
             return dict(self._again.get(subject, self._known[subject]))
 
-    def assume(self, subject: Subject, trials: Iterable[Trial]) -> None:
+    def assume(self, subject: Subject, trials: Iterable[StoredRun]) -> None:
         """Adds results from another machine, without writing them to `file`. Results made here take precedence."""
         with self._lock:
             for trial in trials:
                 self._known[subject].setdefault((trial.test, trial.seed), trial)
 
-    def add(self, subject: Subject, trial: Trial) -> None:
+    def add(self, subject: Subject, trial: StoredRun) -> None:
         """Adds one result, also to `file`; any thread may call it."""
         solution, schedule = subject
         line = json.dumps(

@@ -8,7 +8,7 @@ from typing import Any
 
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Options
-from tester.instructor.matrix.kept_results import Known, Trial
+from tester.instructor.matrix.kept_results import Known, StoredRun
 from tester.instructor.matrix.planned_runs import PlannedRuns
 from tester.instructor.mutants import Mutant
 
@@ -19,7 +19,7 @@ __all__ = ["Catch", "MutantResult", "first_catch"]
 class Catch:
     """The first failing run, its verdict, and the CPU time in seconds of all runs up to it."""
 
-    trial: Trial
+    trial: StoredRun
     verdict: Verdict
     cpu_s: float
 
@@ -38,8 +38,8 @@ class MutantResult:
     mutant: Mutant
     runs: int
     full: bool
-    own: Sequence[Trial]
-    others: Mapping[str, Sequence[Trial]]
+    own: Sequence[StoredRun]
+    others: Mapping[str, Sequence[StoredRun]]
     schedule: str = Options.schedule
 
     @classmethod
@@ -101,7 +101,7 @@ class MutantResult:
         }
 
 
-def first_catch(trials: Iterable[Trial]) -> Catch | None:
+def first_catch(trials: Iterable[StoredRun]) -> Catch | None:
     """The first failure in `trials`, if there is one."""
     cpu_s = 0.0
     for trial in trials:
@@ -111,7 +111,7 @@ def first_catch(trials: Iterable[Trial]) -> Catch | None:
     return None
 
 
-def _by_test(trials: Iterable[Trial]) -> dict[str, tuple[int, int]]:
+def _by_test(trials: Iterable[StoredRun]) -> dict[str, tuple[int, int]]:
     seeds: dict[str, list[int]] = {}
     for trial in trials:
         if trial.verdict:

@@ -23,7 +23,7 @@ import msgspec
 from labrpc.base.verdict import Verdict
 from labrpc.storage.files import replacing
 from tester.base.stored_files import load
-from tester.instructor.matrix.kept_results import Known, Results, Subject, Trial
+from tester.instructor.matrix.kept_results import Known, Results, StoredRun, Subject
 from tester.instructor.matrix.planned_runs import is_same_solution
 from tester.judge.old_verdicts import read_old_verdict
 
@@ -64,7 +64,9 @@ def read(file: Path, keys: Mapping[Subject, str], results: Results, *, carry_ove
         if subject not in keys:
             continue
         if entry.key == keys[subject]:
-            runs = [Trial(it.test, it.seed, verdict=it.details or read_old_verdict(it.verdict)) for it in entry.failed]
+            runs = [
+                StoredRun(it.test, it.seed, verdict=it.details or read_old_verdict(it.verdict)) for it in entry.failed
+            ]
             runs += _trials(entry.passed, carried_over=entry.carried_over)
         elif carry_over and is_same_solution(entry.key, keys[subject]):
             runs = list(_trials(entry.passed, carried_over=entry.passed))
@@ -103,10 +105,10 @@ def _entries(file: Path) -> dict[Subject, _Entry]:
     return {(entry.solution, entry.schedule): entry for entry in entries}
 
 
-def _trials(passed: Mapping[str, int], *, carried_over: Mapping[str, int]) -> Iterator[Trial]:
+def _trials(passed: Mapping[str, int], *, carried_over: Mapping[str, int]) -> Iterator[StoredRun]:
     for test, seeds in passed.items():
         for seed in range(1, seeds + 1):
-            yield Trial(test, seed, carried_over=seed <= carried_over.get(test, 0))
+            yield StoredRun(test, seed, carried_over=seed <= carried_over.get(test, 0))
 
 
 def _passed(known: Known) -> dict[str, int]:

@@ -11,7 +11,7 @@ from tester.base.material import material_root
 from tester.clusters.run import Options
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.graded import graded_parts, graded_tests
-from tester.instructor.matrix.kept_results import Known, Subject, Trial
+from tester.instructor.matrix.kept_results import Known, StoredRun, Subject
 from tester.instructor.planted_changes import Planted
 
 __all__ = ["WORKER", "Group", "PlannedRuns", "is_same_solution", "key_of", "keys_of_tests", "order"]
@@ -83,11 +83,11 @@ class PlannedRuns(Generic[P]):
             groups.append(todo)
         return groups
 
-    def counted(self, known: Known) -> dict[str, list[Trial]]:
+    def counted(self, known: Known) -> dict[str, list[StoredRun]]:
         """part -> the runs that count, in their order. It does not depend on who made the runs, or when."""
         return {part: list(self._counted(group, known)) for part, group in self.groups.items()}
 
-    def _counted(self, group: Group, known: Known) -> Iterator[Trial]:
+    def _counted(self, group: Group, known: Known) -> Iterator[StoredRun]:
         for run in group:
             trial = known.get(run)
             if trial is None or trial.skipped:

@@ -2,7 +2,7 @@
 
 PlannedRuns --a solution at a time--> LocalPool --a run at a time--> tester.instructor.matrix.worker
                                                                               |
-                              kept_results.py <--Trial------------------------+
+                              kept_results.py <--StoredRun------------------------+
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from tester.course.grade.jobs_and_outcomes import Job
 from tester.course.grade.progress import RunProgress
 from tester.course.grade.worker_pool import Limits, LocalPool, Lost, Task, Worker
 from tester.engine import code_fingerprint as fingerprint
-from tester.instructor.matrix.kept_results import Known, Results, Trial
+from tester.instructor.matrix.kept_results import Known, Results, StoredRun
 from tester.instructor.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests
 
 __all__ = ["run_missing"]
@@ -86,7 +86,7 @@ def _children_cpu() -> float:
     return times.children_user + times.children_system
 
 
-def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[Any]) -> Iterator[Trial]:
+def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[Any]) -> Iterator[StoredRun]:
     """The missing runs of `plan`, one after the other."""
     missing = plan.missing(results.done(plan.subject))
     if not any(missing):
@@ -105,7 +105,7 @@ def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[
                 raise HarnessError(f"{plan.planted.name}, {test} under seed {seed}: {answer.fault}")
             if answer.verdict and answer.verdict.facts.get("is_import_error"):  # any test would seem to catch it
                 raise UsageError(f"{plan.planted.name} cannot be imported, so no test can judge it: {answer.verdict}")
-            yield Trial(test, seed, **asdict(answer))
+            yield StoredRun(test, seed, **asdict(answer))
             if answer.verdict and not plan.full:
                 break
 

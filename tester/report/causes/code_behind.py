@@ -20,9 +20,9 @@ from labrpc.analysis.recording.host import Recorder
 from labrpc.analysis.recording.recording import Change, Origin
 from labrpc.base.verdict import Verdict
 from tester.judge.trace.source_lines import SourceLines, Statement
-from tester.report.causes.leading_events import Happening
+from tester.report.causes.leading_events import LeadingEvent
 
-__all__ = ["CodeLine", "Deed", "code_behind"]
+__all__ = ["CodeLine", "EventCode", "code_behind"]
 
 _MOST_EVENTS = 8
 _MOST_LINES = 15
@@ -55,7 +55,7 @@ class CodeLine:
 
 
 @dataclass
-class Deed:
+class EventCode:
     """An event with its code.
 
     Attributes:
@@ -63,42 +63,42 @@ class Deed:
         earlier: statements of earlier turns, which had set what the way reads.
     """
 
-    happening: Happening
+    event: LeadingEvent
     way: list[CodeLine]
     earlier: list[CodeLine] = field(default_factory=list)
 
 
-def code_behind(happenings: Iterable[Happening], recorder: Recorder, verdict: Verdict) -> list[Deed]:
-    """The deeds that tell most, in the order of time. `happenings` begin with those that are closest to `verdict`."""
+def code_behind(events: Iterable[LeadingEvent], recorder: Recorder, verdict: Verdict) -> list[EventCode]:
+    """Returns the most relevant events with their code, by time. `events` come closest to `verdict` first."""
     finder, origins = _Finder(recorder, verdict), recorder.recording.origins
-    offers: list[tuple[float, CodeLine, Deed]] = []
-    shown: dict[int, Deed] = {}
-    for rank, happening in enumerate(islice(finder.distinct(happenings), _MOST_EVENTS)):
-        origin = origins[happening.order]
-        deed = Deed(happening, [CodeLine(finder.source[origin.stack[0]], origin, origin.step)])
-        offers += ((cost + rank * _PER_EVENT, line, deed) for cost, line in finder.offers(origin))
-        if (happening.is_named and rank < 2) or happening.is_on_a_way or not rank:
-            shown[happening.order] = deed
+    offers: list[tuple[float, CodeLine, EventCode]] = []
+    shown: dict[int, EventCode] = {}
+    for rank, event in enumerate(islice(finder.distinct(events), _MOST_EVENTS)):
+        origin = origins[event.order]
+        entry = EventCode(event, [CodeLine(finder.source[origin.stack[0]], origin, origin.step)])
+        offers += ((cost + rank * _PER_EVENT, line, entry) for cost, line in finder.offers(origin))
+        if (event.is_named and rank < 2) or event.is_on_a_way or not rank:
+            shown[event.order] = entry
     while True:
-        lines = [line.statement for deed in shown.values() for line in (*deed.way, *deed.earlier)]
+        lines = [line.statement for entry in shown.values() for line in (*entry.way, *entry.earlier)]
         sites, functions = {each.site for each in lines}, Counter(each.function for each in lines)
         offers = [each for each in offers if each[1].statement.site not in sites]
         if len(lines) >= _MOST_LINES or not offers:
             break
-        _, line, deed = min(
+        _, line, entry = min(
             offers,
             key=lambda offer: (
                 offer[0]
                 + _SAME_FUNCTION * functions[offer[1].statement.function]
-                + _NEW_EVENT * (offer[2].happening.order not in shown)
+                + _NEW_EVENT * (offer[2].event.order not in shown)
             ),
         )
-        shown[deed.happening.order] = deed
-        if line.statement.site != deed.way[-1].statement.site:
-            into = deed.way if line.origin is deed.way[-1].origin else deed.earlier
+        shown[entry.event.order] = entry
+        if line.statement.site != entry.way[-1].statement.site:
+            into = entry.way if line.origin is entry.way[-1].origin else entry.earlier
             into.append(line)
             into.sort(key=lambda each: each.step)
-    return [deed for _, deed in sorted(shown.items())]
+    return [entry for _, entry in sorted(shown.items())]
 
 
 class _Finder:
@@ -108,10 +108,10 @@ class _Finder:
         self._runs = Counter(each for each in chain.from_iterable(self._trails) if type(each) is str)
         self._words = _stems(verdict.rule)
 
-    def distinct(self, happenings: Iterable[Happening]) -> Iterator[Happening]:
+    def distinct(self, events: Iterable[LeadingEvent]) -> Iterator[LeadingEvent]:
         """Leaves out those that the same lines made as an earlier one, unless they matter for themselves."""
         orders, stacks = set(), set()
-        for each in happenings:
+        for each in events:
             if (origin := self._origins.get(each.order)) is None or each.order in orders:
                 continue
             if each.is_named or each.is_on_a_way or origin.stack not in stacks:

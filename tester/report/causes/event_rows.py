@@ -1,6 +1,6 @@
-"""The rows of the terminal timeline: at one instant, one host did what a short phrase says.
+"""A run's events as rows: at one instant, one host did what a short phrase says.
 
-    Reading --rows_of--> all rows --terminal_row_selection--> those that are shown
+    Reading --rows_of--> all rows --row_selection--> those that are shown
 
 Each row has a weight. Routine rows (a heartbeat, a save) are shown only with `--full`. Key rows (a new leader, a crash,
 a partition) are shown even if they happened long before the failure.

@@ -8,10 +8,11 @@ from typing import NamedTuple
 from labrpc.analysis.recording.host import Recorder
 from labrpc.base.verdict import Verdict
 from tester.judge.trace.run_elements import Reading
-from tester.report.causes.code_behind import Deed, code_behind
+from tester.report.causes.code_behind import EventCode, code_behind
+from tester.report.causes.event_rows import rows_of
 from tester.report.causes.leading_events import leading_events
+from tester.report.causes.row_selection import names
 from tester.report.clues.clue import Clue
-from tester.report.timeline.terminal import named_events
 
 __all__ = ["Causes", "find_causes"]
 
@@ -22,7 +23,7 @@ class Causes(NamedTuple):
     """The clues, and the events behind a failure with their lines of code."""
 
     clues: Sequence[Clue] = ()
-    events: Sequence[Deed] = ()
+    events: Sequence[EventCode] = ()
 
     @property
     def marked(self) -> list[int]:
@@ -32,12 +33,13 @@ class Causes(NamedTuple):
     @property
     def behind(self) -> list[int]:
         """The numbers of `events`."""
-        return [each.happening.order for each in self.events]
+        return [each.event.order for each in self.events]
 
 
 def find_causes(reading: Reading, verdict: Verdict, clues: Sequence[Clue], recorder: Recorder | None) -> Causes:
     """Goes back from the events that `verdict` and `clues` name. Without a recorder there are no lines of code."""
     if recorder is None:
         return Causes(clues)
-    named = Causes(clues).marked + named_events(reading, verdict)[:_MOST_NAMED]
+    latest_first = [row.order for row in reversed(rows_of(reading)) if names(verdict, row)]
+    named = Causes(clues).marked + latest_first[:_MOST_NAMED]
     return Causes(clues, code_behind(leading_events(reading, verdict, named), recorder, verdict))

@@ -18,13 +18,13 @@ from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.message_text import call_text, kind_of, label_of, words
 from tester.judge.trace.run_elements import RAFT, Call, Message, Reading
 
-__all__ = ["Happening", "leading_events"]
+__all__ = ["LeadingEvent", "leading_events"]
 
 _MOST_HOPS = 6
 _MOST_MESSAGES = 300
 
 
-class Happening(NamedTuple):
+class LeadingEvent(NamedTuple):
     """Event `order` of the journal, in words. The verdict may name it, or it may lie on the way of a wrong value."""
 
     order: int
@@ -35,8 +35,8 @@ class Happening(NamedTuple):
     is_on_a_way: bool = False
 
 
-def leading_events(reading: Reading, verdict: Verdict, marked: Sequence[int]) -> Iterator[Happening]:
-    """Those that tell most come first. An event may come more than once.
+def leading_events(reading: Reading, verdict: Verdict, marked: Sequence[int]) -> Iterator[LeadingEvent]:
+    """Yields the most relevant events first. An event may come more than once.
 
     Args:
         marked: other events that concern the failure, the most telling first.
@@ -63,26 +63,26 @@ class _Events:
         self._calls = {order: call for call in reading.calls for order in (call.order, call.end_order)}
         self._notes = {note.order: note for note in reading.notes}
 
-    def told(self, orders: Iterable[int]) -> Iterator[Happening]:
+    def told(self, orders: Iterable[int]) -> Iterator[LeadingEvent]:
         for order in orders:
             if (message := self._messages.get(order)) is not None:
                 yield self._sending(message)
             elif (call := self._calls.get(order)) is not None and call.end is not None:
                 yield _returning(call)
             elif (note := self._notes.get(order)) is not None:
-                yield Happening(order, note.at, note.host, note.text)
+                yield LeadingEvent(order, note.at, note.host, note.text)
 
-    def reports(self) -> Iterator[Happening]:
+    def reports(self) -> Iterator[LeadingEvent]:
         """The diagnosis that has ended the run, if one has."""
         note = self._notes.get(self._reading.events)
         if note is not None and note.kind == "report":
-            yield Happening(note.order, note.at, note.host, "fails", is_named=True)
+            yield LeadingEvent(note.order, note.at, note.host, "fails", is_named=True)
 
-    def _sending(self, message: Message, more: str = "") -> Happening:
+    def _sending(self, message: Message, more: str = "") -> LeadingEvent:
         request = self._reading.messages.get(message.reply_to)
         label = label_of(message, kind_of(message, request))
         what = f"answers {message.method.rpartition('.')[2]} of" if message.reply_to else "calls"
-        return Happening(
+        return LeadingEvent(
             message.order, message.sent, message.source, f"{what} {host_title(message.target)}: {label}{more}"
         )
 
@@ -126,7 +126,7 @@ class _Events:
         ranked = sorted(messages, key=lambda each: ({each.source, each.target}.isdisjoint(hosts[:1]), -each.order))
         return [each.order for each in ranked[:_MOST_MESSAGES]]
 
-    def ways_of_values(self, orders: Iterable[int]) -> Iterator[Happening]:
+    def ways_of_values(self, orders: Iterable[int]) -> Iterator[LeadingEvent]:
         """Follows back each value that one of these events has read."""
         for order in orders:
             call, message = self._calls.get(order), self._messages.get(order)
@@ -135,10 +135,10 @@ class _Events:
             elif message is not None and message.reply_to and isinstance(message.body, Record):
                 yield from self._way(message.body.fields.get("value"), message.source, order)
 
-    def _way(self, value: Any, host: str, order: int) -> Iterator[Happening]:
+    def _way(self, value: Any, host: str, order: int) -> Iterator[LeadingEvent]:
         if type(value) is not str or not value:
             return
-        hops: list[Happening] = []
+        hops: list[LeadingEvent] = []
         while len(hops) < _MOST_HOPS:
             calls = (each for each in self._reading.calls if each.host == host and each.order < order)
             source = next((each for each in calls if value in each.args[1:]), None)
@@ -155,9 +155,9 @@ class _Events:
         yield from (each._replace(is_on_a_way=True) for each in reversed(hops))
 
 
-def _returning(call: Call) -> Happening:
+def _returning(call: Call) -> LeadingEvent:
     text = f"returns {words(call.result, 40)} from {call_text(call.name, call.args, 50)}"
-    return Happening(call.end_order, call.end or 0, call.host, text)
+    return LeadingEvent(call.end_order, call.end or 0, call.host, text)
 
 
 def _side(host: str) -> str:

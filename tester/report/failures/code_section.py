@@ -10,7 +10,7 @@ from rich.text import Text
 from labrpc.base.host_names import host_title
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened
-from tester.report.causes.code_behind import CodeLine, Deed
+from tester.report.causes.code_behind import CodeLine, EventCode
 from tester.report.timeline.terminal_code import change_text
 
 __all__ = ["code_lines"]
@@ -21,15 +21,17 @@ _LEGEND = (
 _MOST_OF_A_CHANGE = 44
 
 
-def code_lines(deeds: Sequence[Deed], width: int) -> Iterator[Text]:
+def code_lines(explained: Sequence[EventCode], width: int) -> Iterator[Text]:
     """The section's lines."""
-    places = [len(_place(line)) for deed in deeds for line in (*deed.earlier, *deed.way)]
+    places = [len(_place(line)) for entry in explained for line in (*entry.earlier, *entry.way)]
     room = min(max(places, default=0), width // 2)
-    for deed in deeds:
-        what = deed.happening
+    for entry in explained:
+        what = entry.event
         yield _cut(Text(f"{what.at / 1e9:.4f}  {host_title(what.host)} {_safe(what.text)}", style="bold"), width)
-        for line in (*deed.earlier, *deed.way):
-            yield from _lines(line, ">" if line is deed.way[-1] else "…" if line in deed.earlier else " ", room, width)
+        for line in (*entry.earlier, *entry.way):
+            yield from _lines(
+                line, ">" if line is entry.way[-1] else "…" if line in entry.earlier else " ", room, width
+            )
     yield Text(_LEGEND, style="dim")
 
 

@@ -94,11 +94,11 @@ def failures_command(root: Root = Path()) -> None:
     runs = [
         failure_kinds.FailedRun(each.failure.test, each.failure.seed_text, each.failure.verdict, each) for each in found
     ]
-    for test, kinds in failure_kinds.tell_apart(runs).items():
+    for test, kinds in failure_kinds.group_by_kind(runs).items():
         count = sum(len(kind.runs) for kind in kinds)
         console.print(
             Text(test, style="bold"),
-            f": {count} run{'s' if count > 1 else ''}{failure_kinds.told_apart(kinds)}",
+            f": {count} run{'s' if count > 1 else ''}{failure_kinds.kinds_text(kinds)}",
             sep="",
         )
         for kind in kinds:

@@ -1,6 +1,6 @@
 """When two failures count as the same one, and how many failures of each kind there are.
 
-Two failures are alike if their verdicts have the same `Verdict.kind`: they break one rule, at one place in the code.
+Two failures are of one kind if their verdicts have the same `Verdict.kind`: one rule broken at one place.
 Of many failing runs of a test, the first of each kind is reported in full, and the others are counted.
 """
 
@@ -20,14 +20,14 @@ from tester.base.text import some
 
 __all__ = [
     "FailedRun",
-    "Kind",
+    "FailureKind",
     "alike",
+    "group_by_kind",
+    "kinds_text",
     "of_the_code_itself",
     "reported",
     "summary",
-    "tell_apart",
     "test_of",
-    "told_apart",
 ]
 
 F = TypeVar("F")
@@ -66,8 +66,8 @@ class FailedRun:
 
 
 @dataclass(frozen=True)
-class Kind:
-    """Failures of one test that are alike, in the order in which they were given."""
+class FailureKind:
+    """Failures of one test that are of one kind, in the order in which they were given."""
 
     runs: Sequence[FailedRun]
 
@@ -96,37 +96,39 @@ def reported(reports: Iterable[Any]) -> list[FailedRun]:
     return sorted(runs, key=lambda run: int(run.seed))
 
 
-def tell_apart(runs: Iterable[FailedRun]) -> dict[str, list[Kind]]:
+def group_by_kind(runs: Iterable[FailedRun]) -> dict[str, list[FailureKind]]:
     """Test -> its kinds of failure."""
     failures: dict[str, list[FailedRun]] = {}
     for run in runs:
         failures.setdefault(run.test, []).append(run)
-    return {test: [Kind(same) for same in alike(runs, lambda run: run.verdict)] for test, runs in failures.items()}
+    return {
+        test: [FailureKind(same) for same in alike(runs, lambda run: run.verdict)] for test, runs in failures.items()
+    }
 
 
-def of_the_code_itself(runs: Iterable[FailedRun]) -> list[Kind]:
+def of_the_code_itself(runs: Iterable[FailedRun]) -> list[FailureKind]:
     """The kinds of failure that several tests have, and that no test causes: code is missing, or does not start."""
     early = (run for run in runs if any(map(run.verdict.breaks, (IS_IMPLEMENTED, STARTS, NO_MISUSE))))
-    return [Kind(same) for same in alike(early, lambda run: run.verdict) if len({run.test for run in same}) > 1]
+    return [FailureKind(same) for same in alike(early, lambda run: run.verdict) if len({run.test for run in same}) > 1]
 
 
-def told_apart(kinds: Sequence[Kind]) -> str:
+def kinds_text(kinds: Sequence[FailureKind]) -> str:
     """In how many ways runs of one test fail; "" if there is one run."""
     if len(kinds) > 1:
         return f", in {len(kinds)} ways"
     return ", alike" if len(kinds[0].runs) > 1 else ""
 
 
-def summary(kinds: Mapping[str, Sequence[Kind]], runs: Counter[str]) -> Iterator[str]:
+def summary(kinds: Mapping[str, Sequence[FailureKind]], runs: Counter[str]) -> Iterator[str]:
     """Lines for the terminal: which tests failed, in which ways, and how often.
 
     Args:
-        kinds: as `tell_apart` returns them.
+        kinds: as `group_by_kind` returns them.
         runs: test -> how many runs of it there were.
     """
     for test, found in kinds.items():
         failed = sum(len(kind.runs) for kind in found)
-        yield f"{test.rpartition('::')[2]}: {failed} of {runs[test]} runs failed{told_apart(found)}"
+        yield f"{test.rpartition('::')[2]}: {failed} of {runs[test]} runs failed{kinds_text(found)}"
         for kind in found:
             yield from kind.lines()
     yield "the first run of each kind is reported above; tester failures lists the runs that are kept"

@@ -2,7 +2,7 @@
 
     journal --log_lines--> lines --chosen by server, topic, time and text--> log_layout --> terminal
 
-What a line begins with tells its kind: a topic in brackets is an annotation's, a thread's name means that the line was
+The start of a line shows its kind: a topic in brackets is an annotation's, a thread's name means that the line was
 printed or logged, and an exclamation mark means a diagnosis by the lab.
 """
 

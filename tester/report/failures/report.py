@@ -20,7 +20,7 @@ from tester.report.causes.find_causes import Causes, find_causes
 from tester.report.clues.clue import Clue
 from tester.report.clues.find_clues import find_clues
 from tester.report.failures.evidence import Evidence
-from tester.report.timeline.decisions_in_words import Sentence, tell, tell_how_many
+from tester.report.timeline.decisions_in_words import Sentence, remaining_text, tell
 
 __all__ = ["Report", "place_in"]
 
@@ -86,7 +86,7 @@ class Report:
                 causes = find_causes(evidence.reading, verdict, _clues(evidence, cluster, verdict), recorder)
         if shrunk_from is not None:
             shrunk = (
-                tell_how_many(shrunk_from, run.decisions),
+                remaining_text(shrunk_from, run.decisions),
                 tell(run.decisions, [each.journal for each in run.clusters]),
             )
         operations = cluster.operations() if cluster is not None and checks_history else None

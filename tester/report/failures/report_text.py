@@ -16,7 +16,7 @@ from labrpc.base.verdict import Verdict
 from tester.base.shell_words import folded
 from tester.base.terminal_excerpt import clipped
 from tester.judge.trace.run_elements import Reading
-from tester.report.causes.code_behind import Deed
+from tester.report.causes.code_behind import EventCode
 from tester.report.failures.code_section import code_lines
 from tester.report.failures.report import Report
 from tester.report.timeline import terminal, terminal_logs
@@ -92,7 +92,7 @@ def _print_story(console: Console, counts: str, sentences: Sequence[Sentence]) -
         console.print(Text(f"             … and {len(sentences) - _MOST_DECISIONS} more"), soft_wrap=True)
 
 
-def _print_end(console: Console, reading: Reading, verdict: Verdict, deeds: Sequence[Deed]) -> None:
+def _print_end(console: Console, reading: Reading, verdict: Verdict, explained: Sequence[EventCode]) -> None:
     """What follows the timeline: logs, output and code."""
     logs = [*terminal_logs.log_lines(reading, verdict, width=console.width)]
     if logs and terminal_logs.is_about_logs(verdict):
@@ -100,9 +100,9 @@ def _print_end(console: Console, reading: Reading, verdict: Verdict, deeds: Sequ
         for line in (*logs, Text(terminal_logs.LEGEND, style="dim")):
             console.print(line)
     _print_output(console, reading)
-    if deeds:
+    if explained:
         section(console, "the code behind it")
-        for line in code_lines(deeds, console.width):
+        for line in code_lines(explained, console.width):
             console.print(line)
 
 

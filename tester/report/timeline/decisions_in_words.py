@@ -20,7 +20,7 @@ from tester.judge.trace.faults import fault_of
 from tester.judge.trace.payload_decoding import message_body
 from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
 
-__all__ = ["Sentence", "tell", "tell_how_many"]
+__all__ = ["Sentence", "remaining_text", "tell"]
 
 _MOST_SHOWN = 40
 """Longer commands are cut off."""
@@ -33,7 +33,7 @@ class Sentence(NamedTuple):
     text: str
 
 
-def tell_how_many(before: Sized, after: Sequence[Decision]) -> str:
+def remaining_text(before: Sized, after: Sequence[Decision]) -> str:
     """How much of a run is left after shrinking: `4 faults and 2 decisions of 312 remain`."""
     counts = {"fault": 0, "command": 0, "decision": 0}
     for decision in after:

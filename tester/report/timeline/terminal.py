@@ -27,7 +27,7 @@ from tester.judge.trace.run_elements import RAFT, STORE, Band, Reading, RoleSpan
 from tester.report.causes.event_rows import DETAIL, Row, rows_of
 from tester.report.causes.row_selection import Gap, between, names, near, quieten_groups, single_out
 
-__all__ = ["LEGEND", "legend", "lines", "named_events"]
+__all__ = ["LEGEND", "legend", "lines"]
 
 LEGEND = "role (F follower, C candidate, L leader, - down) and term of each server"
 
@@ -58,11 +58,6 @@ _BRACKETS = 3
 def legend(reading: Reading) -> str:
     """What the lanes of this run show."""
     return LEGEND if reading.has_raft else "a lane for each server (· up, - down)"
-
-
-def named_events(reading: Reading, verdict: Verdict) -> list[int]:
-    """The numbers of the events whose rows `lines` marks for `verdict`, the latest first."""
-    return [row.order for row in reversed(rows_of(reading)) if names(verdict, row)]
 
 
 def lines(

@@ -10,7 +10,7 @@ from labrpc.hosts.code.coverage import Lines
 from labrpc.hosts.code.project import Project
 from tester.clusters.run import Options
 
-__all__ = ["never_ran", "tell_never_ran"]
+__all__ = ["never_ran", "never_ran_lines"]
 
 _MOST_FUNCTIONS = 30
 
@@ -41,7 +41,7 @@ def _stretches(file: str, lines: Mapping[int, str]) -> Iterator[Lines]:
         yield Lines(file, numbers[0], numbers[-1], function)
 
 
-def tell_never_ran(missed: list[Lines]) -> list[str]:
+def never_ran_lines(missed: list[Lines]) -> list[str]:
     """A line for each function: `raft/raft.py:120-124, 131  in Raft.start`."""
     if not missed:
         return ["every line has run, in the files that these tests use"]

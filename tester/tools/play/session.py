@@ -1,6 +1,6 @@
 """A story in progress: the steps that were taken, and those that lie ahead.
 
-To go back is to tell the story again from its start, up to the instant. The steps after it then lie ahead, until a step
+Going back replays the story from its start, up to the instant. The steps after it then lie ahead, until a step
 by hand takes another branch.
 """
 
@@ -29,7 +29,7 @@ SHOWN_EVENTS = 300
 """The page has between so many and twice so many of the latest events."""
 
 _RECORDED_NS = 2_000_000_000
-"""A story that is told again records only so much before its end."""
+"""A replay records only this much before its end."""
 
 _LONGEST_STEP_S = 5.0
 
@@ -138,7 +138,7 @@ class Session:
             pass
 
     def _finish_cut_step(self) -> None:
-        """A step cannot go on from its middle, so the story is told again with the whole step."""
+        """A step cannot resume in its middle, so the story is replayed with the whole step."""
         if self._cut is not None:
             ahead = self.ahead
             self._retell([*(each for _, each in self.steps[:-1]), self._cut], self.now)

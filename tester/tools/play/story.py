@@ -1,4 +1,4 @@
-"""What can be done to a cluster by hand. A sequence of such steps is a story, which can be told to any solution.
+"""What can be done to a cluster by hand. A sequence of such steps is a story, which runs on any solution.
 
     story.fire_timer(0); story.wait(0.05); story.submit(0, "a"); story.drop("append_entries", 0, to=2)
 

@@ -15,7 +15,7 @@ from labrpc.virtual.debugger import DebuggedMachines
 from labrpc.virtual.recorded_inbox import Inbox, Lived, replay_alone, this_python
 from tester.engine.debugged_run import calls_breakpoint, check_lines
 from tester.tools.replay.request import ReplayRequest
-from tester.tools.replay.server_trace import both_in_words, tell_life
+from tester.tools.replay.server_trace import both_in_words, print_incarnation
 
 __all__ = ["replay_server"]
 
@@ -49,7 +49,7 @@ def replay_server(console: Console, request: ReplayRequest, server: str, *, anew
             yield each
 
     stops = bool(request.breaks) or calls_breakpoint(code)
-    told = tell_life(console, inbox, lives(), is_bounded=console.is_terminal and not stops)
+    told = print_incarnation(console, inbox, lives(), is_bounded=console.is_terminal and not stops)
     console.print()
     if left:
         console.print("left before its end")

@@ -23,7 +23,7 @@ from tester.judge.trace.message_text import words
 from tester.judge.trace.packet_text import packet_text
 from tester.judge.trace.payload_decoding import value_of
 
-__all__ = ["Told", "both_in_words", "tell_life"]
+__all__ = ["Told", "both_in_words", "print_incarnation"]
 
 _STYLES = {"in": "cyan", "out": "green", "own": "bold", "life": "bold yellow", "fault": "bold red", "": ""}
 
@@ -43,7 +43,7 @@ class _Line(NamedTuple):
     text: str
 
 
-def tell_life(console: Console, inbox: Inbox, lived: Iterator[Lived], *, is_bounded: bool = False) -> Told:
+def print_incarnation(console: Console, inbox: Inbox, lived: Iterator[Lived], *, is_bounded: bool = False) -> Told:
     """Prints each step as it is replayed.
 
     Args:
@@ -96,7 +96,7 @@ class _Teller:
             kind, text = self._came(record.incarnation, item)
             yield _Line(record.now, kind, text)
         for effect in lived.effects:
-            kind, text = self.deed(record.incarnation, effect)
+            kind, text = self.effect_text(record.incarnation, effect)
             if text:
                 yield _Line(effect.at, kind, text)
 
@@ -124,7 +124,7 @@ class _Teller:
             return "in", f"<- {item.peer} {packet_text(item.kind, item.port, item.data)}"
         return "in", "its threads are counted"
 
-    def deed(self, incarnation: int, effect: frames.Effect) -> tuple[str, str]:
+    def effect_text(self, incarnation: int, effect: frames.Effect) -> tuple[str, str]:
         """The kind and the words of `effect`; no words for what need not be said."""
         if isinstance(effect, frames.Call):
             self._calls[incarnation, effect.call] = (effect.target, effect.method)
@@ -157,23 +157,23 @@ class _Teller:
 
 def both_in_words(host: str, difference: Difference) -> tuple[str, str]:
     """(what the server did in the recorded run, what it does now), in full if the short texts are equal."""
-    was, now = (_in_words(host, deed, whole=False) for deed in (difference.was, difference.now))
+    was, now = (_in_words(host, action, whole=False) for action in (difference.was, difference.now))
     if was != now:
         return was, now
     return _in_words(host, difference.was, whole=True), _in_words(host, difference.now, whole=True)
 
 
-def _in_words(host: str, deed: frames.Effect | Step | None, *, whole: bool) -> str:
-    if deed is None:
+def _in_words(host: str, action: frames.Effect | Step | None, *, whole: bool) -> str:
+    if action is None:
         return "nothing"
-    if isinstance(deed, Step):
-        wake = "when something comes" if deed.wake is None else f"at {deed.wake / 1e9:.9f} s"
-        return f"its clock is at {deed.clock / 1e9:.9f} s after this step, and it goes on {wake}"
-    text = _Teller(host).deed(0, deed)[1]
+    if isinstance(action, Step):
+        wake = "when something comes" if action.wake is None else f"at {action.wake / 1e9:.9f} s"
+        return f"its clock is at {action.clock / 1e9:.9f} s after this step, and it goes on {wake}"
+    text = _Teller(host).effect_text(0, action)[1]
     if whole:
-        contents = [getattr(deed, name, None) for name in ("raft_state", "snapshot", "payload")]
+        contents = [getattr(action, name, None) for name in ("raft_state", "snapshot", "payload")]
         text += "".join(f": {value_of(each) or each!r}" for each in contents if each)
-    return f"{deed.at / 1e9:.9f} s  {text}"
+    return f"{action.at / 1e9:.9f} s  {text}"
 
 
 def _said(payload: bytes) -> str:

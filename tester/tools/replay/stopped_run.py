@@ -14,13 +14,13 @@ from tester.judge.trace.journal_reader import read
 from tester.report.failures.report_text import section
 from tester.report.timeline import terminal
 
-__all__ = ["standstill_text"]
+__all__ = ["stopped_run_text"]
 
 _ROLES = {"F": "follower", "C": "candidate", "L": "leader"}
 _MOST_EVENTS = 200_000
 
 
-def standstill_text(cluster: Cluster, at: int, *, colour: bool) -> str:
+def stopped_run_text(cluster: Cluster, at: int, *, colour: bool) -> str:
     """The state of a run that was stopped at `at` ns and is not closed, as text for the terminal.
 
     It does not call the servers: their roles and terms are inferred from their messages.

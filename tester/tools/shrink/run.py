@@ -2,8 +2,8 @@
 
     the run fails --repeat it, recorded--> its decisions --Shrinker--> the few it needs --repeat--> the shrunk run
 
-A smaller run may replace the failing one only if it fails alike: it breaks the same rule at the same place (see
-`likeness`). Its failure must also still be the fault of the code under test. Violations and diagnoses
+A smaller run may replace the failing one only if it breaks the same rule at the same place (see
+`failure_kind`). Its failure must also still be the fault of the code under test. Violations and diagnoses
 always are. But a test's assertion may depend on what the test did before. For example, if the shrunk run
 leaves out the partition, "nothing was applied without a majority" accuses a correct Raft.
 
@@ -39,7 +39,7 @@ from tester.engine.attempt import Attempt, execute
 from tester.judge.trace.decision_origins import COMMANDS, origin_of
 from tester.tools.shrink.delta_debugging import Budget, Shrinker
 
-__all__ = ["CannotShrink", "Shrunk", "likeness", "shrink_run"]
+__all__ = ["CannotShrink", "Shrunk", "failure_kind", "shrink_run"]
 
 Key = tuple[str, int]
 """(stream, decision number)"""
@@ -50,7 +50,7 @@ _SLICES = 16
 
 _SLACK = 1.5
 _SLACK_S = 2.0
-"""A run is ended after `_SLACK` times the failing run's time and `_SLACK_S` seconds more: it does not fail alike."""
+"""A candidate is rejected after `_SLACK` times the failing run's time plus `_SLACK_S` seconds."""
 _STORM_SLACK, _STORM_SLACK_S = 1.1, 0.5
 """The same for a storm, whose steps keep their times whatever is left out."""
 
@@ -116,7 +116,7 @@ def shrink_run(
     )
 
 
-def likeness(error: BaseException) -> Hashable:
+def failure_kind(error: BaseException) -> Hashable:
     """What a smaller run's failure must have in common with `error`.
 
     Beside the verdict's kind, that is which exception a thread died of, and which call or operation failed.
@@ -141,7 +141,7 @@ class _Search:
         self._clock = budget.clock
         self.expected_tries = math.inf
         self.deadline = budget.clock() + budget.seconds
-        self._wanted = likeness(error)
+        self._wanted = failure_kind(error)
         self._options = dataclasses.replace(run.options, servers="threads")  # the same run, and one that is recorded
         self._reference: Options | None = None
         """The options to run the reference Raft with, if it must not fail in the same way; else None."""
@@ -195,7 +195,7 @@ class _Search:
         self._patience = None
         for decisions in (frozenset(kept), self._last):  # a decision that seemed to have no effect may be needed
             made = self._execute(self._plan(decisions), self._options)
-            if made.error is not None and likeness(made.error) == self._wanted:
+            if made.error is not None and failure_kind(made.error) == self._wanted:
                 self._attempt.replace_by(made)
                 return made.error
             made.run.discard()
@@ -223,7 +223,7 @@ class _Search:
     def _fails(self, plan: Plan, options: Options) -> Hashable:
         with self._execute(plan, options) as made:
             self._decisions, self._journal_hash = made.run.decisions, made.run.journal_hash
-            return made.error and likeness(made.error)
+            return made.error and failure_kind(made.error)
 
     def _execute(self, plan: Plan, options: Options) -> Attempt:
         spec = dataclasses.replace(self._attempt.spec, plan=plan, options=options)

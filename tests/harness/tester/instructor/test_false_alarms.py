@@ -22,7 +22,7 @@ from tester.engine.result import Result
 from tester.instructor import correct_designs
 from tester.instructor.correct_designs import Variant
 from tester.instructor.matrix import false_alarms, passed_runs_file, run_missing
-from tester.instructor.matrix.kept_results import Results, Trial
+from tester.instructor.matrix.kept_results import Results, StoredRun
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.planned_runs import WORKER, keys_of_tests
 from tester.judge.elections import ONE_VOTE
@@ -142,13 +142,13 @@ def test_a_record_is_of_failures_and_of_passes_without_a_gap_on_the_code_as_it_i
     file, subject, other = tmp_path / "passed.json", ("a", "mix"), ("a", "pct")
     results = Results(tmp_path / "runs.jsonl", {subject: "1", other: "1"})
     for trial in (
-        *(Trial("test_gap", seed) for seed in (1, 2, 4)),
-        *(Trial("test_fails", seed, verdict=NO if seed == 2 else None) for seed in (1, 2, 3)),
-        Trial("test_fails_at_once", 1, verdict=NO),
-        Trial("test_skipped", 1, skipped=True),
+        *(StoredRun("test_gap", seed) for seed in (1, 2, 4)),
+        *(StoredRun("test_fails", seed, verdict=NO if seed == 2 else None) for seed in (1, 2, 3)),
+        StoredRun("test_fails_at_once", 1, verdict=NO),
+        StoredRun("test_skipped", 1, skipped=True),
     ):
         results.add(subject, trial)
-    results.add(other, Trial("test_gap", 1))
+    results.add(other, StoredRun("test_gap", 1))
     passed_runs_file.write(file, {subject: "1", other: "1"}, results)
 
     changed = Results(tmp_path / "elsewhere.jsonl", {subject: "1", other: "2"})
@@ -211,7 +211,7 @@ def test_a_record_is_copied_before_it_loses_runs_and_the_command_says_so(all_pas
 @pytest.mark.parametrize(
     ("key", "test_key", "carry_over", "kept"),
     [
-        pytest.param("new-same", "same", True, [Trial("test_a", 1, carried_over=True)], id="another judge"),
+        pytest.param("new-same", "same", True, [StoredRun("test_a", 1, carried_over=True)], id="another judge"),
         pytest.param("new-same", "same", False, [], id="not asked for"),
         pytest.param("new-changed", "same", True, [], id="another solution"),
         pytest.param("new-same", "changed", True, [], id="another test"),
@@ -220,8 +220,8 @@ def test_a_record_is_copied_before_it_loses_runs_and_the_command_says_so(all_pas
 def test_only_passes_of_the_same_test_and_solution_are_carried_over(tmp_path, key, test_key, carry_over, kept):
     record, subject = tmp_path / "passed.json", ("a", "mix")
     before = Results(tmp_path / "before.jsonl", {subject: "old-same"}, tests={"test_a": "same"})
-    before.add(subject, Trial("test_a", 1))
-    before.add(subject, Trial("test_a", 2, verdict=NO))
+    before.add(subject, StoredRun("test_a", 1))
+    before.add(subject, StoredRun("test_a", 2, verdict=NO))
     passed_runs_file.write(record, before.keys, before)
 
     after = Results(tmp_path / "after.jsonl", {subject: key}, tests={"test_a": test_key})
@@ -236,7 +236,7 @@ def test_a_changed_file_of_tests_voids_only_its_own_runs(tmp_path):
     assert before["test_idle"] == before["test_re_election"] != before["test_backup"]
     results = Results(tmp_path / "runs.jsonl", keys, tests=before)
     for test in ("test_idle", "test_backup"):
-        results.add(subject, Trial(test, 1))
+        results.add(subject, StoredRun(test, 1))
     passed_runs_file.write(record, keys, results)
 
     after = {**before, "test_idle": "changed"}

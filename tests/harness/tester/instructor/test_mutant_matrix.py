@@ -28,7 +28,7 @@ from tester.engine.graded import graded_tests
 from tester.engine.result import Result
 from tester.instructor import mutants
 from tester.instructor.matrix import kill_matrix
-from tester.instructor.matrix.kept_results import Results, Trial
+from tester.instructor.matrix.kept_results import Results, StoredRun
 from tester.instructor.matrix.mutant_result import MutantResult
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
 from tester.instructor.matrix.schedule_comparison import compare
@@ -318,7 +318,8 @@ def test_what_only_one_schedule_finds_and_what_it_finds_much_sooner():
         found = []
         for mutant, seed in zip(known, seeds, strict=True):
             trials = [
-                Trial("x", each, verdict=NO if each == seed else None, cpu_s=0.5) for each in range(1, (seed or 20) + 1)
+                StoredRun("x", each, verdict=NO if each == seed else None, cpu_s=0.5)
+                for each in range(1, (seed or 20) + 1)
             ]
             found.append(MutantResult(mutant, 20, False, trials, {}, schedule))
         return found
@@ -381,9 +382,9 @@ def test_results_count_as_long_as_neither_the_mistake_nor_the_code_changes(tmp_p
 
     file = tmp_path / "runs.jsonl"
     a, b, a_pct = ("a", "mix"), ("b", "mix"), ("a", "pct")
-    Results(file, {a: "1", b: "1", a_pct: "1"}).add(a, Trial("test_x", 1, verdict=NO))
+    Results(file, {a: "1", b: "1", a_pct: "1"}).add(a, StoredRun("test_x", 1, verdict=NO))
     assert Results(file, {b: "1"}).known(b) == {}
-    assert Results(file, {a: "1"}).known(a) == {("test_x", 1): Trial("test_x", 1, verdict=NO)}
+    assert Results(file, {a: "1"}).known(a) == {("test_x", 1): StoredRun("test_x", 1, verdict=NO)}
     assert Results(file, {a_pct: "1"}).known(a_pct) == {}, "of another schedule"
     assert Results(file, {a: "2"}).known(a) == {}, "of older code"
     assert file.read_text() == ""
@@ -392,10 +393,10 @@ def test_results_count_as_long_as_neither_the_mistake_nor_the_code_changes(tmp_p
 def test_what_a_known_catch_makes_needless_is_not_run():
     mutant = mutants.load(FOLDER / "double-vote.toml")
     runs = order(["x", "y"], range(1, 4))
-    known = {("x", 1): Trial("x", 1), ("x", 2): Trial("x", 2, verdict=NO)}
+    known = {("x", 1): StoredRun("x", 1), ("x", 2): StoredRun("x", 2, verdict=NO)}
     assert runs[:3] == [("x", 1), ("y", 1), ("x", 2)]
     assert PlannedRuns(mutant, {"2A": runs}, 3, full=False).missing(known) == [[("y", 1)]]
     assert PlannedRuns(mutant, {"2A": runs}, 3, full=True).missing(known) == [[("y", 1), ("y", 2), ("x", 3), ("y", 3)]]
-    assert PlannedRuns(mutant, {"2A": runs}, 3, full=False).missing({**known, ("y", 1): Trial("y", 1, verdict=NO)}) == [
-        []
-    ]
+    assert PlannedRuns(mutant, {"2A": runs}, 3, full=False).missing(
+        {**known, ("y", 1): StoredRun("y", 1, verdict=NO)}
+    ) == [[]]

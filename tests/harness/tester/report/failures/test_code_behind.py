@@ -44,7 +44,7 @@ def failed(tmp_path):
 
 def functions(evidence):
     return {
-        line.statement.function for deed in Report.of(evidence).causes.events for line in (*deed.earlier, *deed.way)
+        line.statement.function for entry in Report.of(evidence).causes.events for line in (*entry.earlier, *entry.way)
     }
 
 
@@ -144,8 +144,8 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
     file = tmp_path / "raft" / "raft.py"
     file.write_text(file.read_text().replace("self.voted_for in (None, args.candidate_id) and ", ""))
     ways = [
-        [line.statement.function for line in deed.way]
-        for deed in Report.of(failed(tmp_path, "test_many_elections")).causes.events
+        [line.statement.function for line in entry.way]
+        for entry in Report.of(failed(tmp_path, "test_many_elections")).causes.events
     ]
     assert {"Raft.request_vote", "Raft.become_candidate"} <= {way[-1] for way in ways}
     assert any("Raft.watch_leader" in way for way in ways)

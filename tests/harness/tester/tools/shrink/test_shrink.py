@@ -27,10 +27,10 @@ from tester.clusters.run import Options, Plan, Run
 from tester.engine.graded import graded_test
 from tester.engine.pytest_command import run_pytest
 from tester.judge.trace.decision_origins import origin_of
-from tester.report.timeline.decisions_in_words import tell, tell_how_many
+from tester.report.timeline.decisions_in_words import remaining_text, tell
 from tester.tools.shrink import command as shrink_command
 from tester.tools.shrink.delta_debugging import Budget, Shrinker, parse_budget
-from tester.tools.shrink.run import likeness
+from tester.tools.shrink.run import failure_kind
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
@@ -161,8 +161,8 @@ HANGS = CALLS_RETURN.broken("hangs", "c0", place="clerk.py:9", call="get")
     ],
 )
 def test_failures_are_the_same_by_rule_and_place_and_not_by_host_or_words(one, other, alike):
-    assert (likeness(one.error(CodeFault)) == likeness(other.error(CodeFault))) is alike
-    assert likeness(one.error()) != likeness(one.error(CodeFault))
+    assert (failure_kind(one.error(CodeFault)) == failure_kind(other.error(CodeFault))) is alike
+    assert failure_kind(one.error()) != failure_kind(one.error(CodeFault))
 
 
 # ------------------------------------------------------------------ recording, leaving out
@@ -338,9 +338,9 @@ def test_decisions_are_told_in_sentences_with_their_times():
         (5.0, "an asynchronous save of server 1 takes 2 ms"),
         (6.0, "a synchronous save of server 1 takes 2 ms"),
     ]
-    assert tell_how_many(decisions * 3, decisions) == "2 faults, 1 command and 6 decisions of 27 remain"
-    assert tell_how_many(decisions, decisions[:1]) == "1 fault of 9 remains"
-    assert tell_how_many(decisions, []) == "nothing of 9 remains: the run fails without any fault, delay or stall"
+    assert remaining_text(decisions * 3, decisions) == "2 faults, 1 command and 6 decisions of 27 remain"
+    assert remaining_text(decisions, decisions[:1]) == "1 fault of 9 remains"
+    assert remaining_text(decisions, []) == "nothing of 9 remains: the run fails without any fault, delay or stall"
 
 
 def test_what_befell_a_message_is_told_with_its_number_and_name():
