@@ -40,10 +40,14 @@ def _as_in_a_new_process() -> Iterator[None]:
         signal.setitimer(signal.ITIMER_REAL, *timer)
 
 
+_NO_HYPOTHESIS = "-pno:hypothesispytest"
+"""After a usage error, this plugin would make Hypothesis warn in all later tests of the process."""
+
+
 def run_in_process(pytester: pytest.Pytester, *arguments: str | os.PathLike[str]) -> pytest.RunResult:
     """Runs pytest in this process, which saves the second that a new one takes to start."""
     with _as_in_a_new_process():
-        return pytester.runpytest_inprocess(*arguments)
+        return pytester.runpytest_inprocess(_NO_HYPOTHESIS, *arguments)
 
 
 def run_tester(*arguments: str, typed: str = "") -> tuple[int, str]:
@@ -51,7 +55,7 @@ def run_tester(*arguments: str, typed: str = "") -> tuple[int, str]:
 
     def run_pytest(given: Sequence[str]) -> int:
         with mock.patch.dict(sys.modules), mock.patch.object(sys, "path", [*sys.path]):
-            return pytest.main(["-p", "no:cacheprovider", "-p", "no:faulthandler", *given])
+            return pytest.main(["-p", "no:cacheprovider", "-p", "no:faulthandler", _NO_HYPOTHESIS, *given])
 
     printed = io.StringIO()
     with (

@@ -209,7 +209,7 @@ def test_workers_are_spread_over_the_cpus_also_if_there_are_more_of_them(monkeyp
     count = len(os.sched_getaffinity(0))
     taken = [take_cpu() for _ in range(3 * count)]
     places = [each[0] for each in taken if each is not None]
-    assert sorted(places) == sorted([*range(count)] * 3)
+    assert sorted(places) == sorted([*os.sched_getaffinity(0)] * 3)
     for each in taken:
         each[1].close()
 

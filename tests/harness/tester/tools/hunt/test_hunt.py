@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
+import socket
 import textwrap
 from collections import Counter
 from pathlib import Path
@@ -11,6 +12,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from labrpc.base.child_processes import start_python
 from labrpc.base.code_rules import FIGURE_2, IS_IMPLEMENTED
 from tester.clusters.run import Options
 from tester.engine.interrupts import TIME_LIMIT
@@ -62,7 +64,7 @@ def test_an_endless_run_is_given_up_and_the_hunt_goes_on_without_its_test():
 @pytest.mark.parametrize("is_named", [False, True], ids=["all-parts", "named"])
 def test_an_unwritten_part_is_left_out_with_those_that_build_on_it_unless_it_is_named(is_named):
     targets = [Target(f"test_{part}_storm", part) for part in ("2A", "2B", "2C", "3A")]
-    missing = TrialResult(verdict=IS_IMPLEMENTED.broken("start is missing"))
+    missing = TrialResult(verdict=IS_IMPLEMENTED.broken("start is missing"), cpu_s=1)
     hunt = hunted(
         targets, lambda trial: missing if trial.target.part == "2B" else TrialResult(), skips_unwritten=not is_named
     )
@@ -313,3 +315,23 @@ def test_an_error_of_the_harness_is_no_finding(project, pytester):
     assert "test_shelf under seed 7: " in printed
     assert "the disk is full" in printed
     assert "found after" not in printed
+
+
+@pytest.mark.slow
+def test_busy_workers_end_when_the_hunt_is_killed(tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(120)
+        (tmp_path / "test_it.py").write_text(
+            "import socket\n\n"
+            "def test_it(raft_cluster):\n"
+            f"    socket.create_connection({listener.getsockname()!r}).recv(1)\n"
+        )
+        with start_python("tester", "hunt", "test_it.py", "-n", "2", "--seconds", "600", cwd=tmp_path) as hunt:
+            try:
+                workers = [listener.accept()[0] for _ in range(2)]
+            finally:
+                hunt.kill()
+    for worker in workers:
+        with worker:
+            worker.settimeout(120)
+            assert worker.recv(1) == b""
