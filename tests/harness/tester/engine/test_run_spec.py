@@ -33,7 +33,7 @@ def test_parsing_a_command_gives_its_spec_back(spec, pytester, monkeypatch):
     spec = replace(spec, options=replace(spec.options, solution=Path("my code")))
 
     program, *arguments = shlex.split(spec.command())
-    config = pytester.parseconfig(*arguments)
+    config = pytester.parseconfig("-pno:hypothesispytest", *arguments)
     settings, shrunk = settings_of(config), config.option.shrunk
     plan = settings.replayed.plan() if shrunk else Plan()
 
