@@ -75,8 +75,8 @@ class Job:
     seed: int
 
     def replay_command(self, solution: Path | None = None) -> str:
-        """What a student runs to repeat it."""
-        return RunSpec(self.test, self.seed, Options(solution=solution)).command()
+        """What a student runs to repeat it. The solution's path stays as the student gave it."""
+        return RunSpec(self.test, self.seed).command(None, *(("--solution", str(solution)) if solution else ()))
 
 
 class Task(msgspec.Struct, frozen=True):
