@@ -9,6 +9,7 @@ imports nothing of the lab, because a tree may hold a version that is older.
 
 from __future__ import annotations
 
+import gc
 import importlib
 import os
 import sys
@@ -45,7 +46,19 @@ def main() -> None:
             use_lab(here)
         else:
             _ignore_lab(here, command)
-    importlib.import_module("tester.cli").main()
+    _import_quickly("tester.cli").main()
+
+
+def _import_quickly(name: str) -> Any:
+    """Imports a module, and hides it from the garbage collector, which otherwise takes a fifth of a short command."""
+    collects = gc.isenabled()
+    gc.disable()
+    try:
+        return importlib.import_module(name)
+    finally:
+        gc.freeze()
+        if collects:
+            gc.enable()
 
 
 def _can_play(lab: Path) -> bool:
@@ -68,9 +81,10 @@ def __getattr__(name: str) -> Any:
     if name != "plugin":
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     has_lab = _use_nearest_lab([Path.cwd(), *_tests_named_in(sys.argv[1:])]) or "labrpc" in sys.modules
-    if has_lab:
-        import_lab_plainly()
-    return importlib.import_module("tester.plugin" if has_lab else "raftlab.elsewhere")
+    if not has_lab:
+        return importlib.import_module("raftlab.elsewhere")
+    import_lab_plainly()
+    return _import_quickly("tester.plugin")
 
 
 def _use_nearest_lab(folders: Iterable[Path]) -> bool:
