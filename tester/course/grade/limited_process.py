@@ -18,6 +18,7 @@ from collections.abc import Callable
 from typing import Any
 
 import msgspec
+import psutil
 
 from labrpc.base.systems import CAN_FORK
 from labrpc.errors import HarnessError, UsageError
@@ -40,7 +41,7 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
     """Calls `function` in a fork of this process; returns its result, which must be plain data.
 
     Args:
-        memory: the most address space, in bytes.
+        memory: the most address space that the function may add to what this process has, in bytes.
 
     Raises:
         Overrun: the function exceeded a limit, or was killed.
@@ -49,6 +50,7 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
     """
     if not CAN_FORK:  # there, one reads only one's own files: `tester grade` does not run
         return function()
+    memory += psutil.Process().memory_info().vms
     reader, writer = os.pipe()
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)  # about other threads: the child does not need them
