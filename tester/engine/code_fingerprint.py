@@ -24,20 +24,19 @@ from tester.base.course_parts import course_files
 from tester.base.material import LABS, material_root
 from tester.engine.deciding_code import deciding_code, modules_named, own_sources, parse
 
-__all__ = ["file_of_tests", "solution", "with_tests", "without_tests"]
+__all__ = ["file_of_tests", "forget", "solution", "with_tests", "without_tests"]
 
 _PROGRAMS = "tester.programs."
 """Hosts load these modules together with the code under test; nothing imports them."""
 
 
-@functools.cache
 def with_tests(*entries: str) -> str:
     """The hash of the graded tests, and of all code that decides their runs.
 
     Args:
         entries: the names of the modules that make the runs, as "tester.course.grade.worker".
     """
-    return _digest(((path.name, path) for path in _files_in_labs() if path.match("test_*.py")), without_tests(*entries))
+    return _with_tests(entries, _files_in_labs())
 
 
 def file_of_tests(file: Path) -> str:
@@ -45,11 +44,25 @@ def file_of_tests(file: Path) -> str:
     return _digest([(file.name, file)])
 
 
-@functools.cache
 def without_tests(*entries: str) -> str:
     """As `with_tests`, without the graded tests. What they import counts, and so do other modules in their folder."""
+    return _without_tests(entries, _files_in_labs())
+
+
+def forget() -> None:
+    """Makes the next hashes read the files again. Otherwise a process reads them once for each set of tests."""
+    _with_tests.cache_clear()
+    _without_tests.cache_clear()
+
+
+@functools.cache
+def _with_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
+    return _digest(((path.name, path) for path in labs if path.match("test_*.py")), _without_tests(entries, labs))
+
+
+@functools.cache
+def _without_tests(entries: tuple[str, ...], labs: tuple[Path, ...]) -> str:
     sources = own_sources()  # this file is among them, so a change of the method renews the cache
-    labs = _files_in_labs()
     tests = [path.read_bytes() for path in labs]
 
     def hashed() -> bytes:
@@ -74,11 +87,11 @@ def solution(raft: Path, kvraft: Path, change: str = "", *more: Path) -> str:
     return _digest(((f"{path.parent.name}/{path.name}", path) for path in files), change)
 
 
-def _files_in_labs() -> list[Path]:
+def _files_in_labs() -> tuple[Path, ...]:
     """The Python files in the lab's tests/labs, and the tests of the course's own parts."""
     root = material_root()
     files = {path.relative_to(root).as_posix(): path for path in (root / LABS).rglob("*.py")} | course_files(LABS)
-    return [files[name] for name in sorted(files)]
+    return tuple(files[name] for name in sorted(files))
 
 
 def _imported_by_test(code: bytes) -> Iterable[str]:

@@ -20,8 +20,10 @@ from hypothesis.internal.conjecture import providers
 from labrpc.base.random_streams import Streams
 from labrpc.simulation.disturbance import Disturbance
 from labrpc.virtual.untrusted_child import Bounds
+from tester.base.course_parts import use_course
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Run
+from tester.parts import course_folder
 from tester.plugin.options import SEED_VARIABLE
 from tests.harness.own_pytest import TEMPORARY_ROOT, run_in_process
 from tests.harness.verdicts import golden_file_of
@@ -83,6 +85,12 @@ class FixedDisturbance(Disturbance):
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
     with golden_file_of(item):
         return (yield)
+
+
+def pytest_runtest_teardown() -> None:
+    """A command that ran in this process may have loaded a course, and with it the course's tests and solution."""
+    if course_folder() is not None:
+        use_course(None)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -119,6 +119,6 @@ def _files(plan: PlannedRuns[Any], root: Path) -> dict[str, bytes]:
 
 def _check_code(plan: PlannedRuns[Any], root: Path, results: Results) -> None:
     """The worker has read the code by now: it must be the code that the results are stored for."""
-    fingerprint.without_tests.cache_clear()
+    fingerprint.forget()
     if key_of(plan.planted, root) != results.keys[plan.subject] or keys_of_tests() != results.tests:
         raise UsageError("the code has changed since this command began; run it again to test the new code")

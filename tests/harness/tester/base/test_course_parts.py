@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -28,16 +27,10 @@ CODE, TESTS, HANDOUT = "quorum/__init__.py", "tests/labs/test_7a_register.py", "
 
 
 @pytest.fixture
-def course(tmp_path, pytestconfig) -> Iterator[Path]:
-    """A copy of the worked example. A command has one course, so the caches of tests are emptied around it."""
+def course(tmp_path, pytestconfig) -> Path:
+    """A copy of the worked example."""
     pytestconfig.addinivalue_line("markers", "7A: of the example, whose tests this process imports")
-    caches = graded.tests_in, code_fingerprint.without_tests
-    for cached in caches:
-        cached.cache_clear()
-    yield shutil.copytree(ROOT / "docs" / "examples" / "own_part", tmp_path / "course")
-    use_course(None)
-    for cached in caches:
-        cached.cache_clear()
+    return shutil.copytree(ROOT / "docs" / "examples" / "own_part", tmp_path / "course")
 
 
 def change(file: Path, before: str, after: str) -> None:
@@ -114,7 +107,8 @@ def test_only_the_packages_of_a_submission_are_taken_whatever_it_declares(course
 
 def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     def fingerprint() -> str:
-        return code_fingerprint.with_tests.__wrapped__("tester.course.grade.worker")
+        code_fingerprint.forget()
+        return code_fingerprint.with_tests("tester.course.grade.worker")
 
     use_course(course / "course.toml")
     first = fingerprint()
@@ -122,6 +116,17 @@ def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     assert fingerprint() == first
     change(course / TESTS, "range(1, 7)", "range(1, 8)")
     assert fingerprint() != first
+
+
+@pytest.mark.parametrize("course_first", [True, False])
+def test_the_fingerprint_follows_the_course_in_use(course, course_first):
+    change(course / TESTS, "class Register", "import tester.instructor.grading.fingerprints\nclass Register")
+    found = []
+    for has_course in (course_first, not course_first, course_first):
+        use_course(course / "course.toml" if has_course else None)
+        found.append({code_fingerprint.with_tests(), code_fingerprint.without_tests()})
+    assert found[0] == found[2]
+    assert found[0].isdisjoint(found[1])
 
 
 def test_a_courses_reference_stands_on_the_labs_but_a_submission_stands_alone(course, tmp_path, monkeypatch):

@@ -120,14 +120,14 @@ def hash_of(monkeypatch, tmp_path):
     labs.mkdir(parents=True)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr(fingerprint, "material_root", lambda: tmp_path)
-    monkeypatch.setattr(fingerprint, "without_tests", fingerprint.without_tests.__wrapped__)
 
     def hashed(project: dict[str, str]) -> str:
         sources = {name: Source(code.encode()) for name, code in project.items()}
         monkeypatch.setattr(fingerprint, "own_sources", lambda: sources)
         for name in ("test_a.py", "shared.py"):
             (labs / name).write_text(project[name])
-        return fingerprint.with_tests.__wrapped__("tester.course.grade.worker")
+        fingerprint.forget()
+        return fingerprint.with_tests("tester.course.grade.worker")
 
     return hashed
 

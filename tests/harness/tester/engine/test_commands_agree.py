@@ -98,8 +98,7 @@ def course(pytester, pytestconfig):
         pytester.makepyfile(**{"counting/__init__": SERVER, "tests/labs/test_7a_counter": HEAD + tests})
         use_course(Path("course.toml"))
 
-    yield make
-    use_course(None)
+    return make
 
 
 def under_pytest(pytester, *options):

@@ -138,10 +138,7 @@ def test_a_courses_own_part_is_compared_with_its_reference(tmp_path):
     with stored(tmp_path, {"ann": code_in(course, "quorum")}, ["7A"]) as store:
         assert "--course" in comparisons(store, [])[1][0]
         use_course(course / "course.toml")
-        try:
-            [found], _ = comparisons(store, [])
-        finally:
-            use_course(None)
+        [found], _ = comparisons(store, [])
     assert flagged(found) == [("ann", REFERENCE, True)]
 
 
