@@ -7,6 +7,7 @@ only this archive.
 from __future__ import annotations
 
 import contextlib
+import gc
 import os
 import select
 import signal
@@ -14,7 +15,7 @@ import sys
 import time
 import traceback
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import msgspec
@@ -28,7 +29,7 @@ from tester.course.grade.graded_files import one_line
 if sys.platform != "win32":
     import resource
 
-__all__ = ["Overrun", "apart"]
+__all__ = ["Overrun", "apart", "forking"]
 
 _MOST_RESULT = 1 << 30
 
@@ -52,8 +53,7 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
         return function()
     memory += psutil.Process().memory_info().vms
     reader, writer = os.pipe()
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)  # about other threads: the child does not need them
+    with forking():
         pid = os.fork()
     if pid == 0:
         _do(function, reader, writer, cpu_s, memory)
@@ -71,6 +71,26 @@ def apart(function: Callable[[], Any], *, wall_s: float = 120.0, cpu_s: int = 60
     if kind != "result":
         raise {"refused": Refused, "usage": UsageError, "error": HarnessError}[kind](result)
     return result
+
+
+@contextlib.contextmanager
+def forking() -> Iterator[None]:
+    """A child that is forked in this block never collects its parent's garbage.
+
+    The child has none of the parent's other threads, and a finalizer may wait for one of them forever, as gRPC's does.
+    """
+    parent, collects = os.getpid(), gc.isenabled()
+    gc.disable()
+    try:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", DeprecationWarning)  # about other threads: the child does not need them
+            yield
+    finally:
+        if os.getpid() != parent:
+            gc.freeze()
+            gc.enable()
+        elif collects:
+            gc.enable()
 
 
 def _do(function: Callable[[], Any], reader: int, writer: int, cpu_s: int, memory: int) -> None:

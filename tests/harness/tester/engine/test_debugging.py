@@ -15,6 +15,7 @@ import pytest
 
 from labrpc.base import context
 from tester.clusters.run import Run
+from tester.course.grade.limited_process import forking
 from tester.engine import interrupts
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import changed_reference, plant_mutant
@@ -63,10 +64,11 @@ class Session:
         return done.returncode, done.stdout
 
     def on_terminal(self, *arguments: str) -> pexpect.spawn:
-        return pexpect.spawn(
-            sys.executable, [*self.command, *arguments], cwd=str(self.folder), env=self.environment, timeout=600,
-            encoding="utf-8",
-        )  # fmt: skip
+        with forking():
+            return pexpect.spawn(
+                sys.executable, [*self.command, *arguments], cwd=str(self.folder), env=self.environment, timeout=600,
+                encoding="utf-8",
+            )  # fmt: skip
 
     @property
     def kept(self) -> list[str]:

@@ -1,5 +1,6 @@
-"""The memory limit for reading a submission does not depend on the process that reads it."""
+"""Reading a submission does not depend on the process that reads it."""
 
+import gc
 import mmap
 import sys
 
@@ -16,3 +17,29 @@ def test_the_limit_counts_only_what_the_function_adds():
         assert apart(lambda: len(bytes(500 * MB))) == 500 * MB
         with pytest.raises(Overrun):
             apart(lambda: len(bytes(3000 * MB)))
+
+
+@pytest.mark.parametrize("collects", [True, False])
+def test_the_child_collects_its_own_garbage_but_not_its_parents(collects):
+    finalized = []
+
+    class Garbage:
+        def __init__(self, owner):
+            self.owner, self.cycle = owner, self
+
+        def __del__(self):
+            finalized.append(self.owner)
+
+    def read():
+        kept.clear()
+        Garbage("child")
+        gc.collect()
+        return [gc.isenabled(), *finalized]
+
+    kept = [Garbage("parent")]
+    (gc.enable if collects else gc.disable)()
+    try:
+        assert apart(read) == [True, "child"]
+        assert gc.isenabled() == collects
+    finally:
+        gc.enable()
