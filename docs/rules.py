@@ -19,15 +19,31 @@ SECTIONS = {
     "Raft: progress": ("tester.judge.progress", "tester.judge.convergence", "tester.clusters.storm.calm"),
     "Clerks and stores": ("tester.clusters.clerks", "tester.judge.clerk_rules", "tester.judge.linearizability"),
     "Shards": ("tester.judge.shard_rules",),
-    "What single tests check": ("tester.judge.graded_rules",),
+    "What single tests check": ("tester.clusters.subjects", "tester.judge.graded_rules"),
     "Other failures": ("labrpc.base.verdict", "tester.course.grade.run_jobs", "tester.judge.old_verdicts"),
 }
 """Heading -> the modules that declare its rules."""
 
 _HEAD = """# The rules
 
-Every verdict is about one of these rules, and a failure's report names it. Each holds for every correct solution.
+Every verdict is about one of these rules, and a failure's report names it.
 Sections and figures are those of the [extended Raft paper](https://raft.github.io/raft.pdf).
+
+## What a broken rule costs
+
+| kind | the rule says | if it is broken |
+|---|---|---|
+| safety | that something never happens | any test fails |
+| progress | that something happens in time | a test that waits for it fails |
+| advice | how to reach safety and progress | the tests that are about it fail; the others warn, and go on |
+
+A rule costs points from the part in the column *from* on. In earlier parts it gives a warning with the same diagnosis.
+So an unsaved vote is a warning in 2A, and fails 2C. A test without a part is held to the rules of all parts.
+
+Only the test decides which rules count. How much of a solution is written does not matter, so leaving a feature out
+earns no more points than trying it. For the same reason, a test passes only if its subject has occurred, such as a
+heartbeat or a snapshot. If the seed or the design has avoided it, the test takes further steps that bring it about.
+The mark `@about` above a test names its advice and its subjects.
 """
 
 
@@ -36,12 +52,12 @@ def page() -> str:
     lines = [_HEAD]
     listed: set[Rule] = set()
     for title, modules in SECTIONS.items():
-        lines += [f"## {title}", "", "| rule | what holds | source |", "|---|---|---|"]
+        lines += [f"## {title}", "", "| rule | what holds | kind | from | source |", "|---|---|---|---|---|"]
         for module in map(importlib.import_module, modules):
             for name, rule in vars(module).items():
                 if isinstance(rule, Rule) and name in module.__all__ and rule not in listed:
                     listed.add(rule)
-                    lines.append(f"| `{rule.name}` | {rule.claim} | {rule.source} |")
+                    lines.append(f"| `{rule.name}` | {rule.claim} | {rule.kind} | {rule.part} | {rule.source} |")
         lines.append("")
     return "\n".join(lines)
 

@@ -31,30 +31,37 @@ WARNINGS = frozenset(
 )
 """The kinds of a host's reports that break no rule."""
 
-STARTS = Rule("starts", "A host's code can be imported, and its constructor raises no exception.")
+STARTS = Rule("starts", "A host's code can be imported, and its constructor raises no exception.", kind="safety")
 """Facts: `type`, the exception's; `is_import_error`, whether that is a `SyntaxError` or an `ImportError`."""
-IS_IMPLEMENTED = Rule("is-implemented", "No function that a test needs raises `NotImplementedError`.")
-THREADS_SURVIVE = Rule("threads-survive", "No thread ends with an exception.")
+IS_IMPLEMENTED = Rule("is-implemented", "No function that a test needs raises `NotImplementedError`.", kind="progress")
+THREADS_SURVIVE = Rule("threads-survive", "No thread ends with an exception.", kind="safety")
 """Facts: `thread`, its name; `type`, the exception's."""
-NO_DEADLOCK = Rule("no-deadlock", "No thread waits for a lock in a cycle, or for more than two seconds.")
-NO_SPIN = Rule("no-spin", "No thread computes for long without waiting or sleeping.")
+NO_DEADLOCK = Rule(
+    "no-deadlock", "No thread waits for a lock in a cycle, or for more than two seconds.", kind="progress"
+)
+NO_SPIN = Rule("no-spin", "No thread computes for long without waiting or sleeping.", kind="progress")
 """Facts: `thread`, its name; `in_constructor`, whether it is the one that builds the server or clerk."""
-NO_MISUSE = Rule("no-misuse", "The code uses the lab's interfaces as they are documented.")
-CALLS_RETURN = Rule("calls-return", "A call from the test returns in time.")
+NO_MISUSE = Rule("no-misuse", "The code uses the lab's interfaces as they are documented.", kind="safety")
+CALLS_RETURN = Rule("calls-return", "A call from the test returns in time.", kind="progress")
 """Facts: `call`, the method's name; `in_constructor`, whether it waits for a constructor that has not returned."""
-HANDLERS_RETURN = Rule("handlers-return", "Once nothing fails any more, every handler returns.")
+HANDLERS_RETURN = Rule("handlers-return", "Once nothing fails any more, every handler returns.", kind="progress")
 """Facts: `call`, the method's name."""
-NOT_PAUSED = Rule("not-paused", "A test waits for no host that it has paused.")
+NOT_PAUSED = Rule("not-paused", "A test waits for no host that it has paused.", kind="progress")
 """Facts: `call`, the method's name."""
-ENDS_AFTER_KILL = Rule("ends-after-kill", "All threads of a server return after `kill()`.")
-PROCESS_WORKS = Rule("process-works", "A host's process stays alive, answers, and keeps the limits of its sandbox.")
-RUN_BUDGET = Rule("run-budget", "All hosts together send no more bytes, and take no more wall time, than a run may.")
+ENDS_AFTER_KILL = Rule("ends-after-kill", "All threads of a server return after `kill()`.", kind="advice")
+PROCESS_WORKS = Rule(
+    "process-works", "A host's process stays alive, answers, and keeps the limits of its sandbox.", kind="safety"
+)
+RUN_BUDGET = Rule(
+    "run-budget", "All hosts together send no more bytes, and take no more wall time, than a run may.", kind="progress"
+)
 """Facts: `resource`, "bytes" or "wall time". The host is the one that used most."""
 FIGURE_2 = Rule(
     "figure-2",
     "`current_term`, `commit_index` and `last_applied` never fall, and a vote stays until the term changes. "
     "A breach is a warning: it fails no test.",
     "Fig. 2",
+    kind="advice",
 )
 """Facts: `variable`, in snake_case; `old` and `new`, its values; `at_ns`, the time. See `labrpc.virtual.watch`."""
-RUN_LIMIT = Rule("run-limit", "A run ends within its limit of time on its own clock.")
+RUN_LIMIT = Rule("run-limit", "A run ends within its limit of time on its own clock.", kind="progress")

@@ -1,6 +1,6 @@
 """Why a run failed, as a value: the rule that broke, who broke it and where, and a sentence for people.
 
-    ONE_VOTE = Rule("one-vote", "A server votes for at most one candidate in a term.", "§5.2")
+    ONE_VOTE = Rule("one-vote", "A server votes for at most one candidate in a term.", "§5.2", kind="safety")
     raise ONE_VOTE.broken(f"server {server} voted twice in term {term}", server, term=term).error()
     Verdict.of(error).rule == ONE_VOTE.name
 
@@ -12,9 +12,9 @@ from __future__ import annotations
 import sys
 import traceback
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import KW_ONLY, dataclass
 from pathlib import PurePath
-from typing import Any, TypeVar, overload
+from typing import Any, Literal, TypeVar, get_args, overload
 
 from msgspec import Struct, structs
 
@@ -23,6 +23,8 @@ __all__ = ["ASSERTION", "ERROR", "RULES", "Fact", "Rule", "Verdict", "callers_pl
 E = TypeVar("E", bound=BaseException)
 
 Fact = bool | int | float | str | None
+
+RuleKind = Literal["safety", "progress", "advice"]
 
 RULES: dict[str, Rule] = {}
 """Name -> rule, of all rules that have been declared."""
@@ -95,13 +97,21 @@ class Rule:
         name: lower case with hyphens. Stored results refer to it, so it never changes.
         claim: the property, in one sentence.
         source: where the extended Raft paper, or a handout, states it.
+        kind: "safety": something never happens; "progress": something happens in time; "advice": a means to these
+            ends, without which a solution may still give right results.
+        part: the first part in which it costs points; "" if it does in all. See `tester.judge.scope`.
     """
 
     name: str
     claim: str
     source: str = ""
+    _: KW_ONLY
+    kind: RuleKind = "safety"
+    part: str = ""
 
     def __post_init__(self) -> None:
+        if self.kind not in get_args(RuleKind):
+            raise ValueError(f"rule {self.name} has the kind {self.kind!r}; choose one of {get_args(RuleKind)}")
         if RULES.setdefault(self.name, self) != self:
             raise ValueError(f"there is already another rule {self.name}; choose another name")
 
@@ -129,6 +139,6 @@ def callers_place() -> str:
     return f"{PurePath(frame.f_code.co_filename).name}:{frame.f_lineno}"
 
 
-ASSERTION = Rule("assertion", "A test's own `assert` holds.")
-ERROR = Rule("error", "A test raises no other exception.")
+ASSERTION = Rule("assertion", "A test's own `assert` holds.", kind="progress")
+ERROR = Rule("error", "A test raises no other exception.", kind="progress")
 """Facts: `type`, the exception's."""

@@ -33,7 +33,12 @@ if TYPE_CHECKING:
 
 __all__ = ["RIGHT_RESULT", "Clerk", "Clerks", "Lock", "NotLinearizable"]
 
-RIGHT_RESULT = Rule("right-result", "A get or put ends as the operations before it require, and only when it can.")
+RIGHT_RESULT = Rule(
+    "right-result",
+    "A get or put ends as the operations before it require, and only when it can.",
+    kind="safety",
+    part="3A",
+)
 """The hosts are the clerk and the servers that answered it. The events are the operation's call and return.
 
 Facts: `call`, "get" or "put"; `is_refused`, whether a put that is named ended in VERSION; `shard`, the key's;

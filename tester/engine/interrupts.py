@@ -36,7 +36,7 @@ __all__ = [
 STOPPED = 130
 """The exit code of our commands after Ctrl-C, as shells have it."""
 
-TIME_LIMIT = Rule("time-limit", "A test ends within its limits of wall time and CPU time.")
+TIME_LIMIT = Rule("time-limit", "A test ends within its limits of wall time and CPU time.", kind="progress")
 """Facts: `resource`, "wall time" or "CPU time"."""
 
 

@@ -19,13 +19,24 @@ from tester.judge.trace.payload_decoding import ApplyMsg
 
 __all__ = ["APPLY_MSG", "IN_ORDER", "SAME_COMMAND", "SNAPSHOT_AHEAD", "SNAPSHOT_STATE", "AppliedLogs"]
 
-APPLY_MSG = Rule("apply-msg", "A server puts only an `ApplyMsg` into `apply_ch`, with a command that can be encoded.")
-IN_ORDER = Rule("in-order", "Entries are applied in log order, each once.", "Fig. 2, All Servers")
+APPLY_MSG = Rule(
+    "apply-msg",
+    "A server puts only an `ApplyMsg` into `apply_ch`, with a command that can be encoded.",
+    kind="safety",
+    part="2B",
+)
+IN_ORDER = Rule(
+    "in-order", "Entries are applied in log order, each once.", "Fig. 2, All Servers", kind="safety", part="2B"
+)
 """Facts: `expected`, the index that was next."""
-SAME_COMMAND = Rule("same-command", "All servers apply the same command at an index.", "§5.4.3")
+SAME_COMMAND = Rule(
+    "same-command", "All servers apply the same command at an index.", "§5.4.3", kind="safety", part="2B"
+)
 """Facts: `command`, as `short_repr` writes it."""
-SNAPSHOT_AHEAD = Rule("snapshot-ahead", "A snapshot does not take the state back.", "§7")
-SNAPSHOT_STATE = Rule("snapshot-state", "A snapshot is the state at its last included index.", "§7")
+SNAPSHOT_AHEAD = Rule("snapshot-ahead", "A snapshot does not take the state back.", "§7", kind="safety", part="2D")
+SNAPSHOT_STATE = Rule(
+    "snapshot-state", "A snapshot is the state at its last included index.", "§7", kind="safety", part="2D"
+)
 
 _SMALL = 256
 """Bytes of a command up to which it is kept decoded too."""

@@ -19,7 +19,6 @@ from typing import Any
 
 from labrpc.base.host_names import is_clerk
 from labrpc.base.verdict import Rule, Verdict
-from labrpc.errors import InvariantViolation
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Delivered, Dropped, Reported, Returned, Sent
@@ -32,14 +31,38 @@ __all__ = ["CERTAIN_VERSION", "JUSTIFIED_MAYBE", "KNOWN_RESULT", "ONE_HOLDER", "
 
 # The host is the clerk, and the event is the operation's return. Facts: `call`, "get" or "put"; `is_refused`, whether
 # it ended in VERSION.
-KNOWN_RESULT = Rule("known-result", "A get ends in OK or NO_KEY; a put in OK, NO_KEY, VERSION or MAYBE.", "handout 3A")
-TOLD_RESULT = Rule("told-result", "A clerk returns only what a server has answered during the operation.", "handout 3A")
-JUSTIFIED_MAYBE = Rule("justified-maybe", "A put ends in MAYBE only after more than one attempt.", "handout 3A")
+KNOWN_RESULT = Rule(
+    "known-result",
+    "A get ends in OK or NO_KEY; a put in OK, NO_KEY, VERSION or MAYBE.",
+    "handout 3A",
+    kind="safety",
+    part="3A",
+)
+TOLD_RESULT = Rule(
+    "told-result",
+    "A clerk returns only what a server has answered during the operation.",
+    "handout 3A",
+    kind="safety",
+    part="3A",
+)
+JUSTIFIED_MAYBE = Rule(
+    "justified-maybe", "A put ends in MAYBE only after more than one attempt.", "handout 3A", kind="advice", part="3A"
+)
 CERTAIN_VERSION = Rule(
-    "certain-version", "A put ends in VERSION only if no attempt can have taken effect.", "handout 3A"
+    "certain-version",
+    "A put ends in VERSION only if no attempt can have taken effect.",
+    "handout 3A",
+    kind="safety",
+    part="3A",
 )
 
-ONE_HOLDER = Rule("one-holder", "A lock has one holder at a time, and nobody else writes to its key.", "handout 3A")
+ONE_HOLDER = Rule(
+    "one-holder",
+    "A lock has one holder at a time, and nobody else writes to its key.",
+    "handout 3A",
+    kind="safety",
+    part="3A",
+)
 """Hosts: who took the lock or wrote to it, then its holder. Events: when they got it, and the answer to that write."""
 
 _GET, _PUT = "KV.get", "KV.put"
@@ -102,7 +125,7 @@ class ClerkRules:
             lock = self.releasing.get(event.host)
             if event.kind == "died" and lock is not None and (told := self.who_wrote_over(event.host, lock)):
                 verdict = self.lock_taken(f"{told}, so its release failed: {event.text}", event.host, lock)
-                self._coordinator.fail(verdict.error(InvariantViolation))
+                self._coordinator.rule_broken(verdict)
             return
         if kind is Sent:
             if event.reply_to == 0 and is_clerk(event.source):
@@ -175,7 +198,7 @@ class ClerkRules:
                 call=asked.op,
                 is_refused=result.err == "VERSION",
             )
-            self._coordinator.fail(verdict.error(InvariantViolation))
+            self._coordinator.rule_broken(verdict)
 
 
 def _faults_of_get(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -> Iterator[tuple[Rule, str]]:

@@ -14,7 +14,9 @@ from tester.base.text import short_repr
 
 __all__ = ["RESULT_TYPES", "checked"]
 
-RESULT_TYPES = Rule("result-types", "A method that the test calls returns a value of the documented type.")
+RESULT_TYPES = Rule(
+    "result-types", "A method that the test calls returns a value of the documented type.", kind="safety"
+)
 """Facts: `call`, the method's name."""
 
 _COUNT, _FLAG, _TEXT = (int,), (bool, int), (str,)

@@ -11,7 +11,13 @@ from tester.judge.trace.run_elements import Message
 
 __all__ = ["CONVERGES", "Convergence"]
 
-CONVERGES = Rule("converges", "Without faults, every server applies what the leader has committed.", "§5.3")
+CONVERGES = Rule(
+    "converges",
+    "Without faults, every server applies what the leader has committed.",
+    "§5.3",
+    kind="progress",
+    part="2A",
+)
 
 
 class Convergence(Check):

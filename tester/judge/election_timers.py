@@ -23,9 +23,19 @@ from tester.judge.trace.run_elements import Message
 
 __all__ = ["AT_ONCE_NS", "NEW_TIMEOUT", "STARTS_AS_FOLLOWER", "TIMER_RESET", "ElectionTimers"]
 
-NEW_TIMEOUT = Rule("new-timeout", "A candidate waits for a new timeout before its next election.", "§5.2")
-STARTS_AS_FOLLOWER = Rule("starts-as-follower", "A restarted server waits for a timeout before an election.", "§5.2")
-TIMER_RESET = Rule("timer-reset", "A server resets its election timer when it hears its leader or votes.", "§5.2")
+NEW_TIMEOUT = Rule(
+    "new-timeout", "A candidate waits for a new timeout before its next election.", "§5.2", kind="advice", part="2A"
+)
+STARTS_AS_FOLLOWER = Rule(
+    "starts-as-follower", "A restarted server waits for a timeout before an election.", "§5.2", kind="advice", part="2C"
+)
+TIMER_RESET = Rule(
+    "timer-reset",
+    "A server resets its election timer when it hears its leader or votes.",
+    "§5.2",
+    kind="advice",
+    part="2A",
+)
 """Facts: `leader`, if it has heard one."""
 
 AT_ONCE_NS = 50_000_000

@@ -26,14 +26,16 @@ __all__ = [
     "time_of_failure",
 ]
 
-LINEARIZABLE = Rule("linearizable", "The history of the clients' operations is linearizable.", "§8")
+LINEARIZABLE = Rule("linearizable", "The history of the clients' operations is linearizable.", "§8", kind="safety")
 """The hosts and events are those of the operations that the checker names; first the one without a place.
 
 Facts about that one: `called_ns` and `returned_ns`. A key/value store adds those of
 `tester.clusters.clerks.RIGHT_RESULT`.
 """
 
-SERIALIZABLE = Rule("serializable", "The history of transactions is strictly serializable.", "handout 6A")
+SERIALIZABLE = Rule(
+    "serializable", "The history of transactions is strictly serializable.", "handout 6A", kind="safety", part="6A"
+)
 """As `LINEARIZABLE`. The operations are those of the anomaly."""
 
 

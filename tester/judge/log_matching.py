@@ -8,9 +8,15 @@ from tester.judge.trace.raft_exchanges import Append
 
 __all__ = ["ONE_ENTRY", "SAME_PREFIX", "TERMS_RISE", "WHY_TERMS_RISE", "LogMatching"]
 
-TERMS_RISE = Rule("terms-rise", "Terms never fall along a log.", "Fig. 2, AppendEntries receiver 3")
-ONE_ENTRY = Rule("one-entry", "A leader makes at most one entry at an index in its term.", "§5.3")
-SAME_PREFIX = Rule("same-prefix", "Logs that agree at an entry agree on all entries before it.", "§5.3")
+TERMS_RISE = Rule(
+    "terms-rise", "Terms never fall along a log.", "Fig. 2, AppendEntries receiver 3", kind="safety", part="2B"
+)
+ONE_ENTRY = Rule(
+    "one-entry", "A leader makes at most one entry at an index in its term.", "§5.3", kind="safety", part="2B"
+)
+SAME_PREFIX = Rule(
+    "same-prefix", "Logs that agree at an entry agree on all entries before it.", "§5.3", kind="safety", part="2B"
+)
 
 WHY_TERMS_RISE = (
     "terms never fall along a log (Fig. 2, AppendEntries receiver 3: an entry that conflicts is deleted with all that "

@@ -12,7 +12,7 @@ from labrpc.base.verdict import Fact, Rule, Verdict
 
 __all__ = ["OLD", "read_old_verdict"]
 
-OLD = Rule("old", "Any rule, in a file of an earlier release that does not say which.")
+OLD = Rule("old", "Any rule, in a file of an earlier release that does not say which.", kind="progress")
 """The place is the sentence without its numbers, so that similar failures are of one kind."""
 
 _IMPORT_ERROR = "(Syntax|Indentation|Tab|Import|ModuleNotFound)Error"

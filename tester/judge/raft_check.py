@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 from labrpc.base.verdict import Rule
-from labrpc.errors import InvariantViolation
 from labrpc.simulation.coordinator import Coordinator
 from tester.base.text import seconds
 from tester.judge.durability import DurabilityProbe
@@ -38,7 +37,7 @@ class Check(TraceListener):
         return self._group.coordinator.now
 
     def fail(self, rule: Rule, text: str, *servers: str | int, earlier: int = 0, **fields: Any) -> None:
-        """Ends the run at the latest event. The other arguments are those of `Rule.broken`.
+        """Reports `rule` as broken at the latest event. The other arguments are those of `Rule.broken`.
 
         Args:
             earlier: the number of an earlier event that the verdict names, too.
@@ -49,7 +48,7 @@ class Check(TraceListener):
         hosts = dict.fromkeys(f"{group.prefix}{server}" for server in servers)
         events = dict.fromkeys(filter(None, (earlier, len(group.coordinator.journal))))
         verdict = rule.broken(f"{text} at {seconds(self.now)}", *hosts, events=events, **fields)
-        group.coordinator.fail(verdict.error(InvariantViolation))
+        group.coordinator.rule_broken(verdict)
 
     def holds(self, server: str, index: int, term: int) -> bool:
         """Whether the disk of `server` has the entry of `term` at `index`. If it cannot be asked, it is believed to."""

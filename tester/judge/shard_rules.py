@@ -13,7 +13,6 @@ from typing import Any, NamedTuple
 from labrpc import shard_of
 from labrpc.base.host_names import group_of, host_title, is_clerk
 from labrpc.base.verdict import Rule
-from labrpc.errors import InvariantViolation
 from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Controlled, Sent
@@ -34,15 +33,51 @@ __all__ = [
 
 # The hosts are the sender and the receiver of the message that breaks the rule, and the event is its sending.
 # Facts: `shard`.
-ONE_OWNER = Rule("one-owner", "Under one number, a shard is frozen at one group and installed at one.", "handout 5A")
-INSTALLS_WHAT_FROZE = Rule("installs-what-froze", "An install carries the state that a freeze returned.", "handout 5A")
-DELETE_AFTER_INSTALL = Rule("delete-after-install", "A shard is deleted only after it is installed.", "handout 5A")
-ONLY_OLD_IS_OLD = Rule("only-old-is-old", "A group answers OLD only if it was sent a newer number.", "handout 5A")
-OLD_IS_REFUSED = Rule("old-is-refused", "A group accepts no number below one that it has accepted.", "handout 5A")
-FROZEN_REFUSES = Rule(
-    "frozen-refuses", "From a freeze to the next install, a group serves no get or put.", "handout 5A"
+ONE_OWNER = Rule(
+    "one-owner",
+    "Under one number, a shard is frozen at one group and installed at one.",
+    "handout 5A",
+    kind="safety",
+    part="5A",
 )
-NO_LOST_PUT = Rule("no-lost-put", "No answer shows an older version of a key than an earlier answer.", "handout 5A")
+INSTALLS_WHAT_FROZE = Rule(
+    "installs-what-froze",
+    "An install carries the state that a freeze returned.",
+    "handout 5A",
+    kind="safety",
+    part="5A",
+)
+DELETE_AFTER_INSTALL = Rule(
+    "delete-after-install", "A shard is deleted only after it is installed.", "handout 5A", kind="safety", part="5A"
+)
+ONLY_OLD_IS_OLD = Rule(
+    "only-old-is-old",
+    "A group answers OLD only if it was sent a newer number.",
+    "handout 5A",
+    kind="progress",
+    part="5A",
+)
+OLD_IS_REFUSED = Rule(
+    "old-is-refused",
+    "A group accepts no number below one that it has accepted.",
+    "handout 5A",
+    kind="safety",
+    part="5A",
+)
+FROZEN_REFUSES = Rule(
+    "frozen-refuses",
+    "From a freeze to the next install, a group serves no get or put.",
+    "handout 5A",
+    kind="safety",
+    part="5A",
+)
+NO_LOST_PUT = Rule(
+    "no-lost-put",
+    "No answer shows an older version of a key than an earlier answer.",
+    "handout 5A",
+    kind="safety",
+    part="5A",
+)
 
 _GIVEN_FIELDS = {"key", "value", "version"}
 
@@ -243,4 +278,4 @@ class ShardRules:
     def _violation(self, rule: Rule, event: Sent, shard: int, text: str, more: str = "") -> None:
         text = f"{text} at {seconds(self._coordinator.now)}{more}"
         verdict = rule.broken(text, event.source, event.target, events=[len(self._coordinator.journal)], shard=shard)
-        self._coordinator.fail(verdict.error(InvariantViolation))
+        self._coordinator.rule_broken(verdict)

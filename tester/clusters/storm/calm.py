@@ -13,7 +13,9 @@ __all__ = ["COMES_TO_REST", "converge", "demand_answers", "demand_rest"]
 
 __tracebackhide__ = True
 
-COMES_TO_REST = Rule("comes-to-rest", "In a calm, idle cluster no server calls another 200 times a second for good.")
+COMES_TO_REST = Rule(
+    "comes-to-rest", "In a calm, idle cluster no server calls another 200 times a second for good.", kind="advice"
+)
 
 PATIENCE = 30.0
 """Seconds. A leader that goes back by one entry a heartbeat repairs every log of a storm in less time."""

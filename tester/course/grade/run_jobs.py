@@ -28,8 +28,12 @@ __all__ = ["NOT_SKIPPED", "RUN_COMPLETED", "do_jobs", "needed_jobs", "outcome_of
 BUSY = 0.25
 """Minimum CPU share at which a second time-out counts against the submission."""
 
-RUN_COMPLETED = Rule("run-completed", "The harness completes every run of a grading. This says nothing about the code.")
-NOT_SKIPPED = Rule("not-skipped", "A test earns points only if at least one of its runs passes without being skipped.")
+RUN_COMPLETED = Rule(
+    "run-completed", "The harness completes every run of a grading. This says nothing about the code.", kind="progress"
+)
+NOT_SKIPPED = Rule(
+    "not-skipped", "A test earns points only if at least one of its runs passes without being skipped.", kind="progress"
+)
 
 
 def needed_jobs(store: Store, rules: Sequence[TestRule]) -> list[Job]:

@@ -1,0 +1,32 @@
+"""Decides which rules cost a test's points. Only the test and its part matter, never the code under test.
+
+    a rule of a later part     a warning until that part
+    advice                     a warning, unless the test is about it
+    safety, progress           the test fails
+
+A test that raises a verdict itself is about that rule. A test without a part is held to the rules of all parts.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from labrpc.base.verdict import Rule
+
+__all__ = ["Scope"]
+
+
+@dataclass(frozen=True)
+class Scope:
+    """A test's part, and the rules that it is `about`."""
+
+    part: str = ""
+    about: frozenset[Rule] = frozenset()
+
+    def waiver(self, rule: Rule) -> str:
+        """Why breaking `rule` is only a warning; "" if it fails the test."""
+        if rule in self.about:
+            return ""
+        if rule.kind == "advice":
+            return "is advice, and costs no points in this test"
+        return f"costs points from part {rule.part} on" if self.part and self.part < rule.part else ""
