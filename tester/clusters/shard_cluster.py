@@ -139,7 +139,9 @@ class ShardCluster(WithClerks, Cluster):
         super().__init__(run, names, program=self.server_program, **{"time_limit": 600.0, **options})
         self._max_raft_state = max_raft_state
         self.rafts = [
-            RaftJudge(self.coordinator, self.machines, GROUP_SIZE, opaque_snapshots=True, group=each)
+            RaftJudge(
+                self.coordinator, self.machines, GROUP_SIZE, opaque_snapshots=True, scope=self.run.scope, group=each
+            )
             for each in numbers
         ]
         self.rules = self._new_rules()

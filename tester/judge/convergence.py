@@ -43,7 +43,7 @@ class Convergence(Check):
         is_running = all(self._group.coordinator.is_up(prefix + name) for name in names)
         if self.size == 1 or not is_running:
             return None
-        term = max(self.servers[name].highest_term for name in names)
+        term = max(self.servers[name].said for name in names)  # not the term of a pre-vote, or one lost in a crash
         appends = [each for each in self._answered.values() if each.term == term and each.message.sent >= since]
         group = self._group.name or None
         if self.trace.has_own_messages and len(appends) < self.size - 1:

@@ -21,7 +21,8 @@ from tester.judge.following import Following
 from tester.judge.log_matching import LogMatching
 from tester.judge.raft_check import RaftGroup
 from tester.judge.recoverable import Recoverable
-from tester.judge.saved_first import EntriesSaved, TermsSaved, VotesSaved
+from tester.judge.saved_first import ENTRIES_SAVED, EntriesSaved, TermsSaved, VotesSaved
+from tester.judge.scope import Scope
 from tester.judge.up_to_date import UpToDate
 
 __all__ = ["RaftJudge"]
@@ -34,12 +35,21 @@ class RaftJudge:
         machines: creates the throwaway servers of the durability probe.
         opaque_snapshots: see `AppliedLogs`.
         group: the group's name. In a group, timers and the terms in answers are not judged.
+        scope: that of the test.
     """
 
     def __init__(
-        self, coordinator: Coordinator, machines: StepMachines, size: int, *, opaque_snapshots: bool, group: str = ""
+        self,
+        coordinator: Coordinator,
+        machines: StepMachines,
+        size: int,
+        *,
+        opaque_snapshots: bool,
+        group: str = "",
+        scope: Scope | None = None,
     ) -> None:
         self._probe = DurabilityProbe(machines, coordinator, size, group and f"{group}.")
+        self._probe.are_saves_due = scope is not None and scope.requires(ENTRIES_SAVED)
         self._raft = raft = RaftGroup(coordinator, self._probe, size, group)
         self.group, self.trace = group, raft.trace
         self.elections, self.following, self.timers = Elections(raft), Following(raft), ElectionTimers(raft)

@@ -30,3 +30,7 @@ class Scope:
         if rule.kind == "advice":
             return "is advice, and costs no points in this test"
         return f"costs points from part {rule.part} on" if self.part and self.part < rule.part else ""
+
+    def requires(self, rule: Rule) -> bool:
+        """Whether the test has a part, and breaking `rule` costs its points."""
+        return bool(self.part) and not self.waiver(rule)

@@ -26,8 +26,6 @@ class ServerTrace:
     """The highest term of the appends and snapshots that have reached it. They may have cut its log."""
     led: tuple[int, int] = (0, 0)
     """(the last term that it led, when it last sent something as the leader)."""
-    knew_a_leader_at: int | None = None
-    """When it last got or sent a leader's message. After a pause it may find one that has waited."""
     booted_at: int = 0
     resumed_at: int = 0
     """When its last pause ended. Then it sends its pending messages, and finds its timer overdue."""
@@ -74,7 +72,7 @@ class ServerTrace:
 
     def resumes(self, at: int) -> None:
         unread, self._unread = self._unread, None
-        self.resumed_at = self.knew_a_leader_at = at
+        self.resumed_at = at
         self.hears(unread or 0, at)
 
     def hears(self, term: int, at: int) -> None:

@@ -6,15 +6,17 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from tester.base.text import listed, seconds
+from tester.judge.convergence import CONVERGES
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
-from tester.judge.progress import APPLIED_IN_TIME
+from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.raft_exchanges import Vote
 from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = [
     "gave_up_leading",
     "heard_only_snapshots",
+    "ignored_candidates",
     "late_first_heartbeat",
     "not_asked",
     "pause_between_heartbeats",
@@ -152,6 +154,27 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
             f"that of {vote.message.source}{last}",
             (reply.order,),
         )
+
+
+@about(APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM)
+def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
+    """A server that has answered its latest vote requests in an older term than theirs."""
+    ignored: dict[str, list[Vote]] = defaultdict(list)
+    for vote in run.votes:
+        if vote.reply is not None and not vote.says_more:
+            votes = ignored[vote.reply.source]
+            if vote.reply_term >= vote.term or (votes and vote.reply_term >= votes[-1].term):
+                votes.clear()
+            else:
+                votes.append(vote)
+    for server, votes in ignored.items():
+        if len(votes) >= _OFTEN and (reply := votes[-1].reply) is not None:
+            yield Clue(
+                f"server {server} answered its last {len(votes)} vote requests in an older term, that of term "
+                f"{votes[-1].term} with term {votes[-1].reply_term} at {seconds(reply.sent)}: a server enters a "
+                "candidate's newer term even if it refuses the vote, unless it has just heard a leader (Fig. 2, §6)",
+                (reply.order,),
+            )
 
 
 def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
