@@ -169,6 +169,10 @@ class ShardRules:
         """Whether a group has frozen a shard for the configuration with this number."""
         return any(each == number for _, each in self._states)
 
+    def has_moved(self) -> bool:
+        """Whether a group has installed a shard."""
+        return bool(self._installed)
+
     def left_frozen(self) -> list[Move]:
         """The freezes after which no answer has shown that the shard is deleted."""
         freezes = (answer.move for groups in self._frozen.values() for answer in groups.values())

@@ -6,6 +6,7 @@ from collections import Counter
 
 from tester.clusters.mapreduce_cluster import PATIENCE, TASK_TIMEOUT
 from tester.clusters.storm.lab_storms import job_storm
+from tester.clusters.subjects import WORKER_CRASH, about
 from tester.parts import part
 
 TEXTS = {
@@ -91,6 +92,7 @@ def test_nobody_leaves_early(mapreduce_cluster):
 
 
 @part("1A", points=5)
+@about(WORKER_CRASH)
 def test_workers_crash_and_stall(mapreduce_cluster):
     """Workers crash or stall at drawn moments, and new ones come."""
     cluster = mapreduce_cluster(TEXTS, reduces=2)
@@ -169,6 +171,7 @@ def test_worker_comes_back(mapreduce_cluster):
 
 
 @part("1A", points=5)
+@about(WORKER_CRASH)
 def test_job_storm(mapreduce_cluster, lab_run):
     """Workers come, stall and crash at drawn moments. Then a new worker must finish the job."""
     job_storm(mapreduce_cluster, lab_run, TEXTS)

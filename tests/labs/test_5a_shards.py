@@ -7,6 +7,8 @@ from tester.clusters.kv_traffic import put_alone
 from tester.clusters.shard_cluster import described
 from tester.clusters.shard_traffic import Keys, busy_clerks, force_snapshots, key_in
 from tester.clusters.storm.shard_storm import shard_storm
+from tester.clusters.subjects import SHARD_MOVED, about
+from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.graded_rules import MOVE_ANSWERS, SHARD_WAITS
 from tester.parts import part
 
@@ -45,6 +47,7 @@ def test_store_configuration(shard_cluster):
 
 
 @part("5A", points=3)
+@about(JUSTIFIED_MAYBE)
 def test_one_group(shard_cluster):
     """Group 1 serves all shards, also when its leader is cut off."""
     cluster = shard_cluster(groups=1)
@@ -99,6 +102,7 @@ def test_moved_shards_are_freed(shard_cluster):
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_group_leaves_and_returns(shard_cluster):
     """A group leaves and is shut down, while a clerk still believes in it. Later it joins again, with its disks."""
     cluster = shard_cluster()
@@ -128,18 +132,21 @@ def joins_and_leaves(cluster) -> None:
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_joins_and_leaves(shard_cluster):
     """Two groups join at once. Then two of the three leave, one after the other, and go down."""
     joins_and_leaves(shard_cluster(groups=3))
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_joins_and_leaves_unreliable(shard_cluster):
     """The same, with losses."""
     joins_and_leaves(shard_cluster(groups=3, reliable=False))
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_all_groups_restart(shard_cluster):
     """All servers restart from their snapshots and logs. A clerk with the first configuration still finds its keys."""
     cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
@@ -168,6 +175,7 @@ def test_groups_answer_while_others_are_down(shard_cluster):
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_shards_answer_while_others_move(shard_cluster):
     """A change is stuck, since the new group has not started. The shards that stay answer gets and puts."""
     cluster = shard_cluster()
@@ -200,30 +208,35 @@ def clerks_during_changes(cluster, clerks: int) -> None:
 
 
 @part("5A", points=2)
+@about(SHARD_MOVED)
 def test_one_clerk_during_changes(shard_cluster):
     """A clerk puts and gets while its shards move. The history is linearizable."""
     clerks_during_changes(shard_cluster(), 1)
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_many_clerks_during_changes(shard_cluster):
     """Ten clerks do."""
     clerks_during_changes(shard_cluster(), 10)
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_one_clerk_during_changes_unreliable(shard_cluster):
     """One clerk, with losses."""
     clerks_during_changes(shard_cluster(reliable=False), 1)
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_many_clerks_during_changes_unreliable(shard_cluster):
     """Ten clerks, with losses."""
     clerks_during_changes(shard_cluster(reliable=False), 10)
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_shards_move_to_and_fro(shard_cluster):
     """A shard with a key and an empty one move between two groups. Puts at an old version are refused."""
     cluster = shard_cluster()
@@ -239,6 +252,7 @@ def test_shards_move_to_and_fro(shard_cluster):
 
 
 @part("5A", points=4)
+@about(SHARD_MOVED)
 def test_put_across_a_move(shard_cluster):
     """A put takes effect, its answers are lost, and its shard moves. The next group's refusal is no proof."""
     cluster = shard_cluster()
@@ -258,6 +272,7 @@ def test_put_across_a_move(shard_cluster):
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_server_misses_changes(shard_cluster):
     """One server of each group is down while shards move. Then it is needed, and then only it can lead."""
     cluster = shard_cluster()
@@ -277,6 +292,7 @@ def test_server_misses_changes(shard_cluster):
 
 
 @part("5A", points=3)
+@about(SHARD_MOVED)
 def test_groups_restart_during_changes(shard_cluster):
     """In each change a group restarts, at a drawn moment, while clerks go on."""
     cluster = shard_cluster(max_raft_state=MAX_RAFT_STATE)
@@ -358,6 +374,7 @@ def test_requests_come_again(shard_cluster):
 
 
 @part("5A", points=5)
+@about(SHARD_MOVED)
 def test_shard_storm(shard_cluster, lab_run):
     """A storm while one controller moves the shards that clerks use."""
     shard_storm(shard_cluster, lab_run)

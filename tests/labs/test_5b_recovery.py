@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
 from tester.clusters.storm.shard_storm import shard_storm
+from tester.clusters.subjects import RECOVERY, SHARD_MOVED, about
 from tester.parts import part
+
+pytestmark = about(SHARD_MOVED)
 
 MOVING = (7, 11)
 MOST_STEPS = 60
@@ -32,6 +35,7 @@ def test_changes_wait_for_a_group(shard_cluster):
 
 
 @part("5B", points=15)
+@about(RECOVERY)
 def test_successor_finishes_a_change(shard_cluster):
     """Five times a controller is cut off in a change, and never comes back. Its successor may be cut off too."""
     cluster = shard_cluster()
@@ -50,6 +54,7 @@ def test_successor_finishes_a_change(shard_cluster):
 
 
 @part("5B", points=10)
+@about(RECOVERY)
 def test_groups_restart_in_a_change(shard_cluster):
     """The controller dies in a change, and both groups restart before its successor comes."""
     cluster = shard_cluster(max_raft_state=400)
@@ -67,6 +72,7 @@ def test_groups_restart_in_a_change(shard_cluster):
 
 
 @part("5B", points=15)
+@about(RECOVERY)
 def test_controller_dies_at_each_request(shard_cluster):
     """A controller dies before its first request, the next one before its second, and so on, while clerks go on."""
     cluster = shard_cluster()
@@ -91,6 +97,7 @@ def test_controller_dies_at_each_request(shard_cluster):
 
 
 @part("5B", points=5)
+@about(RECOVERY)
 def test_recovery_storm(shard_cluster, lab_run):
     """A storm that also crashes the controller. Its successor recovers, and goes on."""
     shard_storm(shard_cluster, lab_run, they_fail=True)

@@ -5,7 +5,10 @@ from __future__ import annotations
 from tester.clusters.shard_cluster import described
 from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
 from tester.clusters.storm.shard_storm import shard_storm
+from tester.clusters.subjects import RECOVERY, SHARD_MOVED, about
 from tester.parts import part
+
+pytestmark = about(SHARD_MOVED)
 
 SHARD, OTHER = 7, 11
 MOST_STEPS = 60
@@ -61,6 +64,7 @@ def test_rival_controllers_unreliable(shard_cluster):
 
 
 @part("5C", points=5)
+@about(RECOVERY)
 def test_old_controller_returns(shard_cluster):
     """A controller is cut off while the group that joins is down. It returns after its successor has finished."""
     cluster = shard_cluster()
@@ -115,30 +119,35 @@ def old_controllers(cluster, clerks: int) -> None:
 
 
 @part("5C", points=5)
+@about(RECOVERY)
 def test_old_controllers(shard_cluster):
     """One controller after the other is cut off at a drawn request, and returns when others have gone on."""
     old_controllers(shard_cluster(), 0)
 
 
 @part("5C", points=5)
+@about(RECOVERY)
 def test_old_controllers_unreliable(shard_cluster):
     """The same, with losses."""
     old_controllers(shard_cluster(reliable=False), 0)
 
 
 @part("5C", points=5)
+@about(RECOVERY)
 def test_old_controllers_with_clerks(shard_cluster):
     """The same, while clerks use the shard."""
     old_controllers(shard_cluster(), 3)
 
 
 @part("5C", points=5)
+@about(RECOVERY)
 def test_old_controllers_with_clerks_unreliable(shard_cluster):
     """The same, with clerks and losses."""
     old_controllers(shard_cluster(reliable=False), 3)
 
 
 @part("5C", points=15)
+@about(RECOVERY)
 def test_controller_returns_at_each_request(shard_cluster):
     """A controller is cut off at its first request, the next one at its second, and so on.
 
@@ -162,6 +171,7 @@ def test_controller_returns_at_each_request(shard_cluster):
 
 
 @part("5C", points=5)
+@about(RECOVERY)
 def test_controllers_storm(shard_cluster, lab_run):
     """A storm while three controllers change the configuration, crash and recover at the same time."""
     shard_storm(shard_cluster, lab_run, controllers=3, they_fail=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tester.clusters.shard_traffic import force_snapshots
 from tester.clusters.storm.txn_storm import txn_storm
+from tester.clusters.subjects import ABANDONED_COMMIT, SHARD_MOVED, about
 from tester.clusters.txn_traffic import Bank, CutOffCommit
 from tester.parts import part
 
@@ -71,6 +72,7 @@ def test_two_clerks_pause(txn_cluster):
 
 
 @part("6B", points=8)
+@about(SHARD_MOVED)
 def test_shards_move_while_locked(txn_cluster):
     """A commit is cut off at each request in turn, and may be aborted. Its shards move. Then it comes back, or dies."""
     bank = bank_in_two_groups(txn_cluster)
@@ -99,6 +101,7 @@ def test_decisions_survive_restarts(txn_cluster):
 
 
 @part("6B", points=5)
+@about(SHARD_MOVED)
 def test_transfers_while_shards_move(txn_cluster):
     """Clerks transfer, audit and put over an unreliable network, while the accounts' shards move."""
     bank = bank_in_two_groups(txn_cluster, 3)
@@ -111,6 +114,7 @@ def test_transfers_while_shards_move(txn_cluster):
 
 
 @part("6B", points=5)
+@about(ABANDONED_COMMIT)
 def test_transaction_storm(txn_cluster, lab_run):
     """A storm that also crashes clerks, while a controller moves the accounts' shards."""
     txn_storm(txn_cluster, lab_run, is_harsh=True)

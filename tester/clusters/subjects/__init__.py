@@ -4,11 +4,42 @@
     @about(SNAPSHOT_SENT)
     def test_snapshot_install(raft_cluster): ...
 
-    the test has passed --> has the subject occurred? --no--> bring it about --> has it now? --no--> the test fails
+    the test has passed --> has the subject occurred? --no--> bring it about --> the test passes or fails by that
 
 Otherwise a solution that leaves a feature out would pass a test that one with a mistake in that feature fails.
 """
 
+from tester.clusters.subjects.of_raft import (
+    HEARTBEATS,
+    OLD_HEARTBEATS,
+    RESTART,
+    SNAPSHOT_RESTORED,
+    SNAPSHOT_SENT,
+    SNAPSHOT_TAKEN,
+)
+from tester.clusters.subjects.of_services import (
+    ABANDONED_COMMIT,
+    LOCK_IN_THE_STORE,
+    RECOVERY,
+    SHARD_MOVED,
+    WORKER_CRASH,
+)
 from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject, Topics, about
 
-__all__ = ["SUBJECT_OCCURS", "Subject", "Topics", "about"]
+__all__ = [
+    "ABANDONED_COMMIT",
+    "HEARTBEATS",
+    "LOCK_IN_THE_STORE",
+    "OLD_HEARTBEATS",
+    "RECOVERY",
+    "RESTART",
+    "SHARD_MOVED",
+    "SNAPSHOT_RESTORED",
+    "SNAPSHOT_SENT",
+    "SNAPSHOT_TAKEN",
+    "SUBJECT_OCCURS",
+    "WORKER_CRASH",
+    "Subject",
+    "Topics",
+    "about",
+]

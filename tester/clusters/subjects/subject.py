@@ -12,6 +12,7 @@ from labrpc.base.verdict import Rule
 from labrpc.errors import UsageError
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Run
+from tester.clusters.storm.small_scenario import SMALL
 from tester.judge.scope import Scope
 
 __all__ = ["SUBJECT_OCCURS", "Subject", "Topics", "about"]
@@ -25,12 +26,10 @@ class Subject:
     """Something that must occur in a test's last cluster.
 
     Attributes:
-        missing: the verdict if it does not.
-        has_occurred: reads that from the cluster, and changes nothing.
-        bring_about: makes it occur in any correct solution, on a network without faults.
+        has_occurred: reads that from the cluster, and changes nothing. In doubt it returns False.
+        bring_about: makes it occur in any correct solution, on a network without faults, and checks the outcome.
     """
 
-    missing: str
     has_occurred: Callable[[Any], bool]
     bring_about: Callable[[Any], object]
 
@@ -38,7 +37,7 @@ class Subject:
         """Brings it about if the seed or the solution's design has avoided it. No shrunk run leaves these steps out.
 
         Raises:
-            AssertionError: it still does not occur.
+            AssertionError: it does not occur, or the solution fails then.
         """
         if self.has_occurred(cluster):
             return
@@ -46,8 +45,6 @@ class Subject:
         cluster.network.heal()
         cluster.network.reliable = True
         self.bring_about(cluster)
-        if not self.has_occurred(cluster):
-            raise SUBJECT_OCCURS.broken(self.missing).error()
 
 
 def about(*topics: Rule | Subject) -> pytest.MarkDecorator:
@@ -77,7 +74,7 @@ class Topics(NamedTuple):
 
     def demand_subjects(self, run: Run) -> None:
         """Must be called when the test has returned; see `Subject.demand`."""
-        for subject in self.subjects:
+        for subject in () if run.plan.overrides.get(SMALL) else self.subjects:  # a hunt's small scenario stays small
             if not run.clusters or not isinstance(cluster := run.clusters[-1], Cluster):
                 raise UsageError("the test is about a subject, but has built no cluster; remove its mark `about`")
             subject.demand(cluster)

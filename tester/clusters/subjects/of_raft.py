@@ -1,0 +1,149 @@
+"""Subjects of the tests of Raft, and of the services on one Raft."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+
+from labrpc.wire.journal import Booted, Sent
+from tester.clusters.kv_traffic import put_alone
+from tester.clusters.raft_cluster import ELECTION_TIMEOUT, MOST_RAFT_STATE, RaftCluster
+from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster
+from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject
+from tester.judge.trace.payload_decoding import message_body
+from tester.judge.trace.raft_exchanges import INSTALL, VOTE, Append, exchange_of, pre_vote_term, term_of
+from tester.judge.trace.run_elements import Message
+
+__all__ = ["HEARTBEATS", "OLD_HEARTBEATS", "RESTART", "SNAPSHOT_RESTORED", "SNAPSHOT_SENT", "SNAPSHOT_TAKEN"]
+__tracebackhide__ = True
+
+_RANDOM_BYTES = 100
+"""In each long command. No compression makes them fewer."""
+_MOST_COMMANDS = 400
+
+
+def _leaders_messages(cluster: RaftCluster) -> Iterator[Message]:
+    """All of Raft's messages but those about votes. A solution may have heartbeats of its own design."""
+    for each in cluster.journal:
+        if type(each) is Sent and each.method.startswith("Raft.") and each.method != VOTE:
+            body = message_body(each.payload)
+            message = Message(each.message, each.reply_to, each.source, each.target, each.method, each.at, 0, body)
+            if not pre_vote_term(message):
+                yield message
+
+
+def _has_heartbeats(cluster: RaftCluster) -> bool:
+    sent: Counter[object] = Counter()
+    for message in _leaders_messages(cluster):
+        append = exchange_of(message)
+        news = message.source, message.target, term_of(message), isinstance(append, Append) and append.last
+        sent[news] += not message.reply_to
+        if sent[news] >= 3:
+            return True
+    return cluster.n == 1
+
+
+def _await_heartbeats(cluster: RaftCluster) -> None:
+    leader = cluster.one_leader()
+    if not cluster.wait_until(lambda: _has_heartbeats(cluster), within=10 * ELECTION_TIMEOUT, every=0.5):
+        text = "no leader has repeated a heartbeat, so none could keep its place (Fig. 2, Leaders)"
+        raise SUBJECT_OCCURS.failed(text, leader)
+
+
+def _has_refused_old_heartbeats(cluster: RaftCluster) -> bool:
+    terms: dict[int, int] = {}
+    for message in _leaders_messages(cluster):
+        terms[message.number] = term = term_of(message)
+        if terms.get(message.reply_to, term) < term:
+            return True
+    return False
+
+
+def _delay_heartbeats(cluster: RaftCluster) -> None:
+    """For a leader that steps down when it hears nobody: its last heartbeats arrive once it has a successor."""
+    old, late = cluster.one_leader(), 7 * ELECTION_TIMEOUT
+    arrival = cluster.now + late
+    cluster.network.lag(old, late)
+    cluster.sleep(ELECTION_TIMEOUT)
+    cluster.disconnect(old)
+    cluster.network.lag(old, 0)
+    cluster.next_leader([server for server in range(cluster.n) if server != old])
+    cluster.connect(old)
+    cluster.sleep(max(0.0, arrival + ELECTION_TIMEOUT - cluster.now))
+    cluster.one_leader()
+
+
+def _work_for(cluster: RaftCluster) -> Callable[[], object]:
+    """Returns a function that has one more command done, and checks it."""
+    if isinstance(cluster, RSMCluster):
+        return lambda: cluster.submit("null")
+
+    def text() -> str:
+        return bytes(cluster.random.below(256) for _ in range(_RANDOM_BYTES)).hex()
+
+    if not isinstance(cluster, ReplicatedKVCluster):
+        return lambda: cluster.one(text(), sum(map(cluster.is_reachable, range(cluster.n))))
+    clerk = cluster.clerk()
+
+    def put() -> None:
+        put_alone(clerk, "filler", text(), clerk.get("filler")[1])
+        cluster.assert_linearizable()
+
+    return put
+
+
+def _restart(cluster: RaftCluster, servers: Iterable[int] = ()) -> None:
+    work = _work_for(cluster)
+    work()
+    for server in servers or range(cluster.n):
+        cluster.crash(server)
+        cluster.start(server)
+    work()
+
+
+def _has_a_snapshot(cluster: RaftCluster) -> bool:
+    return any(cluster.coordinator.disk(name).durable.snapshot for name in cluster.names)
+
+
+def _force_a_snapshot(cluster: RaftCluster) -> None:
+    work = _work_for(cluster)
+    for number in range(_MOST_COMMANDS if isinstance(cluster, RSMCluster) else _MOST_COMMANDS // 4):
+        if _has_a_snapshot(cluster):
+            return
+        work()
+        cluster.sleep(min(0.001 * number, 0.02))  # a server may take its snapshots by a timer
+    raise SUBJECT_OCCURS.failed("this test is about snapshots, but no server has saved one, however long its log (§7)")
+
+
+def _restart_from_snapshots(cluster: RaftCluster) -> None:
+    _force_a_snapshot(cluster)
+    _restart(cluster)
+
+
+def _leave_one_behind(cluster: RaftCluster) -> None:
+    """Server 0 misses more entries than any disk may keep, and the others forget what they have kept in memory."""
+    work = _work_for(cluster)
+    cluster.disconnect(0)
+    for _ in range(2 * MOST_RAFT_STATE // _RANDOM_BYTES):
+        work()
+    _restart(cluster, range(1, cluster.n))
+    cluster.connect(0)
+    cluster.disconnect(*range(1, (cluster.n + 1) // 2))  # now a majority needs it
+    work()
+    cluster.network.heal()
+
+
+HEARTBEATS = Subject(_has_heartbeats, _await_heartbeats)
+"""A leader keeps writing to a follower though it has no new entries."""
+OLD_HEARTBEATS = Subject(_has_refused_old_heartbeats, _delay_heartbeats)
+"""A server gets a heartbeat of an older term."""
+RESTART = Subject(lambda cluster: any(type(it) is Booted and it.incarnation > 1 for it in cluster.journal), _restart)
+SNAPSHOT_TAKEN = Subject(_has_a_snapshot, _force_a_snapshot)
+SNAPSHOT_RESTORED = Subject(
+    lambda cluster: any(type(it) is Booted and it.snapshot_size > 0 for it in cluster.journal), _restart_from_snapshots
+)
+"""A server restarts from a snapshot."""
+SNAPSHOT_SENT = Subject(
+    lambda cluster: any(type(it) is Sent and it.method == INSTALL for it in cluster.journal), _leave_one_behind
+)
+"""A leader sends its snapshot to a follower."""

@@ -1,0 +1,108 @@
+"""Subjects of the tests of MapReduce, locks, shards and transactions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from labrpc.base.host_names import group_of
+from labrpc.wire.journal import Controlled, Returned, Sent, Stopped
+from tester.clusters.cluster import Cluster
+from tester.clusters.kv_traffic import put_alone
+from tester.clusters.mapreduce_cluster import MapReduceCluster
+from tester.clusters.service_cluster import KVCluster
+from tester.clusters.shard_cluster import ShardCluster
+from tester.clusters.shard_traffic import key_in
+from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject
+from tester.clusters.txn_cluster import TxnCluster
+from tester.clusters.txn_traffic import Bank, CutOffCommit
+from tester.judge.trace.payload_decoding import err_of, message_body
+
+__all__ = ["ABANDONED_COMMIT", "LOCK_IN_THE_STORE", "RECOVERY", "SHARD_MOVED", "WORKER_CRASH"]
+__tracebackhide__ = True
+
+_SHARD = 7
+
+
+def _during(cluster: Cluster, call: str) -> Iterator[Any]:
+    """The messages and crashes of hosts while the test calls this method of theirs."""
+    busy: set[str] = set()
+    for event in cluster.journal:
+        if type(event) is Controlled and event.name == call:
+            busy.add(event.host)
+        elif type(event) is Returned:
+            busy.discard(event.host)
+        elif (type(event) is Sent and event.source in busy) or (type(event) is Stopped and event.host in busy):
+            yield event
+
+
+def _crash_a_worker(done: MapReduceCluster) -> None:
+    cluster = MapReduceCluster(done.run, {"one.txt": "one more job\n"}, reduces=1)
+    cluster.events.are_certain = True
+    victim = cluster.worker(map_takes=1)
+    cluster.wait_for_call(victim, "map")
+    cluster.crash(victim)
+    cluster.worker()
+    cluster.finish()
+
+
+def _has_put_a_lock(cluster: KVCluster) -> bool:
+    return any(type(each) is Sent and each.method != "KV.get" for each in _during(cluster, "acquire"))
+
+
+def _acquire(cluster: KVCluster) -> None:
+    clerk = cluster.clerk()
+    clerk.lock("one more").acquire()
+    if not _has_put_a_lock(cluster):
+        raise SUBJECT_OCCURS.failed("acquire has put nothing, so no other client can know who holds a lock", clerk.name)
+
+
+def _has_followed_a_shard(cluster: ShardCluster) -> bool:
+    """At first, group 1 has all shards."""
+    replies = (each for each in cluster.journal if type(each) is Sent and each.method in ("KV.get", "KV.put"))
+    return cluster.rules.has_moved() and any(
+        group_of(each.source) not in ("", "1") and err_of(message_body(each.payload)) == "OK" for each in replies
+    )
+
+
+def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False) -> None:
+    target = 2 if cluster.configuration.shards[_SHARD] == 1 else 1
+    cluster.start_group(*sorted({1, 2, *cluster.configuration.groups}))
+    clerk, key, new = cluster.clerk(), key_in(_SHARD, "moving"), cluster.moved([_SHARD], target)
+    put_alone(clerk, key, f"before configuration {new.number}", clerk.get(key)[1])
+    if is_interrupted:
+        for server in cluster.group(target):
+            cluster.network.cut(cluster.controller.name, server)
+        cluster.spawn(cluster.controller.change_to, new)
+        cluster.wait_until(lambda: cluster.rules.has_frozen_for(new.number), within=10)
+        cluster.crash(cluster.controller.name)
+        cluster.take_over(new)
+    else:
+        cluster.change_to(new)
+    if not cluster.rules.has_moved():
+        text = f"configuration {new.number} gives shard {_SHARD} to group {target}, but no group has installed a shard"
+        raise SUBJECT_OCCURS.failed(text, cluster.controller.name, shard=_SHARD)
+    clerk.get(key)
+    cluster.assert_linearizable()
+
+
+def _abandon_a_commit(cluster: TxnCluster) -> None:
+    bank = Bank(cluster, (0, _SHARD), "abandoned")
+    CutOffCommit(bank, cluster.clerk(), 2).dies()
+    bank.goes_on("commit")
+    bank.check()
+
+
+WORKER_CRASH = Subject(lambda cluster: any(type(it) is Stopped for it in cluster.journal), _crash_a_worker)
+LOCK_IN_THE_STORE = Subject(_has_put_a_lock, _acquire)
+SHARD_MOVED = Subject(_has_followed_a_shard, _move_a_shard)
+"""A shard moves, and a clerk uses it at its new group."""
+RECOVERY = Subject(
+    lambda cluster: any(type(it) is Sent and group_of(it.target) for it in _during(cluster, "recover")),
+    lambda cluster: _move_a_shard(cluster, is_interrupted=True),
+)
+"""A controller finishes a move that another has begun."""
+ABANDONED_COMMIT = Subject(
+    lambda cluster: any(type(it) is Stopped for it in _during(cluster, "commit")), _abandon_a_commit
+)
+"""A clerk dies in a commit."""
