@@ -27,10 +27,12 @@ class GreenThread:
         "meetings",
         "name",
         "on_exit",
+        "on_visible",
         "parked",
         "parks",
         "priority",
         "python_thread",
+        "runs_loop",
         "spinning",
         "timer",
         "turns",
@@ -77,6 +79,11 @@ class GreenThread:
         """The attributes of `threading.local` objects in this thread, by the object's key."""
         self.on_exit: list[Callable[[], None]] = []
         """Functions to call when the thread ends."""
+        self.on_visible: Callable[[GreenThread, Any], None] | None = None
+        """Is called where others may see what the thread has assigned: with None after it has released a lock, and with
+        what it waits for before it blocks. Set only while `labrpc.virtual.watch` has assignments to judge."""
+        self.runs_loop = False
+        """Whether it has run an `asyncio` event loop."""
         self.python_thread: Any = None
         """The `threading.Thread` object of this thread, if server code has one."""
 

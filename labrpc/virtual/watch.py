@@ -1,8 +1,10 @@
-"""Checks the invariants of Figure 2's variables where the code under test assigns them.
+"""Checks the invariants of Figure 2's variables where another thread could see them.
 
     assignment --watched_names--> VariableWatch --at the end of the host's step--> Diagnosis of kind "breach"
 
 `current_term`, `commit_index` and `last_applied` never fall, and a vote that was cast stays until the term changes.
+An assignment under a lock is judged when its thread releases the lock, waits or ends, and one in an event loop at the
+loop's next turn. Values in between do not count. Any other assignment is judged at once.
 The watch changes no run: it takes no virtual time, and calls none of the code under test.
 
 Deviation: `match_index` is not watched. A leader that lets a late reply lower it is slower, but correct.
@@ -12,12 +14,13 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Callable
+from dataclasses import dataclass
 from types import GetSetDescriptorType, MemberDescriptorType
 from typing import Any, NamedTuple, Protocol, TypeVar
 
 from labrpc.hosts.code.watched_names import SPELLINGS, VARIABLES
 from labrpc.virtual import diagnosis
-from labrpc.virtual.green_thread import GreenThread
+from labrpc.virtual.green_thread import FOR_THE_DISK, GreenThread
 from labrpc.virtual.kernel import Kernel
 from labrpc.wire import frames
 
@@ -29,6 +32,9 @@ _MISSING: Any = object()
 _PLAIN = frozenset({int, str, type(None), MemberDescriptorType, GetSetDescriptorType})
 """What a class may hold under an attribute's name, so that reading the attribute runs no Python code."""
 _CONSTRUCTORS = frozenset({"__init__", "__new__", "__post_init__", "__setstate__"})
+_PERSISTENT = frozenset({"current_term", "voted_for"})
+_COLLECTIONS: tuple[tuple[type, Any], ...] = ((list, list.__iter__), (tuple, tuple.__iter__), (dict, dict.values))
+"""How to read a collection without calling a method of its subclass."""
 _LONGEST_NAME = 100
 
 
@@ -50,11 +56,29 @@ class _Vote(NamedTuple):
     term: int | None
 
 
+@dataclass(slots=True)
+class _Change:
+    """What one thread has made of an attribute since others could last see it.
+
+    Attributes:
+        locks: how many locks the thread held at the first assignment.
+        site, at: the line and the time of the assignment since which the value is suspect; "" if it is not.
+    """
+
+    owner: object
+    name: str
+    old: Any
+    new: Any
+    locks: int
+    site: str = ""
+    at: int = 0
+
+
 class _Suspicion(NamedTuple):
     report: frames.Diagnosis
     thread: GreenThread
     undone: _Vote | None
-    """The vote that the assignment has replaced. That is no breach if the thread goes on to change the term."""
+    """The vote that was replaced without a lock. That is no breach if the thread goes on to change the term."""
 
 
 class VariableWatch:
@@ -64,8 +88,10 @@ class VariableWatch:
         self._host = host
         self._before: dict[tuple[GreenThread | None, int], list[tuple[object, str, Any]]] = {}
         """(thread, line) of each assignment under way -> (object, attribute, old value) of its targets."""
+        self._unseen: dict[GreenThread, dict[tuple[int, str], _Change]] = {}
+        """Thread -> (id of an object, attribute) -> the change that is not judged yet."""
         self._votes: dict[int, _Vote] = {}
-        """id of a class -> the latest change of `voted_for` in one of its objects, with the term right after it."""
+        """id of a class -> the latest change of `voted_for` in one of its objects, with the term when it was judged."""
         self._reported: set[str] = set()
         self.suspicions: list[_Suspicion] = []
         """What `settle` has yet to decide."""
@@ -80,6 +106,7 @@ class VariableWatch:
     def clear(self) -> None:
         """Drops all references to objects of the code under test, and forgets what it has reported."""
         self._before, self._votes, self._reported, self.suspicions = {}, {}, set(), []
+        self._unseen = {}
 
     def _assigning(self, owner: T, name: str, line: int) -> T:
         try:
@@ -98,45 +125,111 @@ class VariableWatch:
 
     def _assigned(self, line: int) -> None:
         try:
-            for owner, name, old in self._before.pop((self._host.current, line), ()):
+            thread = self._host.current
+            for owner, name, old in self._before.pop((thread, line), ()):
                 new = _stored(owner, name)
-                if VARIABLES[name] == "voted_for":
-                    self._check_vote(owner, name, old, new)
-                elif type(old) is int and type(new) is int and new < old and _is_number(old) and _is_number(new):
-                    self._suspect(owner, name, old, new, f"{name} fell from {old} to {new}")
+                if thread is not None and old is not new:
+                    self._note(thread, owner, name, old, new)
         except RecursionError:
             pass
 
-    def _check_vote(self, owner: object, name: str, old: Any, new: Any) -> None:
-        if not (new is None or _is_number(new) or _is_candidate(new)) or (type(old) is type(new) and old == new):
+    def _note(self, thread: GreenThread, owner: object, name: str, old: Any, new: Any) -> None:
+        if old is _MISSING and VARIABLES[name] != "voted_for":
             return
-        last, term = self._votes.get(id(type(owner))), _term_of(owner)
-        if _is_candidate(old) and term is not None and last is not None and last.voter is owner and last.term == term:
-            self._suspect(owner, name, old, new, f"{name} changed from {old!r} to {new!r} within term {term}", last)
-        self._votes[id(type(owner))] = _Vote(owner, term)
+        change = _Change(owner, name, old, old, thread.locks_held)
+        if not thread.locks_held and not thread.runs_loop:
+            self._update(thread, change, new)
+            self._judge(thread, change, term_may_follow=True)
+            return
+        changes = self._unseen.setdefault(thread, {})
+        earlier = changes.get((id(owner), name))
+        if earlier is not None and earlier.new is old:
+            change = earlier
+        elif earlier is not None:  # another thread has assigned it, so the lock hides nothing
+            self._judge(thread, earlier)
+        changes[id(owner), name] = change
+        thread.on_visible = self._on_visible
+        if self._on_exit not in thread.on_exit:
+            thread.on_exit.append(self._on_exit)
+        self._update(thread, change, new)
 
-    def _suspect(self, owner: object, name: str, old: Any, new: Any, text: str, undone: _Vote | None = None) -> None:
-        host, thread = self._host, self._host.current
-        is_judges = host.settings.incarnation == 0
-        if thread is None or is_judges or host.is_constructing() or not self._is_state(owner, VARIABLES[name]):
-            return
-        site = diagnosis.where(host, thread)
-        if site not in self._reported and _CONSTRUCTORS.isdisjoint(diagnosis.functions(host, thread)):
-            report = frames.Diagnosis(
-                host.clock(), "breach", text, site, "", variable=VARIABLES[name], old=old, new=new
+    def _update(self, thread: GreenThread, change: _Change, new: Any) -> None:
+        host, old, variable = self._host, change.old, VARIABLES[change.name]
+        change.new = new
+        if variable == "voted_for":
+            is_suspect = _is_candidate(old) and _is_vote(new) and old != new and bool(self._vote_in_term(change.owner))
+        else:
+            is_suspect = type(old) is int and type(new) is int and new < old and _is_number(old) and _is_number(new)
+        if not is_suspect:
+            change.site = ""
+        elif not change.site:
+            is_judges = host.settings.incarnation == 0
+            if is_judges or host.is_constructing() or not _CONSTRUCTORS.isdisjoint(diagnosis.functions(host, thread)):
+                change.old = new
+            else:
+                change.site, change.at = diagnosis.where(host, thread), host.clock()
+
+    def _on_visible(self, thread: GreenThread, waits_for: Any) -> None:
+        try:
+            changes = self._unseen.get(thread, {})
+            for key, change in list(changes.items()):
+                if waits_for is None:
+                    is_visible = thread.locks_held < change.locks
+                elif waits_for == FOR_THE_DISK:  # the next incarnation may see what is saved
+                    is_visible = VARIABLES[change.name] in _PERSISTENT
+                else:
+                    is_visible = thread.wanted_lock is None  # a further lock only delays the thread
+                if is_visible:
+                    self._judge(thread, changes.pop(key))
+            if not changes:
+                self._unseen.pop(thread, None)
+                thread.on_visible = None
+        except RecursionError:
+            pass
+
+    def _on_exit(self) -> None:
+        if (thread := self._host.current) is not None:
+            for change in self._unseen.pop(thread, {}).values():
+                self._judge(thread, change)
+
+    def _vote_in_term(self, voter: object) -> _Vote | None:
+        """The last vote of `voter` that others could see, if its term has not changed since."""
+        last = self._votes.get(id(type(voter)))
+        return last if last and last.voter is voter and last.term is not None and last.term == _term_of(voter) else None
+
+    def _judge(self, thread: GreenThread, change: _Change, *, term_may_follow: bool = False) -> None:
+        owner, name, old, new = change.owner, change.name, change.old, change.new
+        variable, undone = VARIABLES[name], None
+        if variable == "voted_for":
+            undone = self._vote_in_term(owner) if change.site else None
+            if _is_vote(new):
+                self._votes[id(type(owner))] = _Vote(owner, _term_of(owner))
+            if undone is None:
+                return
+        if change.site and change.site not in self._reported and self._is_state(owner, variable):
+            how = (
+                f"changed from {old!r} to {new!r} within term {undone.term}" if undone else f"fell from {old} to {new}"
             )
-            self.suspicions.append(_Suspicion(report, thread, undone))
+            report = frames.Diagnosis(
+                change.at, "breach", f"{name} {how}", change.site, "", variable=variable, old=old, new=new
+            )
+            self.suspicions.append(_Suspicion(report, thread, undone if term_may_follow else None))
 
     def _is_state(self, owner: object, variable: str) -> bool:
-        """Whether `owner` holds a server's state, unlike a message, a snapshot or a leader's record of a peer."""
+        """Whether `owner` holds a server's state, unlike a message, a copy or a leader's record of a peer."""
         services = self._host.services
         if any(owner is each for each in services):
             return True
-        if self._host.is_message(owner):  # a server may keep its state in the message that it saves
-            return _has(owner, "voted_for") and any(_holds(each, owner) for each in services)
-        if _has(owner, "voted_for") or (_has(owner, "commit_index") and _has(owner, "last_applied")):
-            return True
-        return variable == "last_applied" and any(_holds(owner, each) for each in services)  # a state machine
+        is_message = self._host.is_message(owner)
+        if not _has(owner, "voted_for") and not _has(owner, "commit_index"):  # a state machine
+            fits = variable == "last_applied" and not is_message and any(_holds(owner, each) for each in services)
+        elif any(_has(each, variable) and (_has(each, "voted_for") or _has(each, "commit_index")) for each in services):
+            fits = False  # the Raft has the variable itself
+        elif is_message:  # a server may keep its state in the message that it saves
+            fits = _has(owner, "voted_for") and any(_holds(each, owner) for each in services)
+        else:
+            fits = _has(owner, "voted_for") or _has(owner, "last_applied")
+        return fits and not any(_collects(holder, owner) for each in services for holder in (each, *_values(each)))
 
     def settle(self, effects: list[frames.Effect], began: int) -> None:
         """Adds the breaches that are certain by now to the `effects` of the step that `began` at that time.
@@ -177,11 +270,29 @@ def _has(owner: object, variable: str) -> bool:
 
 def _holds(owner: object, value: object) -> bool:
     """Whether `value` is an attribute of `owner`."""
+    return any(each is value for each in _values(owner))
+
+
+def _collects(owner: object, value: object) -> bool:
+    """Whether `value` is in a list, tuple or dict that is an attribute of `owner`."""
+    for each in _values(owner):
+        for kind, items in _COLLECTIONS:
+            if issubclass(type(each), kind) and any(item is value for item in items(each)):
+                return True
+    return False
+
+
+def _values(owner: object) -> list[Any]:
+    """The values of the attributes of `owner`."""
     attributes = _stored(owner, "__dict__")
     names = [
         name for cls in type(owner).__mro__ for name, each in vars(cls).items() if type(each) is MemberDescriptorType
     ]
-    return any(_stored(owner, name) is value for name in (*names, *(() if attributes is _MISSING else attributes)))
+    return [
+        _stored(owner, name)
+        for name in (*names, *(attributes if type(attributes) is dict else ()))
+        if type(name) is str
+    ]
 
 
 def _term_of(voter: object) -> int | None:
@@ -195,6 +306,11 @@ def _term_of(voter: object) -> int | None:
 def _is_number(value: Any) -> bool:
     """Whether `value` is an integer that a frame can carry."""
     return type(value) is int and -(1 << 63) <= value < 1 << 63
+
+
+def _is_vote(value: Any) -> bool:
+    """Whether `value` is a candidate, or stands for no vote."""
+    return value is None or _is_number(value) or _is_candidate(value)
 
 
 def _is_candidate(value: Any) -> bool:

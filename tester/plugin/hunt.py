@@ -19,7 +19,6 @@ from rich.console import Console
 from rich.live import Live
 from rich.text import Text
 
-from labrpc.base.code_rules import FIGURE_2
 from labrpc.base.random_streams import Overrides
 from labrpc.errors import HarnessError, UsageError
 from tester.base.text import listed
@@ -40,6 +39,7 @@ from tester.tools.hunt.never_ran import never_ran, never_ran_lines
 from tester.tools.hunt.placements import Placements, faults_of
 from tester.tools.hunt.search import Hunt
 from tester.tools.hunt.seeds import Seeds
+from tester.tools.hunt.suspects import Suspects
 from tester.tools.hunt.trials import Target, Trial, TrialResult
 from tester.tools.shrink.shrunk_run_file import ShrunkRun
 
@@ -81,7 +81,8 @@ class HuntUnderPytest:
         targets, request, seed = list(self._tests), self._request, self._config.stash[SETTINGS].seed
         most = request.most_faults
         strategy = Seeds(targets, seed) if most is None else Placements(targets, seed, most)
-        hunt = Hunt(list(targets), strategy, request.seconds, request.skips_unwritten)
+        suspects = Suspects(watches=request.watches)
+        hunt = Hunt(list(targets), strategy, request.seconds, request.skips_unwritten, suspects=suspects)
         parts = sorted({each.part for each in targets} - {""})
         where = _parts(parts) if all(each.part for each in targets) else _many(len(targets), "test")
         if len(targets) == 1:
@@ -92,6 +93,7 @@ class HuntUnderPytest:
             self._search(hunt)
         except KeyboardInterrupt:
             _say(f"stopped after {_effort(hunt)}")
+            self._list_suspects(hunt)
             self._exit_code = pytest.ExitCode.INTERRUPTED
             return True
         except UsageError as error:
@@ -113,6 +115,7 @@ class HuntUnderPytest:
             raise pytest.UsageError(f"no test is left to hunt in{remedy}")
         else:
             self._tell_that_nothing_is_found(hunt)
+        self._list_suspects(hunt)
         return True
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
@@ -148,8 +151,7 @@ class HuntUnderPytest:
             return hunt.search_on(workers, on_run=show)
 
     def _make(self, trial: Trial, limit_s: float) -> TrialResult:
-        options = replace(self._options, breaches_fail=self._request.breaches_fail)
-        return trial.make(self._tests[trial.target], options, limit_s)
+        return trial.make(self._tests[trial.target], self._options, limit_s)
 
     def _answer(self, task: tuple[Trial, float]) -> TrialResult | UsageError:
         try:
@@ -163,11 +165,20 @@ class HuntUnderPytest:
         if hunt.unwritten:
             _say(f"left out, since not implemented yet: {_parts(hunt.unwritten)}")
         for trial in hunt.endless:
-            test, here = self._tests[trial.target], self._config.invocation_params.dir
-            file = self._save(trial, trial.plan.overrides) if trial.plan.calm else None
-            command = test.spec(Run(trial.seed, self._options), file).command(here, "--timeout", f"{hunt.limit_s:.0f}")
+            test = self._tests[trial.target]
+            command = self._command(hunt, trial, "--timeout", f"{hunt.limit_s:.0f}")
             _say(f"left out, since a run had not ended after {hunt.limit_s:.0f} CPU seconds: {test.name}")
             _say(f"    to see what it does: {command}")
+
+    def _list_suspects(self, hunt: Hunt) -> None:
+        suspects = hunt.suspects.found.values()
+        if suspects:
+            _say(f"\n{_many(len(suspects), 'warning')} in runs that passed:")
+        for number, suspect in enumerate(suspects, 1):
+            _say(f"  {suspect.verdict}")
+            if suspect.aimed and hunt.finding is None:
+                _say(f"      no failure in {_many(suspect.aimed, 'run')} aimed at it")
+            _say(f"      to see it again: {self._command(hunt, suspect.first, suffix=f'-warning-{number}')}")
 
     def _tell_that_nothing_is_found(self, hunt: Hunt) -> None:
         _say(f"nothing found in {_effort(hunt)}")
@@ -182,17 +193,16 @@ class HuntUnderPytest:
         how = f"under seed {trial.seed}"
         if isinstance(hunt.strategy, Placements):
             how = f"with {_many(faults_of(trial), 'fault')}"
+        elif trial.plan.overrides:
+            how += ", with faults aimed at a warning"
         if result.status is Status.HARNESS:
             _say(f"stopped by an error in {self._name(trial.target)} {how}: {result.fault.splitlines()[-1]}")
         else:
             _say(f"found after {_effort(hunt)}: {self._name(trial.target)} fails {how}")
-        is_breach = result.verdict is not None and result.verdict.breaks(FIGURE_2)
-        options = replace(self._options, breaches_fail=is_breach)
-        if trial.plan.overrides or is_breach:
-            recorded = self._make(replace(trial, plan=replace(trial.plan, recorded=True)), 2 * hunt.limit_s)
-            self._config.option.shrunk = self._save(trial, recorded.decisions, breaches_fail=is_breach)
+        if trial.plan.overrides:
+            self._config.option.shrunk = self._save(trial, self._decisions(hunt, trial))
         test = self._tests[trial.target]
-        with execute(RunSpec(test.name, trial.seed, options, trial.plan), test) as made:
+        with execute(RunSpec(test.name, trial.seed, self._options, trial.plan), test) as made:
             failure = conclude(test, made)
         if failure is None:
             _say(
@@ -201,16 +211,26 @@ class HuntUnderPytest:
             )
             return
         _say(f"\n{failure}".rstrip())
-        if is_breach:
-            _say("\nThis breach costs no points, but it is most likely a mistake. To hunt past it, add --no-watch.")
-        elif hunt.skips_unwritten and trial.target.part:
+        if hunt.skips_unwritten and trial.target.part:
             _say(f"\nIf you have not begun part {trial.target.part}, name the parts to hunt in: tester hunt PART…")
 
-    def _save(self, trial: Trial, decisions: Overrides, *, breaches_fail: bool = False) -> Path:
+    def _command(self, hunt: Hunt, trial: Trial, *more: str, suffix: str = "") -> str:
+        """The command that repeats `trial`. If that needs a file, `suffix` follows the test in the file's name."""
+        plan, file = trial.plan, None
+        if plan.overrides:
+            file = self._save(trial, plan.overrides if plan.calm else self._decisions(hunt, trial), suffix)
+        spec = self._tests[trial.target].spec(Run(trial.seed, self._options), file)
+        return spec.command(self._config.invocation_params.dir, *more)
+
+    def _decisions(self, hunt: Hunt, trial: Trial) -> Overrides:
+        """Repeats `trial` to record all that disturbs it."""
+        return self._make(replace(trial, plan=replace(trial.plan, recorded=True)), 2 * hunt.limit_s).decisions
+
+    def _save(self, trial: Trial, decisions: Overrides, suffix: str = "") -> Path:
         """Writes the file for --shrunk of a run that its seed alone does not repeat. Shrinking replaces it."""
         name = self._name(trial.target)
-        file = shrunk_file(self._config, name, trial.seed)
-        ShrunkRun(name, trial.seed, dict(decisions), breaches_fail=breaches_fail).save(file)
+        file = shrunk_file(self._config, name + suffix, trial.seed)
+        ShrunkRun(name, trial.seed, dict(decisions)).save(file)
         return file
 
 

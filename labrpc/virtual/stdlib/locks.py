@@ -53,6 +53,11 @@ class _OwnedLock(NumberedObject):
     def _let_go(self, owner: GreenThread) -> None:
         self.owner = None
         owner.locks_held -= 1
+        if owner.on_visible is not None:
+            try:
+                owner.on_visible(owner, None)
+            except RecursionError:  # the watch must not change the run
+                pass
         if self._waiters:
             self._lab_host.unpark(self._waiters.popleft())
 
@@ -170,6 +175,8 @@ class Lock(_OwnedLock):
         else:
             self.owner = None
             owner.locks_held -= 1
+            if owner.on_visible is not None:
+                owner.on_visible(owner, None)
 
     def __repr__(self) -> str:
         state = "unlocked" if self.owner is None else "locked"

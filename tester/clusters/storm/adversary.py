@@ -17,6 +17,7 @@ from tester.clusters.run import Run
 from tester.clusters.storm import calm
 from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.faults import FAULTS, UPSET_TIMERS, Blow, Lasting, race
+from tester.clusters.storm.follow_up import FollowUp
 from tester.clusters.storm.mix import ACTS, Act, Job, Mix
 from tester.clusters.storm.moments import Moment, Moments
 from tester.clusters.storm.small_scenario import SmallDraws, SmallScenario, is_small
@@ -144,6 +145,7 @@ class Storm:
     def _take_steps(self, cluster: Cluster, until: Callable[[], object]) -> None:
         course = self._streams.sub("storm")
         mix = self._draw_mix(course)
+        FollowUp(cluster.coordinator, self._borne(), list(self._work), self._pace, self._take).listen()
         cluster.sleep(mix.first_gap)
         for step in range(mix.steps):
             for number, act in enumerate(mix.step(step, Draws(course.stream(f"step {step}"))), step * ACTS):
@@ -152,13 +154,15 @@ class Storm:
             if until():
                 return
 
-    def _draw_mix(self, course: Streams) -> Mix:
+    def _borne(self) -> list[str]:
         hosts = [*self._cluster.coordinator.hosts, "c0"]
-        borne = [name for name in FAULTS if any(name in self._bears(host) for host in hosts)]
-        return Mix(Draws(course.stream("mix")), borne, list(self._work), self._pace)
+        return [name for name in FAULTS if any(name in self._bears(host) for host in hosts)]
+
+    def _draw_mix(self, course: Streams) -> Mix:
+        return Mix(Draws(course.stream("mix")), self._borne(), list(self._work), self._pace)
 
     def _arm(self, act: Act, number: int, streams: Streams) -> None:
-        take = partial(self._fault if isinstance(act.what, str) else self._job, act, number, streams)
+        take = partial(self._take, act, number, streams)
 
         def strike(moment: Moment) -> None:
             when = f"{span(act.delay) if act.delay else 'right'} after {moment}, "
@@ -168,6 +172,9 @@ class Storm:
             self._moments.wait(act.moment, act.skipped, strike)
         elif act.what is not None:
             take(None, "")
+
+    def _take(self, act: Act, number: int, streams: Streams, moment: Moment | None, when: str) -> None:
+        (self._fault if isinstance(act.what, str) else self._job)(act, number, streams, moment, when)
 
     def _happens(self, kind: str, number: int, sentence: str) -> bool:
         return not self._is_over and self._streams.event(f"event/storm/{kind}", number, sentence)

@@ -5,4 +5,5 @@
                                                  +--- a strategy ----+ trials
 
 A strategy says which run comes next: `seeds` draws new ones, `placements` enumerates faults. `trials` makes one run.
+`suspects` collects warnings, and aims further runs at them.
 """

@@ -33,7 +33,7 @@ class HuntRequest(msgspec.Struct):
     processes: int
     skips_unwritten: bool
     most_faults: int | None
-    breaches_fail: bool
+    watches: bool
 
 
 def register(app: typer.Typer) -> None:
@@ -60,7 +60,7 @@ def hunt(
             metavar="K", help="Try every placement of up to K faults in a small scenario.", show_default=False
         ),
     ] = None,
-    watch: Annotated[bool, typer.Option(help="Count a breach of Figure 2's invariants as a finding.")] = True,
+    watch: Annotated[bool, typer.Option(help="Aim runs at breaches of Figure 2's invariants, and list them.")] = True,
     shrink: Annotated[bool, typer.Option(help="Shrink the finding.")] = True,
     budget: Annotated[str, typer.Option(help="The most time or runs to spend on shrinking: 60s, 200runs.")] = "60s",
 ) -> None:
@@ -85,7 +85,7 @@ def hunt(
     use_nearest_course([Path()])
     tests = [test for name in where for test in _tests_named(name)] if where else _all_tests(options)
     console = Console()
-    request = HuntRequest(seconds, processes, skips_unwritten=not where, most_faults=exhaustive, breaches_fail=watch)
+    request = HuntRequest(seconds, processes, skips_unwritten=not where, most_faults=exhaustive, watches=watch)
     arguments = [
         *dict.fromkeys(tests), f"--hunt={msgspec.json.encode(request).decode()}", "--shrink-budget", budget,
         "-p", "raftlab.plain_imports", "-p", "tester.plugin.hunt", "-p", "no:xdist", "-qq", "--no-header",

@@ -10,15 +10,12 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from tester.tools.hunt.trials import Target, Trial, TrialResult
+from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
 
 __all__ = ["Seeds"]
 
 _STORM_SHARE = 3
 """Storms get so many times the work of all other tests."""
-
-_USUAL_COST = 2000
-"""What a run is charged while it is under way."""
 
 
 @dataclass
@@ -48,14 +45,14 @@ class Seeds:
         target = min(among, key=lambda each: self._accounts[each].cost)
         account = self._accounts[target]
         account.runs += 1
-        account.cost += _USUAL_COST
+        account.cost += USUAL_COST
         return Trial(target, self._seed + account.runs - 1)
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
         """Takes note of a run that has passed."""
         account = self._accounts[trial.target]
         account.is_stormy = result.is_stormy
-        account.cost += result.cost - _USUAL_COST
+        account.cost += result.cost - USUAL_COST
 
     def leave_out(self, target: Target) -> None:
         """Chooses no more runs of `target`."""

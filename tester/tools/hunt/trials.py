@@ -9,18 +9,22 @@ from typing import Any
 import pytest
 from msgspec.structs import asdict
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from labrpc.hosts.code.project import Project
 from tester.clusters.run import Options, Plan, Run, World
 from tester.clusters.storm.small_scenario import is_small
 from tester.engine.attempt import LabTest, attempt
 from tester.engine.interrupts import limits
-from tester.engine.result import Result
+from tester.engine.result import Result, storable
 
-__all__ = ["Key", "Target", "Trial", "TrialResult"]
+__all__ = ["USUAL_COST", "Key", "Target", "Trial", "TrialResult"]
 
 Key = tuple[str, int]
 """(stream, decision number)"""
+
+USUAL_COST = 2000
+"""What a run is charged while it is under way."""
 
 _EVENTS_OF_A_START = 100
 """To build a cluster takes about as long as so many events."""
@@ -41,11 +45,12 @@ class Target:
 
 @dataclass(frozen=True)
 class Trial:
-    """One run of a test."""
+    """One run of a test. It `is_aimed` if it was chosen for a warning, and not by the hunt's strategy."""
 
     target: Target
     seed: int
     plan: Plan = field(default_factory=Plan)
+    is_aimed: bool = False
 
     def make(self, test: LabTest, options: Options, limit_s: float) -> TrialResult:
         """Makes the run, and ends it after `limit_s` seconds of CPU time.
@@ -63,6 +68,7 @@ class Trial:
                 is_stormy=run.is_stormy,
                 project=run.options.project,
                 branches=run.options.coverage().take() if run.clusters else frozenset(),
+                suspects=tuple(map(storable, (*run.breaches, *run.waived))),
                 placements=tuple(run.placements),
                 decisions={(each.stream, each.number): each.value for each in run.decisions},
             )
@@ -82,6 +88,7 @@ class TrialResult(Result, frozen=True, kw_only=True):
         cost: its work in events. Unlike its time, that is the same whenever the run is repeated.
         project: the code under test, if it is no solution of the lab.
         branches: those of that code that have run; see `labrpc.hosts.code.coverage`.
+        suspects: see `Run.breaches` and `Run.waived`.
         placements: see `Run.placements`.
         decisions: all that disturbed it, if its plan is recorded.
     """
@@ -90,5 +97,6 @@ class TrialResult(Result, frozen=True, kw_only=True):
     is_stormy: bool = False
     project: Project | None = None
     branches: frozenset[int] = frozenset()
+    suspects: tuple[Verdict, ...] = ()
     placements: tuple[Key, ...] = ()
     decisions: dict[Key, int] = {}  # noqa: RUF012  # msgspec copies it

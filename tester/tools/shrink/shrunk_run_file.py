@@ -7,7 +7,7 @@
 Each decision is a stream, a number in it, and a value, as in `labrpc.base.random_streams`. All other decisions are
 fault-free: they disturb nothing. For an event such as a crash, the value 1 means that it happens. `of` is the number of
 decisions that the run had before it was shrunk, and may be missing. "schedule" may be missing if the run has the usual
-one. `"breaches_fail": true` says that a breach of a watched variable ends the run, as it does in `tester hunt`.
+one. `"breaches_fail": true` says that a breach of a watched variable ends the run.
 "revision" is that of the test, and is missing for its first.
 
 `pytest TEST --shrunk FILE` repeats the run.

@@ -20,7 +20,7 @@ from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
 
 SOURCE = """\
-import threading, time
+import asyncio, queue, threading, time
 from dataclasses import dataclass
 from labrpc import message, rpc
 
@@ -117,13 +117,27 @@ BREACHES = {  # name -> (statements, of which the last is at fault; variable; ol
     "annotated": ("self.commit_index: int = 0", "commit_index", 5, 0),
     "tuple": ("x, [self.commit_index, y] = 1, (2, 3)", "commit_index", 5, 2),
     "chain": ("x = self.commit_index = 1", "commit_index", 5, 1),
-    "slots": ("[self.state][0].currentTerm = 1", "current_term", 3, 1),
-    "state that is saved as it is": ("self.saved.current_term = 1", "current_term", 3, 1),
+    "slots": ("del self.current_term; [self.state][0].currentTerm = 1", "current_term", 3, 1),
+    "state that is saved as it is": ("del self.current_term; self.saved.current_term = 1", "current_term", 3, 1),
     "state machine": ("Machine(self).last_applied = 1", "last_applied", 4, 1),
     "second vote": ("self.voted_for = 0\nself.voted_for = 1", "voted_for", 0, 1),
-    "vote taken back": ("self.state.votedFor = 1\nself.state.votedFor = -1", "voted_for", 1, -1),
+    "vote taken back": ("del self.voted_for; self.state.votedFor = 1\nself.state.votedFor = -1", "voted_for", 1, -1),
     "term only after a wait": (
         "self.voted_for = 0\nself.voted_for = None; time.sleep(0.1); self.current_term += 1", "voted_for", 0, None,
+    ),
+    "low at the release": ("with self.mu:\n  self.commit_index = 9\n  self.commit_index = 2", "commit_index", 5, 2),
+    "low between two holds": (
+        "for index in (2, 5):\n  with self.mu: self.commit_index = index", "commit_index", 5, 2,
+    ),
+    "low during a wait": (
+        "with (c := threading.Condition()): self.commit_index = 2; c.wait(0.1); self.commit_index = 5",
+        "commit_index", 5, 2,
+    ),
+    "low for a moment without a lock": ("self.commit_index = 2; self.commit_index = 5", "commit_index", 5, 2),
+    "lock that is never released": ("self.mu.acquire(); self.commit_index = 2", "commit_index", 5, 2),
+    "term only after the release": (
+        "self.voted_for = 0\nself.mu.acquire(); self.voted_for = 1; self.mu.release(); self.current_term += 1",
+        "voted_for", 0, 1,
     ),
     "lost update": (
         "def overtaken(): self.commit_index = 50; return 1\nself.commit_index += overtaken()", "commit_index", 50, 6,
@@ -160,6 +174,18 @@ LEGAL = {
     "message": "sent = Saved(); sent.current_term = 0; sent.voted_for = 0; sent.voted_for = 1",
     "snapshot": "self.snapshot = Snapshot(5); self.snapshot.last_applied = 0",
     "record of a peer": "peer = Progress(); peer.raft = self; peer.commit_index = 0",
+    "clamped": "with self.mu: self.commit_index = 9; self.commit_index = 7",
+    "taken back": "with self.mu: self.commit_index += 1; queue.Queue().put_nowait(1); self.commit_index -= 1",
+    "counted again": "with self.mu:\n  self.commit_index = 0\n  for _ in range(30_000): self.commit_index += 1",
+    "inner hold": "with (mu := threading.RLock()):\n  with mu: self.commit_index = 0\n  self.commit_index = 5",
+    "tentative vote": "with self.mu: self.voted_for = 1; self.voted_for = None",
+    "vote restored": "self.voted_for = 1\nwith self.mu: self.voted_for = None; self.voted_for = 1",
+    "vote first, under a lock": "self.voted_for = 1\nwith self.mu: self.voted_for = 0; self.current_term += 1",
+    "clamped in a coroutine": "async def f(): self.commit_index = 9; self.commit_index = 7\nasyncio.run(f())",
+    "copy": "self.state.currentTerm = -1",
+    "full record of a peer": "peer = Progress(); peer.last_applied = 1; peer.commit_index = 0",
+    "records in a dict": "del self.current_term; self.peers = {1: State()}; self.peers[1].currentTerm = 0",
+    "replicators in a list": "self.state = Progress(); self.state.all = [m := Machine(self)]; m.last_applied = 0",
     "construction after the start": "Machine(self)",
     "no numbers": "self.commit_index = None; self.commit_index = {}; self.commit_index = 10**30; self.commit_index = 0",
 }
@@ -167,12 +193,22 @@ LEGAL = {
 
 @pytest.mark.parametrize("name", LEGAL)
 def test_what_is_no_breach(acted, name):
-    run, _ = acted(f"{LEGAL[name]}\ntime.sleep(0.1); self.state.currentTerm = 0")
+    run, _ = acted(f"{LEGAL[name]}\ntime.sleep(0.1); Machine(self).last_applied = 0")
     assert [each.place for each in run.breaches] == [place(len(LEGAL[name].splitlines()) + 1)]
 
 
+def test_other_tasks_see_a_value_at_an_await(acted):
+    run, _ = acted(
+        "async def f(): self.commit_index = 2; await asyncio.sleep(0); self.commit_index = 5\nasyncio.run(f())"
+    )
+    assert [each.place for each in run.breaches] == [place(1)]
+
+
 def test_the_watch_calls_no_code_under_test(acted):
-    run, calls = acted("guarded = Guarded(); guarded.current_term = 1; guarded.voted_for = 0; return guarded.calls")
+    run, calls = acted(
+        "del self.current_term; guarded = Guarded(); "
+        "guarded.current_term = 1; guarded.voted_for = 0; return guarded.calls"
+    )
     setter = next(number for number, line in enumerate(SOURCE.splitlines(), 1) if line.endswith("# setter"))
     assert ([each.place for each in run.breaches], calls) == ([f"watched.py:{setter}"], 0)
 

@@ -20,6 +20,7 @@ from tester.tools.hunt.placements import Placements, faults_of
 from tester.tools.hunt.search import LONG_S, Hunt, hunt_graded
 from tester.tools.hunt.seeds import Seeds
 from tester.tools.hunt.trials import Target, Trial, TrialResult
+from tester.tools.shrink.shrunk_run_file import ShrunkRun
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_in_process, run_tester
 from tests.harness.solutions import changed_reference, plant_mutant
@@ -275,33 +276,97 @@ def test_a_search_that_the_budget_ends_says_so(project):
 
 
 @pytest.fixture
-def falling_term(pytester):
-    """A solution whose term falls and rises again within a step, which no other server can see."""
+def falling_index(pytester):
+    """A solution in which a watched variable falls that nothing reads."""
     before = "    def get_state(self)"
     source = (ROOT / "raft" / "raft.py").read_text()
     head = source[source.index(before) :].partition("        with self.mu:\n")
     head = head[0] + head[1]
-    fall = "            self.current_term -= 1\n            self.current_term += 1\n"
+    fall = "            self._commit_index = 1\n        with self.mu:\n            self._commit_index = 0\n"
     return str(changed_reference(pytester.path / "solution", head, head + fall))
 
 
-@pytest.mark.parametrize("more", [["--budget", "5runs"], ["--no-shrink"]], ids=["shrunk", "whole"])
-def test_a_breach_is_a_finding_that_replays(falling_term, pytester, more):
-    code, printed = run_tester("hunt", "test_initial_election", "--solution", falling_term, "--seed", "1", *more)
+def listed_warnings(printed):
+    """(text, pytest's arguments) of each."""
+    found = re.findall(r"^  (\S.*)\n(?:.* aimed at it\n)? +to see it again: pytest (.*)", printed, re.MULTILINE)
+    return [(text, shlex.split(command)) for text, command in found]
+
+
+@pytest.mark.parametrize("more", ["test_initial_election", "2A --exhaustive 0"])
+def test_a_breach_ends_no_hunt_and_is_listed_with_a_command(falling_index, pytester, more):
+    code, printed = run_tester("hunt", *more.split(), "--solution", falling_index, "--seed", "1", "--seconds", "0.5")
+    assert code == 0, printed
+    [(text, command)] = listed_warnings(printed)
+    assert text in run_in_process(pytester, *command).stdout.str()
+
+
+def test_a_hunt_can_ignore_breaches(falling_index):
+    arguments = "--solution", falling_index, "--seed", "1", "--seconds", "0.3", "--no-watch"
+    code, printed = run_tester("hunt", "test_initial_election", *arguments)
+    assert (code, listed_warnings(printed)) == (0, [])
+
+
+def test_a_shrunk_run_can_end_at_a_breach(falling_index, run_pytest, tmp_path):
+    ShrunkRun("test_initial_election", 1, {}, breaches_fail=True).save(file := tmp_path / "run.json")
+    result = run_pytest("-k", "test_initial_election", "--shrunk", str(file), "--solution", falling_index)
+    assert f"rule  {FIGURE_2.name}" in result.stdout.str()
+
+
+def test_a_harmless_warning_gets_ever_less_of_the_work():
+    result = TrialResult(cost=600, is_stormy=True, suspects=(IS_IMPLEMENTED.broken("waived"),), cpu_s=1)
+    hunt, trials = Hunt([STORM], Seeds([STORM], 1), 250), []
+    hunt.search(lambda trial, _: trials.append(trial) or result)
+    assert [sum(each.is_aimed for each in some) for some in (trials[:100], trials[100:])] == [50, 50]
+    assert [each.seed for each in trials if not each.is_aimed] == list(range(1, 151))
+
+
+BRIEFLY_WRONG = """
+import threading, time
+from labrpc import Disk, rpc
+
+class Counter:
+    def __init__(self, disk: Disk) -> None:
+        self.disk, self.current_term = disk, disk.load(5)
+        threading.Thread(target=self.rewrite, daemon=True).start()
+
+    def rewrite(self) -> None:
+        time.sleep(0.777)
+        term = self.current_term
+        self.disk.save(0)
+        self.current_term = 0
+        time.sleep(0.0001)
+        self.current_term = term
+        self.disk.save(term)
+
+    @rpc
+    def term(self, args: int) -> int:
+        return self.current_term
+"""
+
+TEST_OF_BRIEFLY_WRONG = """
+from briefly_wrong import Counter
+from tester.clusters.storm import Storm
+
+def test_counter(own_cluster, lab_run):
+    storm = Storm(lab_run)
+    cluster = own_cluster(Counter, 1)
+    storm.rage(cluster, {}, faults=["crash"], until=lambda: cluster.now > 1)
+    cluster.sleep(2)
+    assert cluster.server(0).term(0) == 5
+"""
+
+
+@pytest.mark.parametrize("more", ["", "--no-shrink"])
+def test_aimed_faults_turn_a_breach_into_a_failure_that_replays(pytester, more):
+    pytester.makepyfile(briefly_wrong=BRIEFLY_WRONG, test_counter=TEST_OF_BRIEFLY_WRONG)
+    code, printed = run_tester("hunt", "--seed", "1", "--seconds", "5", *more.split())
     assert code == 1, printed
-    assert "costs no points" in printed
-    again = replayed(pytester, printed)
-    assert f"rule  {FIGURE_2.name}" in again
-    assert journal_hash(again) == journal_hash(printed)
+    assert "with faults aimed at a warning" in printed
+    assert journal_hash(replayed(pytester, printed)) == journal_hash(printed)
 
 
-def test_a_hunt_can_go_past_a_breach(falling_term):
-    arguments = "--solution", falling_term, "--seed", "1", "--seconds", "0.3", "--no-watch"
-    assert run_tester("hunt", "test_initial_election", *arguments)[0] == 0
-
-
-def test_pytest_warns_once_of_a_line_that_breaches_in_many_runs(falling_term, run_pytest):
-    result = run_pytest("-k", "test_initial_election", "--runs", "3", "--solution", falling_term)
+def test_pytest_warns_once_of_a_line_that_breaches_in_many_runs(falling_index, run_pytest):
+    result = run_pytest("-k", "test_initial_election", "--runs", "3", "--solution", falling_index)
     result.assert_outcomes(passed=3, warnings=1)
 
 

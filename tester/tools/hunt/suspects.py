@@ -1,0 +1,81 @@
+"""The warnings that a hunt has met, and the runs that it aims at them.
+
+A breach of a watched variable, or a broken rule that costs no points in its test, ends no hunt. A storm that has shown
+one is repeated with extra faults right after it; see `tester.clusters.storm.follow_up`. Until a storm shows it, the
+test that did gets extra seeds. An exhaustive hunt, whose runs have only the faults that it places, gets no aimed runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+
+from labrpc.base.code_rules import FIGURE_2
+from labrpc.base.verdict import Verdict
+from tester.clusters.run import Plan
+from tester.clusters.storm.follow_up import follow_up
+from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
+
+__all__ = ["Suspect", "Suspects"]
+
+_EAGER_RUNS = 50
+"""Aimed runs get half of the work at first, a third after so many for each suspect, then a quarter, and so on."""
+_FAR_SEEDS = 1_000_000
+"""Extra seeds are so far from those of the hunt's strategy."""
+
+
+@dataclass
+class Suspect:
+    """The warnings about one rule, or one line of code.
+
+    Attributes:
+        verdict, first: the first such warning, and its run.
+        base: the run that aimed runs vary: the latest storm with this warning, or else the latest run with it.
+        is_in_storm: whether `base` is a storm.
+        aimed: how many runs were aimed at it.
+    """
+
+    verdict: Verdict
+    first: Trial
+    base: Trial
+    is_in_storm: bool
+    aimed: int = 0
+
+
+class Suspects:
+    """Collects warnings, and chooses runs for them. Breaches of watched variables count only if it `watches`."""
+
+    def __init__(self, *, watches: bool = True) -> None:
+        self._watches = watches
+        self.found: dict[tuple[str, str], Suspect] = {}
+        """By `Verdict.kind`, in the order in which they were met."""
+        self._credit = 0
+        """The work that aimed runs may do now; see `TrialResult.cost`."""
+        self._runs = 0
+
+    def next(self, targets: Collection[Target]) -> Trial | None:
+        """The next aimed run of one of `targets`; None if it is the turn of the hunt's strategy."""
+        among = [each for each in self.found.values() if each.base.target in targets and not each.base.plan.calm]
+        if not among or self._credit <= 0:
+            return None
+        suspect = min(among, key=lambda each: each.aimed)
+        suspect.aimed += 1
+        self._runs += 1
+        self._credit -= USUAL_COST
+        verdict, trial = suspect.verdict, replace(suspect.base, is_aimed=True)
+        if not suspect.is_in_storm:
+            return replace(trial, seed=trial.seed + _FAR_SEEDS + self._runs)
+        subject = str(verdict.facts["variable"]) if verdict.breaks(FIGURE_2) else verdict.rule
+        return replace(trial, plan=Plan({follow_up(subject, self._runs): 1}))
+
+    def learn(self, trial: Trial, result: TrialResult) -> None:
+        """Takes note of a run that has passed."""
+        for verdict in result.suspects:
+            if self._watches or not verdict.breaks(FIGURE_2):
+                suspect = self.found.setdefault(verdict.kind, Suspect(verdict, trial, trial, result.is_stormy))
+                if not trial.is_aimed and (result.is_stormy or not suspect.is_in_storm):
+                    suspect.base, suspect.is_in_storm = trial, result.is_stormy
+        if trial.is_aimed:
+            self._credit += USUAL_COST - result.cost
+        elif self.found:
+            self._credit += result.cost // (1 + min(each.aimed for each in self.found.values()) // _EAGER_RUNS)
