@@ -82,6 +82,10 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
                     is_stopped = True
                     break
         found = score(submission, store, course)
+    for sentence, command in found.warnings(_solution(folder)):
+        say(out, sentence, "yellow")
+        if command:
+            say(out, f"      {command}", "bold")
     if report is not None:
         report.write(found)
     if is_stopped:
@@ -113,6 +117,11 @@ def _show_secret(out: Console, course: Course, part: str) -> None:
         say(out, f"  {tests} too, for {points} more points; only your instructor can run secret tests", "yellow")
 
 
+def _solution(folder: Path) -> Path | None:
+    """What a replay command needs as --solution."""
+    return None if folder.resolve() == reference_root().resolve() else folder
+
+
 def _first(test: TestScore) -> Outcome | None:
     """The first run that did not pass, if there is one."""
     return next(iter((*test.failed, *test.broken)), None)
@@ -127,5 +136,5 @@ def _show(out: Console, test: TestScore, folder: Path) -> None:
     first = _first(test)
     if first is not None:
         say(out, f"      {first.verdict}")
-        command = first.job.replay_command(None if folder.resolve() == reference_root().resolve() else folder)
+        command = first.job.replay_command(_solution(folder))
         say(out, f"      {command}", "bold")

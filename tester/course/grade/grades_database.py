@@ -58,14 +58,14 @@ CREATE INDEX IF NOT EXISTS plan_of_submission ON plan (digest, test, run);
 CREATE TABLE IF NOT EXISTS outcomes (
     digest TEXT, suite TEXT, test TEXT, run INTEGER, seed INTEGER, part TEXT NOT NULL, status TEXT NOT NULL,
     verdict TEXT NOT NULL, journal_hash TEXT NOT NULL, virtual_s REAL NOT NULL, cpu_s REAL NOT NULL,
-    attempts INTEGER NOT NULL, details TEXT NOT NULL DEFAULT '',
+    attempts INTEGER NOT NULL, details TEXT NOT NULL DEFAULT '', warnings TEXT NOT NULL DEFAULT '',
     PRIMARY KEY (digest, suite, test, run, seed)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS artefacts (
     digest TEXT, suite TEXT, test TEXT, run INTEGER, seed INTEGER, name TEXT, data BLOB NOT NULL,
     PRIMARY KEY (digest, suite, test, run, seed, name));
 """
 
-_ADDED_COLUMNS = {"submissions": "handed_in", "outcomes": "details"}
+_ADDED_COLUMNS = (("submissions", "handed_in"), ("outcomes", "details"), ("outcomes", "warnings"))
 """The file of an earlier version may lack these. `details` is the verdict in JSON; `verdict` is only its text."""
 
 _KEY = "digest = ? AND suite = ? AND test = ? AND run = ? AND seed = ?"
@@ -86,7 +86,7 @@ class Store:
         try:
             self._db = _connect(self.path)
             self._db.executescript(_TABLES)
-            for table, column in _ADDED_COLUMNS.items():
+            for table, column in _ADDED_COLUMNS:
                 if column not in {row[1] for row in self._db.execute(f"PRAGMA table_info({table})")}:
                     self._db.execute(f"ALTER TABLE {table} ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")
             if self.fact("format", str(_FORMAT)) != str(_FORMAT):
@@ -304,9 +304,11 @@ class Store:
         text, details = (verdict.text, msgspec.json.encode(verdict).decode()) if verdict else ("", "")
         with self._transaction():
             self._db.execute(
-                "INSERT OR REPLACE INTO outcomes VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                "INSERT OR REPLACE INTO outcomes (digest, suite, test, run, seed, part, status, verdict, "
+                "journal_hash, virtual_s, cpu_s, attempts, details, warnings) "
+                "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                 (*key, job.part, outcome.status.value, text, outcome.journal_hash, outcome.virtual_s,
-                 outcome.cpu_s, outcome.attempts, details),
+                 outcome.cpu_s, outcome.attempts, details, msgspec.json.encode(outcome.warnings).decode()),
             )  # fmt: skip
             self._db.execute(f"DELETE FROM artefacts WHERE {_KEY}", key)
             self._db.executemany(
@@ -338,14 +340,15 @@ class Store:
         """The outcomes of a submission's planned jobs, in the order of the plan, without artefacts."""
         rows = self._db.execute(
             "SELECT plan.digest, plan.part, plan.test, plan.run, plan.seed, status, attempts, verdict, details, "
-            "journal_hash, virtual_s, cpu_s FROM plan JOIN outcomes USING (digest, suite, test, run, seed) "
+            "journal_hash, virtual_s, cpu_s, warnings FROM plan JOIN outcomes USING (digest, suite, test, run, seed) "
             "WHERE plan.digest = ? ORDER BY place",
             (digest,),
         )
         return [
             Outcome(Job(*job), Status(status), attempts, verdict=_verdict(text, details), journal_hash=journal_hash,
-                    virtual_s=virtual_s, cpu_s=cpu_s)
-            for *job, status, attempts, text, details, journal_hash, virtual_s, cpu_s in rows
+                    virtual_s=virtual_s, cpu_s=cpu_s,
+                    warnings=msgspec.json.decode(warnings or "[]", type=tuple[Verdict, ...]))
+            for *job, status, attempts, text, details, journal_hash, virtual_s, cpu_s, warnings in rows
         ]  # fmt: skip
 
     def artefacts(self, job: Job) -> dict[str, bytes]:

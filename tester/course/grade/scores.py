@@ -14,6 +14,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from fractions import Fraction
+from pathlib import Path
 from statistics import NormalDist
 from types import MappingProxyType
 
@@ -279,6 +280,19 @@ class SubmissionScore:
     @property
     def tests(self) -> tuple[TestScore, ...]:
         return tuple(test for part in self.parts for test in part.tests)
+
+    def warnings(self, solution: Path | None = None) -> list[tuple[str, str]]:
+        """(sentence, replay command) of the first warning for each rule or line, in the runs that passed.
+
+        The command is "" if only secret tests have shown the warning.
+        """
+        first: dict[tuple[str, str], tuple[str, str]] = {}
+        for test in sorted(self.tests, key=lambda test: test.rule.is_secret):
+            for outcome in test.passed:
+                for warning in (each for each in outcome.warnings if each.kind not in first):
+                    command = "" if test.rule.is_secret else outcome.job.replay_command(solution)
+                    first[warning.kind] = f"{test.rule.test} passed with a warning: {warning}", command
+        return list(first.values())
 
     def without(self, visibilities: Collection[str]) -> SubmissionScore:
         """This score without the tests of these visibilities, for a text that must not tell anything about them."""

@@ -33,7 +33,7 @@ from tester.engine import interrupts
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import graded_test
 from tester.engine.pool import serve
-from tester.engine.result import Result, storable
+from tester.engine.result import Result, storable, warnings_of
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.second_run import later_symptoms
 
@@ -75,10 +75,12 @@ def _cpu_below() -> float:
 def _judge(job: Job, made: Attempt, watch: _Watch, solution: Path, *, explain: bool) -> Result:
     run, error = made.run, made.error
     result = Result.of(made)
+    submission = f"{solution.resolve()}{os.sep}"  # students know their files without it
+    if result.status is Status.PASSED:
+        return replace(result, warnings=warnings_of(run, unnamed=submission))
     if result.status is not Status.FAILED:
         return result
     replay = NO_REPLAY if graded_test(made.test.name).is_secret else job.replay_command()
-    submission = f"{solution.resolve()}{os.sep}"  # students know their files without it
     evidence = Evidence(run, error, made.test.name, replay, most_events=DRAWN_EVENTS[0], unnamed=submission)
     assert evidence.verdict is not None
     sentence = evidence.verdict.text[:_MOST_SENTENCE]

@@ -72,6 +72,8 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     if score.refused:
         lines.append(f"cannot be graded: {plain(score.refused)}")
     lines += map(plain, seen.notes)
+    for sentence, command in seen.warnings():
+        lines += [plain(sentence), f"replay: {command}" if command else NO_REPLAY]
     return {
         "score": float(score.total),
         **_COMMON,

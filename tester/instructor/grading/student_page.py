@@ -62,6 +62,7 @@ def student_page(score: SubmissionScore, course: str, artefacts: Mapping[Job, Ma
         body.append(tag("h2", "What failed", id="failed"))
         for alike in failing_alike(failing):
             body += _failing_test(alike[0], artefacts) if len(alike) == 1 else _failing_alike(alike, artefacts)
+    body += _warnings(seen)
     body.append(tag("footer", *(tag("p", text) for text in _HOW_TO_READ)))
     return render(f"{name}: results", [tag("main", *body)])
 
@@ -104,6 +105,15 @@ def _notes(score: SubmissionScore) -> Iterator[Markup]:
         yield tag("p", pending_sentence(score), class_="note doubt")
     for note in score.notes:
         yield tag("p", plain(note), class_="note")
+
+
+def _warnings(score: SubmissionScore) -> Iterator[Markup]:
+    if warnings := score.warnings():
+        yield tag("h2", "Warnings")
+        yield tag("p", "They cost no points in these runs.", class_="soft")
+    for sentence, command in warnings:
+        yield tag("p", plain(sentence), class_="note doubt")
+        yield tag("code", command, class_="command", tabindex=0) if command else tag("p", NO_REPLAY, class_="soft")
 
 
 def _parts_table(score: SubmissionScore) -> Markup:

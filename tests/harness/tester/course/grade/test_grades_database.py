@@ -265,6 +265,7 @@ def test_outcomes_that_have_only_a_text_keep_their_rule_beside_new_ones(tmp_path
         store.add(Outcome(PLAN[1], Status.FAILED, verdict=ASSERTION.broken(text)))
     with contextlib.closing(sqlite3.connect(tmp_path / FILE)) as database:
         database.execute("ALTER TABLE outcomes DROP COLUMN details")
+        database.execute("ALTER TABLE outcomes DROP COLUMN warnings")
 
     with Store(tmp_path) as store:
         store.add(failed(PLAN[2]))
