@@ -383,6 +383,12 @@ class Network:
             return Fate(number, (delay, delay + self._echoes[source]))
         return Fate(number, (delay,))
 
+    def make_late(self, fate: Fate, seconds: float, detail: str, *, is_copy: bool) -> Fate:
+        """`fate` with its message, or a copy of it, `seconds` late. `detail` is for the journal."""
+        self._notify("late copy" if is_copy else "late message", detail)
+        late = tuple(delay + round(seconds * 1e9) for delay in fate.delays)
+        return Fate(fate.number, (*fate.delays, late[0]) if is_copy else late)
+
     def split(self, source: str, target: str, size: int) -> int:
         """How many of `size` bytes of a stream the link's next message takes; 0: all."""
         link = self._links.get((source, target))

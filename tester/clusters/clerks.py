@@ -15,17 +15,19 @@ from labrpc.base.verdict import Rule, Verdict, callers_place
 from labrpc.errors import CodeFault, UsageError
 from tester.base.text import short_repr
 from tester.judge.applied_commands import AppliedLogs
-from tester.judge.clerk_rules import ClerkRules
+from tester.judge.clerk_rules import CERTAIN_NO_KEY, ClerkRules
 from tester.judge.control_results import RESULT_TYPES, checked
-from tester.judge.linearizability import NotLinearizable, events_of, host_of, refutation_of
+from tester.judge.linearizability import NotLinearizable, Refutation, events_of, host_of, refutation_of
 from tester.judge.log_place import effect_time, log_index, log_place
 from tester.judge.operation_story import Answerer, OperationStory
 from tester.judge.trace.journal_reader import read
 from tester.porcupine import (
     KvInput,
     KvOutput,
+    Model,
     Operation,
     kv_model,
+    with_late_puts,
 )
 
 if TYPE_CHECKING:
@@ -69,6 +71,9 @@ class Clerk:
 
     def put(self, key: str, value: str, version: int) -> str:
         """Puts `value` if the key is at `version`, and returns OK, NO_KEY, VERSION or MAYBE.
+
+        A retried put that found no key is NO_KEY to the test and in the history, also if the clerk returns MAYBE. So
+        tests judge the server's answer, and only the rule `certain-no-key` judges what the clerk makes of it.
 
         Raises:
             InvariantViolation: the servers' replies do not allow this result.
@@ -155,9 +160,8 @@ class Clerk:
             raise UsageError(f"clerk {self.name} is not running")
         err, value, version = (result, "", 0) if control == "put" else (result[2], result[0], result[1])
         output = KvOutput(err, value, version)
-        clerks.rules.judge(self.name, asked, output)
-        clerks.history[position] = Operation(self.name, asked, called, output, clerks.coordinator.now)
-        return result
+        output = clerks.conclude(position, asked, output, clerks.coordinator.now)
+        return output.err if control == "put" else result
 
 
 class Lock:
@@ -211,6 +215,8 @@ class Clerks:
         self.coordinator = cluster.coordinator
         self.history: list[Operation] = []
         """Operations in the order of their calls; times in ns of the run's clock."""
+        self._retried: list[tuple[Operation, str]] = []
+        """Puts of which an attempt may outlive them, each with the result that its clerk returned."""
         self.rules = ClerkRules(cluster.coordinator, unjudged)
         self._applied: AppliedLogs | None = getattr(cluster, "applied", None)
         self._servers = cluster.names
@@ -223,6 +229,36 @@ class Clerks:
         self._count += 1
         self.coordinator.boot(name, self._program, servers or self._servers, self._config)
         return self.handle(self, name)
+
+    def conclude(self, position: int, asked: KvInput, output: KvOutput, at: int, only: Rule | None = None) -> KvOutput:
+        """Judges the end of the get or put at `position` of the history. Returns the output that it records there."""
+        begun, recorded = self.history[position], output
+        clerk = host_of(begun)
+        if output.err == "MAYBE" and self.rules.found_no_key(clerk, asked):
+            recorded = KvOutput("NO_KEY")
+        is_retried = asked.op == "put" and self.rules.requests_in_operation(clerk) > 1
+        self.rules.judge(clerk, asked, output, only=only)
+        self.history[position] = Operation(clerk, begun.input, begun.call_time, recorded, at)
+        if output.err == "MAYBE" or (output.err == "NO_KEY" and is_retried):
+            self._retried.append((self.history[position], output.err))
+        return recorded
+
+    @property
+    def checked_history(self) -> list[Operation]:
+        """`history` as it is checked and saved: with the attempts that may take effect after their put has returned."""
+        return with_late_puts(self.history, (put for put, _ in self._retried))
+
+    def _refutation(self, model: Model) -> Refutation | None:
+        """Why `checked_history` does not fit `model`. Warns if it fits only because a clerk's NO_KEY was not final."""
+        promised = with_late_puts(self.history, (put for put, err in self._retried if err == "MAYBE"))
+        broken = refutation_of(model, promised)
+        if broken is None or len(checked := self.checked_history) == len(promised):
+            return broken
+        found = refutation_of(model, checked)
+        if found is None:
+            text = f"a retried put returned NO_KEY and took effect later (the result should be MAYBE): {broken.why}"
+            self.coordinator.rule_broken(CERTAIN_NO_KEY.broken(text, call="put", is_refused=False))
+        return found
 
     def story(self) -> OperationStory:
         """The trace of the run so far. It reads the whole journal, so use it only for error messages."""
@@ -254,6 +290,8 @@ class Clerks:
         story, clerk, asked = self.story(), host_of(operation), operation.input
         clauses = [f"{host_title(clerk)}'s {_ending(operation)}, {why}"]
         hosts = [clerk]
+        if _ended_in(operation, "NO_KEY") and (operation, "MAYBE") in self._retried:
+            clauses.append("that is the server's answer, for which the clerk returned MAYBE")
         if _ended_in(operation, "MAYBE"):
             cause, fields["sent_again_after"] = story.why_sent_again(operation)
             clauses.append(cause)
@@ -286,7 +324,7 @@ class Clerks:
         Raises:
             NotLinearizable: it is not. The text names the operation that has no place in any order, and says why.
         """
-        found = refutation_of(kv_model(), self.history)
+        found = self._refutation(kv_model())
         if found is not None:
             story = self.story()
             more, servers, index = self._accounts(found.named, story)

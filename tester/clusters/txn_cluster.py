@@ -13,8 +13,9 @@ from labrpc.errors import CodeFault
 from labrpc.wire.journal import Delivered, Sent
 from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
+from tester.judge.clerk_rules import CERTAIN_NO_KEY
 from tester.judge.control_results import RESULT_TYPES
-from tester.judge.linearizability import SERIALIZABLE, refutation_of
+from tester.judge.linearizability import SERIALIZABLE
 from tester.judge.shard_rules import ShardRules
 from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
 from tester.porcupine.transaction_effects import ENDINGS
@@ -41,6 +42,8 @@ class TxnClerk(Clerk):
         history, coordinator = self._clerks.history, self._clerks.coordinator
         if not coordinator.is_up(self.name):
             raise ClerkDied
+        self._clerks.rules.begin(self.name)
+        put = asked if control == "put" else None
         if isinstance(asked, KvInput):
             asked = TxnInput(asked.op, asked.key, asked.value, asked.version)
         position, called = len(history), coordinator.now
@@ -54,7 +57,10 @@ class TxnClerk(Clerk):
             text = f"{host_title(self.name)}: {control}() ended in {output.err:.40}, not in {allowed}"
             raise RESULT_TYPES.broken(text, self.name, call=control).error(CodeFault)
         # A nanosecond early, so that what the test calls next comes after it in the history.
-        history[position] = Operation(self.name, asked, called, output, max(called, coordinator.now - 1))
+        returned = max(called, coordinator.now - 1)
+        if isinstance(put, KvInput):
+            return self._clerks.conclude(position, put, output, returned, only=CERTAIN_NO_KEY).err
+        history[position] = Operation(self.name, asked, called, output, returned)
         return result
 
 
@@ -81,7 +87,7 @@ class _TxnClerks(Clerks):
         return transaction_model(late=self._longest_ns / unit_ns)
 
     def assert_linearizable(self) -> None:
-        found = refutation_of(self.model(1e9), self.history)
+        found = self._refutation(self.model(1e9))
         if found is not None:
             raise found.verdict(self.story().reading, rule=SERIALIZABLE).error(NotLinearizable)
 
@@ -101,7 +107,7 @@ class TxnCluster(ShardCluster):
 
     def operations(self) -> tuple[Model, Sequence[Operation]] | None:
         """See `Cluster.operations`."""
-        return (self.clerks.model(), self.clerks.history) if self.clerks.history else None
+        return (self.clerks.model(), self.clerks.checked_history) if self.clerks.history else None
 
     def _new_rules(self) -> ShardRules:
         return ShardRules(self.coordinator, judges_answers=False)

@@ -4,7 +4,7 @@
 
 A reply that reached this clerk during this operation must support the result. MAYBE needs more than one attempt. If a
 lost attempt may have taken effect and a later one is refused, the result must be MAYBE; `_is_recognised` has the
-exemption.
+exemption. That also holds for NO_KEY, as advice: the lost attempt may be late, and find the key.
 
 Without this rule a clerk could answer from memory, or return MAYBE for every put, and the history would still be
 linearizable.
@@ -27,7 +27,16 @@ from tester.judge.trace.journal_reader import read
 from tester.judge.trace.payload_decoding import err_of, message_body
 from tester.porcupine import KvInput, KvOutput
 
-__all__ = ["CERTAIN_VERSION", "JUSTIFIED_MAYBE", "KNOWN_RESULT", "ONE_HOLDER", "TOLD_RESULT", "ClerkRules", "is_about"]
+__all__ = [
+    "CERTAIN_NO_KEY",
+    "CERTAIN_VERSION",
+    "JUSTIFIED_MAYBE",
+    "KNOWN_RESULT",
+    "ONE_HOLDER",
+    "TOLD_RESULT",
+    "ClerkRules",
+    "is_about",
+]
 
 # The host is the clerk, and the event is the operation's return. Facts: `call`, "get" or "put"; `is_refused`, whether
 # it ended in VERSION.
@@ -53,6 +62,13 @@ CERTAIN_VERSION = Rule(
     "A put ends in VERSION only if no attempt can have taken effect.",
     "handout 3A",
     kind="safety",
+    part="3A",
+)
+CERTAIN_NO_KEY = Rule(
+    "certain-no-key",
+    "A put ends in NO_KEY only if no attempt can still take effect.",
+    "handout 3A",
+    kind="advice",
     part="3A",
 )
 
@@ -181,16 +197,30 @@ class ClerkRules:
             del self._requests[attempt.message]
         self._attempts[clerk] = []
 
-    def judge(self, clerk: str, asked: KvInput, result: KvOutput) -> None:
-        """Checks the `result` with which `clerk` ended the operation `asked`.
+    def requests_in_operation(self, clerk: str) -> int:
+        """How many requests `clerk` has sent during its current operation."""
+        return len(self._attempts[clerk])
+
+    def found_no_key(self, clerk: str, asked: KvInput) -> bool:
+        """Whether `clerk` has sent its current put more than once, and NO_KEY is the only result that it was told."""
+        mine = self._attempts_at(clerk, asked)
+        told = {err_of(attempt.reply) for attempt in _answered(mine)}
+        return len(mine) > 1 and told & {"OK", "VERSION", "NO_KEY"} == {"NO_KEY"}
+
+    def _attempts_at(self, clerk: str, asked: KvInput) -> list[_Attempt]:
+        return [attempt for attempt in self._attempts[clerk] if is_about(attempt.method, attempt.args, asked)]
+
+    def judge(self, clerk: str, asked: KvInput, result: KvOutput, *, only: Rule | None = None) -> None:
+        """Checks the `result` with which `clerk` ended the operation `asked`, by all rules or `only` by one.
 
         Raises:
             InvariantViolation: the replies that the clerk received do not allow this result.
         """
-        attempts = self._attempts[clerk]
+        mine = self._attempts_at(clerk, asked)
         self.begin(clerk)
-        mine = [attempt for attempt in attempts if is_about(attempt.method, attempt.args, asked)]
         for rule, text in (_faults_of_get if asked.op == "get" else _faults_of_put)(asked, result, mine):
+            if only not in (None, rule):
+                continue
             verdict = rule.broken(
                 f"clerk {clerk[1:]}'s {text} at {seconds(self._coordinator.now)}",
                 clerk,
@@ -215,7 +245,8 @@ def _faults_of_put(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -
     if result.err not in ("OK", "NO_KEY", "VERSION", "MAYBE"):
         yield KNOWN_RESULT, f"{returned}; a put ends in OK, NO_KEY, VERSION or MAYBE"
     told = [err_of(attempt.reply) for attempt in _answered(attempts)]
-    basis = "VERSION" if result.err == "MAYBE" else result.err
+    refusal = "NO_KEY" if "NO_KEY" in told else "VERSION"
+    basis = refusal if result.err == "MAYBE" else result.err
     if basis not in told:
         yield TOLD_RESULT, f"{returned}, but no server answered {basis}"
     # An attempt that was answered with WRONG_GROUP counts too: the answer may have come after the clerk's timeout.
@@ -225,6 +256,9 @@ def _faults_of_put(asked: KvInput, result: KvOutput, attempts: list[_Attempt]) -
     if result.err == "VERSION" and unanswered and not _is_recognised(unanswered[0]):
         why = "an attempt without an answer may have taken effect (the result must be MAYBE)"
         yield CERTAIN_VERSION, f"{returned}, but {why}"
+    if result.err == "NO_KEY" and unanswered and not _is_recognised(unanswered[0]):
+        why = "an attempt without an answer may still take effect, once the key exists (the result should be MAYBE)"
+        yield CERTAIN_NO_KEY, f"{returned}, but {why}"
 
 
 def _answered(attempts: list[_Attempt]) -> list[_Attempt]:

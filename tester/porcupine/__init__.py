@@ -33,6 +33,7 @@ from tester.porcupine.contradiction import Contradiction, find_contradiction
 from tester.porcupine.counters import counter_model
 from tester.porcupine.errors import HistoryError, ModelError
 from tester.porcupine.keyed_requests import Reply, Request
+from tester.porcupine.late_puts import with_late_puts
 from tester.porcupine.linearization_info import LinearizationInfo, verify_linearization
 from tester.porcupine.model import (
     ANY_STATE,
@@ -114,4 +115,5 @@ __all__ = [
     "verify_linearization",
     "visualize",
     "visualize_html",
+    "with_late_puts",
 ]

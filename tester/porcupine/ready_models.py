@@ -77,7 +77,7 @@ def kv_model() -> Model:
     """A store whose keys have versions: a put names the version that it replaces, and the key's version rises by one.
 
     A get of a missing key returns NO_KEY. A put is refused if the key is at another version: with NO_KEY if the key is
-    missing, else with VERSION.
+    missing, else with VERSION. Both are final. For a MAYBE that may take effect after its return, see `with_late_puts`.
     """
     return Model(
         init=lambda: ("", 0),

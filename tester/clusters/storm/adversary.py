@@ -18,6 +18,7 @@ from tester.clusters.storm import calm
 from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.faults import FAULTS, UPSET_TIMERS, Blow, Lasting, race
 from tester.clusters.storm.follow_up import FollowUp
+from tester.clusters.storm.late import LateJob, LateMessages
 from tester.clusters.storm.mix import ACTS, Act, Job, Mix
 from tester.clusters.storm.moments import Moment, Moments
 from tester.clusters.storm.small_scenario import SmallDraws, SmallScenario, is_small
@@ -58,6 +59,7 @@ class Storm:
         faults: Collection[str] | Callable[[str], Collection[str]] = tuple(FAULTS),
         pace: float = 1.0,
         until: Callable[[], object] = lambda: False,
+        late_at: Collection[str] = (),
     ) -> None:
         """Disturbs `cluster` for a few seconds, now and then for a minute. At the end no fault is in force.
 
@@ -67,6 +69,7 @@ class Storm:
             faults: the names in `FAULTS` that the servers must bear; or a function that gives them for any host.
             pace: by how much the protocol's timeouts are longer than Raft's. The storm is as much slower.
             until: whether the storm may end early.
+            late_at: hosts to and from which single messages are held for up to 2 s, even without the fault `lag`.
 
         Raises:
             UsageError: there is no such fault or pace, the cluster is older than the storm, or the storm is over.
@@ -83,6 +86,7 @@ class Storm:
         self._cluster, self._work, self._bears, self._pace = cluster, work, bears, pace
         self._streams = cluster.coordinator.streams
         self._lasting, self._moments = Lasting(cluster), Moments(cluster.journal)
+        self._late = LateMessages(cluster, self._lasting, bears, late_at, pace)
         for judge in cluster.rafts:
             judge.begin_storm(self._streams.sub("storm").stream(f"probes {judge.group}"))
             judge.timers.judges = not self._is_small
@@ -96,6 +100,7 @@ class Storm:
             cluster.sleep(min(1, self._end - cluster.now + 1e-6))
         self._is_over = True
         self._moments.cancel()
+        self._late.end()
         self._lasting.end_all()
         cluster.coordinator.calls_wait_until_ns = cluster.coordinator.now
 
@@ -140,6 +145,24 @@ class Storm:
         for server in away:
             cluster.network.connect(server)
 
+    def with_late_requests(self, *jobs: LateJob) -> None:
+        """In the calm, runs each job up to eight times. Each time another of its requests is held or copied.
+
+        The storm calls `job(random, late)`. The job does one operation `with late:`, and then those that the request
+        shall come after. It may return a check, which is called when all late requests have arrived.
+
+        Raises:
+            UsageError: the storm is not over.
+        """
+        if not self._is_over:
+            raise UsageError("call rage before with_late_requests")
+        checks = [check for job in jobs for check in self._late.rounds(job)]
+        self._late.end()
+        if checks:
+            self._cluster.sleep(0.1 * self._pace)  # for the last request to take effect
+        for check in filter(None, checks):
+            check()
+
     # -------------------------------------------------------------- steps
 
     def _take_steps(self, cluster: Cluster, until: Callable[[], object]) -> None:
@@ -148,6 +171,7 @@ class Storm:
         FollowUp(cluster.coordinator, self._borne(), list(self._work), self._pace, self._take).listen()
         cluster.sleep(mix.first_gap)
         for step in range(mix.steps):
+            self._late.step(step)
             for number, act in enumerate(mix.step(step, Draws(course.stream(f"step {step}"))), step * ACTS):
                 self._arm(act, number, course.sub(f"act {number}"))
                 cluster.sleep(act.gap)

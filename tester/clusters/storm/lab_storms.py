@@ -16,7 +16,9 @@ from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMC
 from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
 from tester.clusters.storm.calm import demand_rest
 from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.early_puts import early_puts
 from tester.clusters.storm.faults import FAULTS
+from tester.clusters.storm.late import LateJob
 from tester.clusters.storm.mix import Job
 from tester.judge.graded_rules import DISTINCT_RESULTS, RIGHT_COUNT
 
@@ -143,6 +145,11 @@ class KeyWork:
         """See `faults_of_store`."""
         return faults_of_store(self._cluster, self.work[self.ask_in_vain][0], self._keys[0])
 
+    def check_late_requests(self, storm: Storm, *jobs: LateJob) -> None:
+        """Makes single requests late, of puts that come too early and of `jobs`. Then checks the history."""
+        storm.with_late_requests(*early_puts(self.work[self.ask_in_vain][0], self._keys[0]), *jobs)
+        self._cluster.assert_linearizable()
+
     def check(self) -> None:
         """Has a new clerk read all keys, and checks the whole history."""
         cluster: WithClerks = self._cluster
@@ -175,6 +182,7 @@ def kv_storm(build: Callable[..., KVCluster], run: Run) -> None:
     storm.settle()
     hold_the_lock(storm.random, lockers[0])
     keys.check()
+    keys.check_late_requests(storm)
 
 
 def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapshots: bool = False) -> None:
@@ -191,6 +199,7 @@ def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapsh
     demand_rest(cluster)
     if snapshots:
         demand_short_logs(cluster, MOST_RAFT_STATES * 1000)
+    keys.check_late_requests(storm)
 
 
 def job_storm(build: Callable[..., MapReduceCluster], run: Run, inputs: Mapping[str, str]) -> None:
@@ -209,6 +218,6 @@ def job_storm(build: Callable[..., MapReduceCluster], run: Run, inputs: Mapping[
         return ("crash", "pause", "stall") if is_clerk(host) else ("stall",)
 
     add_a_worker(storm.random, None)
-    storm.rage(cluster, {add_a_worker: [None]}, faults=bears, pace=16, until=cluster.is_done)
+    storm.rage(cluster, {add_a_worker: [None]}, faults=bears, pace=16, until=cluster.is_done, late_at=["coordinator"])
     cluster.worker()
     cluster.finish()

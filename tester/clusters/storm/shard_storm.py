@@ -12,6 +12,7 @@ from tester.clusters.shard_traffic import key_in
 from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
 from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.lab_storms import KeyWork
+from tester.clusters.storm.late import Late
 from tester.judge.graded_rules import CHANGE_SUCCEEDS, RIGHT_CONFIGURATION
 
 __all__ = ["Changes", "shard_storm"]
@@ -103,6 +104,16 @@ def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: in
             cluster.controller.recover()
         changes.check("after the storm")
 
+    def move_shards(random: Draws, late: Late) -> Callable[[], object]:
+        clerk = keys.work[keys.get_and_put][0]
+        with late:
+            changes.change_configuration(random, 0)
+        key = key_in(random.choice(*shards))
+        version = clerk.get(key)[1]
+        clerk.put(key, f"moved-{version}", version)
+        return lambda: clerk.get(key)
+
     storm.rage(cluster, {changes.change_configuration: range(controllers), **keys.work}, faults=bears)
     storm.settle(finish_changes)
     keys.check()
+    keys.check_late_requests(storm, *storm.random.choice([move_shards], []))

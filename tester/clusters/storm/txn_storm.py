@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
@@ -10,9 +11,12 @@ from labrpc import SHARDS
 from labrpc.base.host_names import is_clerk
 from tester.clusters.run import Run
 from tester.clusters.shard_cluster import STORE
+from tester.clusters.shard_traffic import key_in
 from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
 from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.early_puts import early_puts
 from tester.clusters.storm.lab_storms import faults_of_store
+from tester.clusters.storm.late import Late
 from tester.clusters.storm.mix import Job
 from tester.clusters.storm.shard_storm import Changes
 from tester.clusters.txn_cluster import ClerkDied, TxnCluster
@@ -42,6 +46,18 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
             for _ in range(random.spread(1, 4)):
                 random.choice(bank.transfer, bank.transfer, bank.audit, bank.rewrite)(random, clerks[place])
 
+    rounds = itertools.count()
+
+    def commit_too_early(random: Draws, late: Late) -> Callable[[], object]:
+        """Mostly the commit expects a key that is only created after it. In the end both keys must be usable."""
+        clerk, prefix = bank.clerk, f"late{next(rounds)}-"
+        keys = sorted(key_in(shard, prefix) for shard in shards[:2])
+        missing = random.choice(*[keys[1]] * 6, keys[0], None)  # the later it is refused, the more is to be undone
+        with late:
+            clerk.commit({key: int(key == missing) for key in keys}, dict.fromkeys(keys, "committed"))
+        clerk.put(missing or keys[0], "in turn", 0 if missing else 1)
+        return lambda: [clerk.put(key, "last", clerk.get(key)[1]) for key in keys]
+
     def bears(host: str) -> Collection[str]:
         if is_harsh and any(host == clerk.name for clerk in clerks):
             return {*CLIENTS_BEAR, "crash"}
@@ -55,3 +71,5 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
     bank.check()
     bank.goes_on("commit")
     bank.check()
+    storm.with_late_requests(*early_puts(bank.clerk, bank.accounts[0]), commit_too_early)
+    cluster.assert_linearizable()

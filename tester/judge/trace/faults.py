@@ -140,6 +140,18 @@ FAULTS = (
         ended_by=("end of race",),
         shown="threads of {0} stall for {rest} outside locks",
     ),
+    Fault(
+        "late message",
+        "one message from {link} is held for {rest}",
+        has_hosts=True,
+        shown="one message from {link} is held for {rest}",
+    ),
+    Fault(
+        "late copy",
+        "one message from {link} arrives again after {rest}",
+        has_hosts=True,
+        shown="one message from {link} will arrive again after {rest}",
+    ),
     Fault("power loss", "{0} loses power, and {rest}", has_hosts=True, shown="{0} loses power, and {rest}"),
     Fault(
         "slow disk",

@@ -155,7 +155,7 @@ def write_run(folder: Path, evidence: Evidence, report: Report, title: str | Non
     with (folder / JOURNAL).open("wb") as file:
         evidence.journal.write(file)
     if report.history is not None and isinstance(cluster, WithClerks):
-        save_history(folder / "history.jsonl", cluster.clerks.model_name, cluster.clerks.history)
+        save_history(folder / "history.jsonl", cluster.clerks.model_name, cluster.clerks.checked_history)
     if report.history is not None:
         visualize(*report.history, folder / "history.html", time_unit="ns")
     if report.recording is not None:

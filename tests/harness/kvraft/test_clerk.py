@@ -41,7 +41,7 @@ class End:
         ([PutReply(Err.NO_KEY)], Err.NO_KEY),
         ([LOST, PutReply(Err.OK)], Err.OK),
         ([LOST, PutReply(Err.VERSION)], Err.MAYBE),
-        ([LOST, PutReply(Err.NO_KEY)], Err.NO_KEY),  # keys are never removed, so no attempt has created it
+        ([LOST, PutReply(Err.NO_KEY)], Err.MAYBE),  # the first attempt may arrive when the key exists
         ([REFUSED, PutReply(Err.VERSION)], Err.MAYBE),  # a deposed leader may have started it
         ([LOST, LOST, LOST, PutReply(Err.VERSION)], Err.MAYBE),
     ],

@@ -43,5 +43,6 @@ def script(monkeypatch):
     def use(*acts):
         mix = SimpleNamespace(first_gap=0, steps=len(acts), step=lambda number, _: [acts[number]])
         monkeypatch.setattr(adversary.Storm, "_draw_mix", lambda *_: mix)
+        monkeypatch.setattr(adversary.LateMessages, "step", lambda *_: None)
 
     return use

@@ -1,0 +1,39 @@
+"""Work for `Storm.with_late_requests`: puts that are refused now, and would succeed when a late attempt arrives."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable
+from functools import partial
+
+from labrpc import shard_of
+from tester.clusters.clerks import Clerk
+from tester.clusters.shard_traffic import key_in
+from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.late import Late, LateJob
+
+__all__ = ["early_puts"]
+
+__tracebackhide__ = True
+
+
+def early_puts(clerk: Clerk, beside: str) -> list[LateJob]:
+    """Jobs of `clerk`, on new keys in the shard of the key `beside`. The history shows whether they went wrong."""
+    keys = (key_in(shard_of(beside), f"early{number}-") for number in itertools.count())
+
+    def put_ahead(key: str, version: int, late: Late) -> Callable[[], object]:
+        with late:
+            clerk.put(key, "too early", version + 1)
+        clerk.get(key)
+        clerk.put(key, "in turn", version)
+        return partial(clerk.get, key)
+
+    def put_before_the_key_exists(_: Draws, late: Late) -> Callable[[], object]:
+        clerk.get(key := next(keys))  # now the clerk knows the leader
+        return put_ahead(key, 0, late)
+
+    def put_a_version_ahead(_: Draws, late: Late) -> Callable[[], object]:
+        clerk.put(key := next(keys), "first", 0)
+        return put_ahead(key, 1, late)
+
+    return [put_before_the_key_exists, put_a_version_ahead]

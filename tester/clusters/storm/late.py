@@ -1,0 +1,198 @@
+"""Single late messages: one request or reply is held, or one request is copied, while all others are on time.
+
+    prepare --------- held, or its copy ---------.
+        prepare again --> abort --> a later put   '--> arrives
+
+`lag` and `echo` delay all messages of a host alike, so there the abort would follow the prepare again. A message is
+held only if its sender bears `lag`, and copied only if it bears `echo`. A client that bears `pause` may also be paused
+after each of several messages, and so more than once in one operation.
+
+All draws and events have streams of their own, and an event that is left out takes no time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass
+from functools import partial
+
+from labrpc.base.host_names import group_of, host_title, is_clerk
+from labrpc.simulation.network import Fate
+from labrpc.wire.journal import Sent
+from tester.base.text import span
+from tester.clusters.cluster import Cluster
+from tester.clusters.storm.draws import Draws
+from tester.clusters.storm.faults import FAULTS, Blow, Lasting
+
+__all__ = ["Late", "LateJob", "LateMessages"]
+
+__tracebackhide__ = True
+
+Late = AbstractContextManager[None]
+LateJob = Callable[[Draws, Late], Callable[[], object] | None]
+"""See `Storm.with_late_requests`."""
+
+_LONGEST = 15.0
+"""Seconds by which a message is late at most, whatever the pace: half of what a call from the test may take."""
+
+_BRIEF = 2.0
+"""The same if its sender does not bear `lag`. A handler that stalls makes its caller wait as long."""
+
+_TRAPS = 8
+"""No step sets more."""
+
+_FIRST_REQUESTS, _MOST_REQUESTS = 6, 16
+"""Each of an operation's first requests is late in one round, and then two drawn ones of the rest."""
+
+
+@dataclass(eq=False)
+class _Trap:
+    """Lets `skipped` messages pass that it `wants`, and causes one of `faults` at the next. That is event `number`."""
+
+    number: int
+    wants: Callable[[Sent], bool]
+    skipped: int
+    faults: Sequence[str]
+    seconds: float
+    stream: str = "late"
+    repeats: int = 0
+    """At how many further messages of the same sender it strikes."""
+
+
+class LateMessages:
+    """Those of one storm. The arguments are those of `Storm.rage`."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        lasting: Lasting,
+        bears: Callable[[str], Collection[str]],
+        late_at: Collection[str],
+        pace: float,
+    ) -> None:
+        self._cluster, self._lasting, self._bears, self._pace = cluster, lasting, bears, pace
+        self._late_at = frozenset(late_at)
+        self._streams = cluster.coordinator.streams.sub("storm").sub("late")
+        self._per_step = Draws(self._streams.stream("mix")).choice(0, 0, 1, 3)
+        self._traps: list[_Trap] = []
+        self._jobs = 0
+        self._last_arrival = 0.0
+        self._message: Sent
+        """The latest one."""
+        cluster.journal.subscribe(partial(setattr, self, "_message"), [Sent])
+
+    def step(self, step: int) -> None:
+        """Chooses some of the next messages, at a step of the storm."""
+        random, first = Draws(self._streams.stream(f"step {step}")), step * _TRAPS
+        for number in range(first, first + self._per_step):
+            wants = random.choice(_is_request, _is_reply, self._is_of_an_operation, self._is_of_an_operation)
+            faults = random.shuffled(("lag", "echo"))
+            self._set(_Trap(number, wants, random.spread(1, 16) - 1, faults, self._seconds(random, 0.2, 3)))
+        if self._per_step and random.one_in(4):
+            seconds, repeats = self._seconds(random, 0.1, 1), random.choice(1, 2, 3)
+            self._set(
+                _Trap(first + self._per_step, _is_of_a_client, random.below(6), ["pause"], seconds, repeats=repeats)
+            )
+
+    def end(self) -> None:
+        """Chooses no more messages, and waits until the late ones have arrived."""
+        cluster = self._cluster
+        self._traps.clear()
+        cluster.coordinator.send = cluster.network.send
+        if self._last_arrival > cluster.now:
+            cluster.sleep(self._last_arrival - cluster.now)
+
+    def rounds(self, job: LateJob) -> Iterator[Callable[[], object] | None]:
+        """Runs `job` with its first request late, then with its second, and so on. Yields what it returns."""
+        first, self._jobs = self._jobs * _MOST_REQUESTS, self._jobs + 1
+        rest = Draws(self._streams.stream(f"rounds {first}")).shuffled(range(_FIRST_REQUESTS, _MOST_REQUESTS))
+        for skipped in (*range(_FIRST_REQUESTS), *sorted(rest[:2])):
+            number = first + skipped
+            if self._happens("round/work", number, f"the test runs {job.__name__}"):
+                random = Draws(self._streams.stream(f"round {number}"))
+                seconds = self._seconds(random, 1.5, 3)
+                trap = _Trap(number, self._is_of_an_operation, skipped, ("echo", "lag"), seconds, "round")
+                yield job(random, self._while_set(trap))
+                if trap.skipped >= 0:  # the operation has no more requests
+                    return
+
+    def _seconds(self, random: Draws, low: float, high: float) -> float:
+        return min(random.seconds(low, high) * self._pace, _LONGEST)
+
+    def _is_of_an_operation(self, message: Sent) -> bool:
+        """Whether it is a request, and not one between the peers of a Raft."""
+        is_to_a_peer = not is_clerk(message.source) and group_of(message.source) == group_of(message.target)
+        return _is_request(message) and not (is_to_a_peer and self._cluster.rafts)
+
+    def _happens(self, stream: str, number: int, sentence: str) -> bool:
+        return self._cluster.coordinator.streams.event(f"event/storm/{stream}", number, sentence)
+
+    def _set(self, trap: _Trap) -> None:
+        self._traps.append(trap)
+        self._cluster.coordinator.send = self._send
+
+    @contextmanager
+    def _while_set(self, trap: _Trap) -> Iterator[None]:
+        self._set(trap)
+        try:
+            yield
+        finally:
+            self._traps.clear()
+
+    def _send(self, source: str, target: str, size: int, *, is_reply: bool = False) -> Fate:
+        fate, message = self._cluster.network.send(source, target, size, is_reply=is_reply), self._message
+        if fate.reason:
+            return fate
+        for trap in [trap for trap in self._traps if trap.wants(message)]:
+            borne = {*self._bears(source), *(["lag"] if self._late_at & {source, target} else [])}
+            faults = [name for name in trap.faults if name in borne and not (is_reply and name == "echo")]
+            trap.skipped -= bool(faults)
+            if trap.skipped < 0:
+                self._traps.remove(trap)
+                if faults[0] != "pause":
+                    return self._delay(trap, faults[0], message, fate)
+                self._cluster.coordinator.spawn_after(0, partial(self._pause, trap, message))
+        return fate
+
+    def _delay(self, trap: _Trap, fault: str, message: Sent, fate: Fate) -> Fate:
+        cluster, what = self._cluster, f"{'answer to' if message.reply_to else 'request'} {_method(message)}"
+        if fault not in self._bears(message.source):
+            trap.seconds = min(trap.seconds, _BRIEF)
+        how = "arrives again after" if fault == "echo" else "is held for"
+        link = f"from {host_title(message.source)} to {host_title(message.target)}"
+        if self._happens(f"{trap.stream}/{fault}", trap.number, f"one {what} {link} {how} {span(trap.seconds)}"):
+            detail = f"{message.source}->{message.target} {span(trap.seconds)} ({what})"
+            fate = cluster.network.make_late(fate, trap.seconds, detail, is_copy=fault == "echo")
+            self._last_arrival = max(self._last_arrival, cluster.now + max(fate.delays) / 1e9 + 1e-6)
+        return fate
+
+    def _pause(self, trap: _Trap, message: Sent) -> None:
+        cluster, host = self._cluster, message.source
+        if cluster.coordinator.send != self._send or not cluster.coordinator.is_up(host):
+            return
+        random = Draws(self._streams.stream(f"pause {trap.number}"))
+        sentence, begin = FAULTS["pause"](Blow(cluster, self._lasting, random, [host], [], trap.seconds))
+        when = f"right after {host_title(host)} has sent {_method(message)}"
+        if self._happens("late/pause", trap.number, f"{when}, {sentence}"):
+            begin()
+        if trap.repeats:
+            trap.number, trap.repeats, trap.skipped = trap.number + 1, trap.repeats - 1, random.choice(0, 0, 1, 2)
+            trap.wants = lambda each: each.source == host
+            self._set(trap)
+
+
+def _method(message: Sent) -> str:
+    return message.method.rpartition(".")[2]
+
+
+def _is_request(message: Sent) -> bool:
+    return not message.reply_to
+
+
+def _is_reply(message: Sent) -> bool:
+    return bool(message.reply_to)
+
+
+def _is_of_a_client(message: Sent) -> bool:
+    return is_clerk(message.source)
