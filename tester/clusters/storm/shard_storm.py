@@ -108,6 +108,7 @@ def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: in
         clerk = keys.work[keys.get_and_put][0]
         with late:
             changes.change_configuration(random, 0)
+        changes.check("after a change with a late request")
         key = key_in(random.choice(*shards))
         version = clerk.get(key)[1]
         clerk.put(key, f"moved-{version}", version)

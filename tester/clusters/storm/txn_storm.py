@@ -47,12 +47,13 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
                 random.choice(bank.transfer, bank.transfer, bank.audit, bank.rewrite)(random, clerks[place])
 
     rounds = itertools.count()
+    absent = storm.random.choice(*[1] * 10, 0, None)  # the later a commit is refused, the more is to be undone
 
-    def commit_too_early(random: Draws, late: Late) -> Callable[[], object]:
+    def commit_too_early(_: Draws, late: Late) -> Callable[[], object]:
         """Mostly the commit expects a key that is only created after it. In the end both keys must be usable."""
         clerk, prefix = bank.clerk, f"late{next(rounds)}-"
         keys = sorted(key_in(shard, prefix) for shard in shards[:2])
-        missing = random.choice(*[keys[1]] * 6, keys[0], None)  # the later it is refused, the more is to be undone
+        missing = None if absent is None else keys[absent]
         with late:
             clerk.commit({key: int(key == missing) for key in keys}, dict.fromkeys(keys, "committed"))
         clerk.put(missing or keys[0], "in turn", 0 if missing else 1)
