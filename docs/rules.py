@@ -38,7 +38,8 @@ Sections and figures are those of the [extended Raft paper](https://raft.github.
 | advice | how to reach safety and progress | the tests that are about it fail; the others warn, and go on |
 
 A rule costs points from the part in the column *from* on. In earlier parts it gives a warning with the same diagnosis.
-So an unsaved vote is a warning in 2A, and fails 2C. A test without a part is held to the rules of all parts.
+So an unsaved vote is a warning in 2A, and fails 2C. A test without a part is held to the rules of all parts,
+but lets a Raft pass that saves nothing at all.
 
 Only the test decides which rules count. How much of a solution is written does not matter, so leaving a feature out
 earns no more points than trying it. For the same reason, a test passes only if its subject has occurred, such as a

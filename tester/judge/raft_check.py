@@ -53,7 +53,7 @@ class Check(TraceListener):
     def holds(self, server: str, index: int, term: int) -> bool:
         """Whether the disk of `server` has the entry of `term` at `index`. If it cannot be asked, it is believed to."""
         latest = self.logs.latest
-        if self.logs.compacted[server] >= index or latest is None or not self.probe.applies():
+        if self.logs.compacted[server] >= index or latest is None or not self.probe.are_disks_asked():
             return True
         newest = max(each.highest_term for each in self.servers.values())
         return self.probe.has_entry(int(server), index, term, latest.message.body, newest) is not False

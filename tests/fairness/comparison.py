@@ -35,7 +35,7 @@ class Submission:
         self._rules: dict[tuple[str, int], str] = {}
 
     @functools.cached_property
-    def _options(self) -> Options:
+    def options(self) -> Options:
         folder = Path(tempfile.mkdtemp(dir=_FOLDER.name))
         for file in (file for package in LAB_PACKAGES for file in (ROOT / package).glob("*.py")):
             (folder / file.parent.name).mkdir(exist_ok=True)
@@ -51,7 +51,7 @@ class Submission:
         """The rule by which it first fails `test`; "" if it does not."""
         for seed in seeds:
             if (test.name, seed) not in self._rules:
-                spec = RunSpec(test.name, seed, self._options, cpu_s=10)
+                spec = RunSpec(test.name, seed, self.options, cpu_s=10)
                 with warnings.catch_warnings(action="ignore"), execute(spec, test) as made:
                     result = Result.of(made)
                 assert not result.fault, result.fault

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
+from itertools import pairwise
 
 from tester.base.text import listed, seconds
 from tester.judge.convergence import CONVERGES
@@ -31,6 +32,7 @@ _PATIENT_NS = 60_000_000
 """For how long every candidate surely waits for an answer."""
 _TOGETHER_NS = 3_000_000
 _OFTEN = 4
+_LONG_AFTER_NS = 1_000_000_000
 
 
 def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
@@ -158,21 +160,19 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
 
 @about(APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM)
 def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
-    """A server that has answered its latest vote requests in an older term than theirs."""
-    ignored: dict[str, list[Vote]] = defaultdict(list)
-    for vote in run.votes:
-        if vote.reply is not None and not vote.says_more:
-            votes = ignored[vote.reply.source]
-            if vote.reply_term >= vote.term or (votes and vote.reply_term >= votes[-1].term):
-                votes.clear()
-            else:
-                votes.append(vote)
-    for server, votes in ignored.items():
-        if len(votes) >= _OFTEN and (reply := votes[-1].reply) is not None:
+    """A server that stays behind the terms of candidates, long after it has last heard a leader or has led."""
+    for server in run.servers:
+        appends = (each.message for each in run.appends if server in (each.message.source, each.message.target))
+        since = max((at for each in appends for at in each.arrivals), default=0) + _LONG_AFTER_NS
+        votes = [it for it in run.votes if it.message.target == server and it.reply and it.message.sent > since]
+        # A reply may carry the term from before its request. So the next reply shows whether the term was entered.
+        ignored = [(vote, later) for vote, later in pairwise(votes) if later.reply_term < vote.term < later.term]
+        if len(ignored) >= _OFTEN and (reply := ignored[-1][1].reply) is not None:
+            vote, later = ignored[-1]
             yield Clue(
-                f"server {server} answered its last {len(votes)} vote requests in an older term, that of term "
-                f"{votes[-1].term} with term {votes[-1].reply_term} at {seconds(reply.sent)}: a server enters a "
-                "candidate's newer term even if it refuses the vote, unless it has just heard a leader (Fig. 2, §6)",
+                f"server {server} has ignored the newer term of a candidate {len(ignored)} times: it was asked in term "
+                f"{vote.term}, and still answered with term {later.reply_term} at {seconds(reply.sent)}; a server that "
+                "hears no leader enters that term even if it refuses the vote (Fig. 2, All Servers)",
                 (reply.order,),
             )
 

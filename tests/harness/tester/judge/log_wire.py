@@ -42,7 +42,7 @@ class LogWire(RaftWire):
         self.asked_for = index, term
         return server in self.holders
 
-    def has_saved_any(self) -> bool:
+    def are_disks_asked(self) -> bool:
         return self.has_disks
 
     def append(self, leader: int, term: int, prev: tuple[int, int], *entries: tuple[int, Any], target: int = 9) -> int:

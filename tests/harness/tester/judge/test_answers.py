@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labrpc.wire.codec import Record
-from labrpc.wire.journal import Dropped, Faulted
+from labrpc.wire.journal import Dropped
 from tester.judge.answers import NEWER_TERM, VOTE_STAYS, Answers
 from tests.harness.tester.judge.twins import nearly_breaks
 from tests.harness.tester.judge.wire import MS, RaftWire
@@ -47,18 +47,18 @@ def snapshot(wire: Wire) -> None:
     wire.send(1, 0, "install_snapshot", request, term=5)
 
 
-@pytest.mark.parametrize("request_of", [append, vote_request, snapshot])
+@pytest.mark.parametrize("request_of", [append, snapshot])
 def test_who_hears_of_a_newer_term_and_stays_in_its_own_is_named(request_of):
     with breaks(NEWER_TERM, 1, term=6):
         request_of(Wire())
 
 
-def test_only_a_short_time_after_a_leaders_message_may_a_server_ignore_a_candidates_term():
+def test_a_server_may_ignore_the_term_of_a_candidate_but_not_that_of_a_leader():
+    """§6: it may believe in a leader, however long ago a message has shown one."""
     wire = Wire()
-    wire.deliver(wire.heartbeat(2, 1, 5))
-    wire.now += 2_000 * MS
+    vote_request(wire)
     with breaks(NEWER_TERM, 1, term=6):
-        vote_request(wire)
+        append(wire)
 
 
 def answers_with_the_term_that_it_had(wire: Wire) -> None:
@@ -72,41 +72,6 @@ def has_saved_nothing_yet(wire: Wire) -> None:
     """Whoever does not save has no disk to ask."""
     wire.saved = None
     append(wire)
-
-
-def has_a_leader(wire: Wire) -> None:
-    """§6: it disregards candidates for as long as its leader surely lives."""
-    wire.deliver(wire.heartbeat(2, 1, 5))
-    wire.now += 300 * MS
-    vote_request(wire)
-
-
-def leads_and_disregards_candidates(wire: Wire) -> None:
-    """§6 again: who leads knows best that there is a leader."""
-    wire.heartbeat(1, 2, 5)
-    wire.now += 100 * MS
-    vote_request(wire)
-
-
-def finds_its_leaders_message_after_a_pause(wire: Wire) -> None:
-    wire.deliver(wire.heartbeat(2, 1, 5))
-    wire.now += 3_000 * MS
-    wire.observe(Faulted(wire.now, "resume", "1"))
-    wire.now += 10 * MS
-    vote_request(wire)
-
-
-def answers_late_what_it_disregarded(wire: Wire) -> None:
-    """It had a leader when the request came. Its answer has waited for a disk with a long queue."""
-    wire.deliver(wire.heartbeat(2, 1, 5))
-    request = wire.asked(0, 1, 6)
-    wire.now += 2_000 * MS
-    wire.answer_vote(request, 1, 0, 5, granted=False)
-
-
-def refuses_a_pre_vote(wire: Wire) -> None:
-    """A pre-vote names the term that the candidate would enter. Nobody enters it yet (thesis, 9.6)."""
-    wire.answer_vote(wire.asked(0, 1, 6, pre_vote=True), 1, 0, 5, granted=False)
 
 
 # ------------------------------------------------------------------ votes that are taken back
@@ -256,7 +221,7 @@ def has_crashed_since(wire: Wire) -> None:
 
 def sends_messages_of_another_shape(wire: Wire) -> None:
     wire.send(1, 0, "request_vote", wire.deliver(wire.send(0, 1, "request_vote", round=3)), round=2)
-    wire.send(1, 0, "request_vote", wire.asked(0, 1, 6), term="5")
+    wire.send(1, 0, "append_entries", wire.deliver(wire.heartbeat(0, 1, 6)), term="5")
     wire.send(1, 0, "ask_around", wire.deliver(wire.send(0, 1, "ask_around", term=6)), term=5)
 
 
@@ -265,11 +230,6 @@ def sends_messages_of_another_shape(wire: Wire) -> None:
     [
         answers_with_the_term_that_it_had,
         has_saved_nothing_yet,
-        has_a_leader,
-        leads_and_disregards_candidates,
-        finds_its_leaders_message_after_a_pause,
-        answers_late_what_it_disregarded,
-        refuses_a_pre_vote,
         sends_messages_of_another_shape,
     ],
     ids=lambda behaviour: behaviour.__name__,

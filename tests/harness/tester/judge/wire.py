@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Delivered, Journal, Sent
 from tester.judge.raft_check import RaftGroup
@@ -29,6 +30,7 @@ class RaftWire:
         self.now = 3_214_000_000
         self.count = 0
         self.warnings: list[str] = []
+        self.waiver, self.waived = lambda _: "", {}
         self.journal = Journal()
         self.group = RaftGroup(self, self, servers, group)  # type: ignore[arg-type]
 
@@ -46,6 +48,8 @@ class RaftWire:
 
     def applies(self, server: int | str, **fields: Any) -> None:
         self.observe(Applied(self.now, str(server), encode(Record("ApplyMsg", fields))))
+
+    rule_broken = Coordinator.rule_broken
 
     def fail(self, error: BaseException) -> None:
         raise error

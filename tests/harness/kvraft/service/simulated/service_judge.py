@@ -76,7 +76,7 @@ class FramedTrace(RaftTrace):
 class NoProbe:
     """No throwaway server can be started from a node's files. The lab's checks then judge by the messages alone."""
 
-    def has_saved_any(self) -> bool:
+    def are_disks_asked(self) -> bool:
         return False
 
     def saved_term(self, *question: object) -> None:

@@ -33,7 +33,7 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     ),
     "leader-begins-with-what-is-committed": ("test_backup", 2, "then sent a new entry at index 102"),
     "says-yes-to-every-heartbeat": ("test_fail_agree", 1, "a heartbeat needs the same check as entries do"),
-    "term-falls-back-to-that-of-the-log": ("test_rejoin", 1, "current_term fell from 4 to 1"),
+    "term-falls-back-to-that-of-the-log": ("test_figure8_unreliable", 1, "current_term fell from"),
     "entry-without-a-command-is-not-applied": (
         "test_any_command",
         1,
@@ -47,7 +47,8 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     ),
     "saved-is-committed": ("test_figure8", 1, "before any leader had told it that this index is committed"),
     "reply-before-durable": ("test_persist_basic", 1, "did not wait until that was durable"),
-    "vote-not-saved": ("test_initial_election", 1, "either the bytes lack something"),
+    "newer-term-ignored-with-a-refused-vote": ("test_only_one_can_lead", 1, "ignored the newer term"),
+    "vote-not-saved": ("test_persist_basic", 1, "either the bytes lack something"),
     "append-not-saved": ("test_persist_basic", 1, "saved nothing between"),
     "leads-again-after-a-restart": ("test_figure8", 2, "a server starts as a follower"),
     "applied-entries-not-given-again": (
