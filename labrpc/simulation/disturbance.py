@@ -86,17 +86,22 @@ class Disturbance:
             self._pct()
 
     def stall(self, where: str) -> None:
-        """Makes threads stall often, whatever the seed has drawn.
+        """Makes threads stall often, or never, whatever the seed has drawn.
 
         Args:
             where: "locks": where they are about to take a lock or have started a thread, and nowhere else; "steps":
-                anywhere; "calls": anywhere, but only threads in which the test calls the server.
+                anywhere; "calls": anywhere, but only threads in which the test calls the server; "never": no thread
+                stalls, saves take no time, and the network has the default profile.
 
         Raises:
             UsageError: `where` is none of these.
         """
-        if where not in ("locks", "steps", "calls"):
-            raise UsageError(f"stalls {where!r} is not one of 'locks', 'steps' and 'calls'")
+        if where not in ("locks", "steps", "calls", "never"):
+            raise UsageError(f"stalls {where!r} is not one of 'locks', 'steps', 'calls' and 'never'")
+        if where == "never":
+            self.mean_gap_steps = self.stretch_steps = self.longest_async_save_ns = self.longest_sync_save_ns = 0
+            self.climate = Climate()
+            return
         if self.schedule == "none":
             return
         self.stretch_steps = 0

@@ -113,7 +113,7 @@ def test_under_the_schedule_none_no_thread_stalls_for_a_test() -> None:
 
 
 def test_stalls_at_another_place_are_refused() -> None:
-    with pytest.raises(UsageError, match="stalls 'lock' is not one of 'locks', 'steps' and 'calls'"):
+    with pytest.raises(UsageError, match="stalls 'lock' is not one of 'locks', 'steps', 'calls' and 'never'"):
         Disturbance(Streams(1)).stall("lock")
 
 

@@ -1,0 +1,289 @@
+"""Changes of leader at the worst moments for a store that answers gets without its log (thesis 6.4).
+
+    leader     --heartbeat--| cut off, and a client still reads here ............ get: the old value?
+    voter      -----reply---| may restart; its reply may be late      vote
+    candidate  cut off, then paused until its timer is overdue ...... resumes, leads, commits a put
+
+All clocks are true, and only the history is judged, so a safe lease passes. No timeout of the solution is assumed:
+the scripts measure when a follower stands for election, and for how long a leader that is cut off still answers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from itertools import product
+
+from labrpc.wire.journal import Sent
+from tester.clusters.clerks import Clerk
+from tester.clusters.kv_traffic import put_alone
+from tester.clusters.raft_cluster import ELECTION_TIMEOUT
+from tester.clusters.service_cluster import ReplicatedKVCluster
+from tester.clusters.subjects import SUBJECT_OCCURS
+
+__all__ = ["LeaderChanges"]
+
+_OLD_LEADER = "an old leader after a new one had committed a put"
+_NEW_LEADER = "a leader that was just elected"
+
+_KEY = "k"
+_STEP = 0.002
+"""Seconds between two checks of a script that waits. A message takes a tenth of this."""
+_ELECTION = 5 * ELECTION_TIMEOUT
+_LAGS = (0.045, 0.095, 0.19, 0.45)
+"""Seconds by which the last reply to a leader is late: a little less than the usual timeouts of calls."""
+_MARGINS = (0.006, 0.025, 0.07)
+"""Seconds before the end of a lease at which an election begins. A solution that polls needs longer for its put."""
+
+
+@dataclass(frozen=True)
+class _Faults:
+    """What else happens when a leader is cut off."""
+
+    lag: float = 0.0
+    """Seconds by which the voters' last replies are late."""
+    voters_restart: bool = False
+    leader_may_vote: bool = False
+    leader_pauses: bool = False
+
+
+class LeaderChanges:
+    """A cluster of its own, and scripts that replace its leader.
+
+    Each script raises `NotLinearizable` after a stale get, and `AssertionError` if it never gets to try one.
+
+    Args:
+        make_cluster: the fixture `replicated_kv_cluster`.
+    """
+
+    def __init__(self, make_cluster: Callable[..., ReplicatedKVCluster], *, servers: int) -> None:
+        # Random delays would only make the election later.
+        self._cluster = cluster = make_cluster(servers=servers, latency=_STEP / 10, stalls="never", time_limit=900)
+        self._network = cluster.network
+        self._readers = [cluster.clerk() for _ in range(2)]
+        self._writers = [cluster.clerk() for _ in range(servers)]
+        """For each server a clerk that was served by it when it last led, and so is likely to ask it first."""
+        self._former_leader = 0
+        self._version = 0
+        self._sent_at: dict[tuple[str, str, bool], float] = {}
+        """(source, target, whether it is a reply) -> when the latest such message was sent."""
+        self._tried: set[str] = set()
+        """Where gets were sent so far: `_OLD_LEADER`, `_NEW_LEADER`."""
+        cluster.journal.subscribe(self._on_sent, [Sent])
+        self._put(self._readers[0])
+
+    def read_at_old_and_new_leaders(self) -> None:
+        """Reads at a leader in the largest minority, and at a new one that lacks the latest commit index."""
+        readers = [*self._readers, *(self._cluster.clerk() for _ in range(4))]
+        for at_once in (False, True):
+            self._replace_leader(_Faults())
+            self._read_at_new_leader(readers, at_once=at_once)
+        self._demand_a_get_at(_OLD_LEADER)
+        self._demand_a_get_at(_NEW_LEADER)
+
+    def read_after_early_elections(self) -> None:
+        """Reads at a leader that is cut off, while another one is elected as early as possible and commits a put."""
+        self._replace_leader(_Faults(lag=2 * _STEP, leader_pauses=True))
+        self._replace_leader(_Faults(leader_may_vote=True))
+        restart = _Faults(voters_restart=True)
+        lease = self._replace_leader(restart)
+        if lease:
+            self._elect_before(lease, _Faults())
+            self._elect_before(lease, restart)
+            for late in map(_Faults, _LAGS):
+                longer = self._replace_leader(late)
+                if longer > lease + _MARGINS[0]:
+                    self._elect_before(longer, late)
+        self._demand_a_get_at(_OLD_LEADER)
+
+    # -------------------------------------------------------------- the end of a lease
+
+    def _elect_before(self, lease: float, faults: _Faults) -> None:
+        for margin in _MARGINS:
+            if margin < lease:
+                self._replace_leader(faults, wait=lease - margin)
+
+    def _replace_leader(self, faults: _Faults, *, wait: float = 0.0) -> float:
+        """Cuts the leader off right after a heartbeat, and lets a candidate stand `wait` seconds later.
+
+        Returns for how many seconds after the heartbeat the old leader still answered gets; 0 if it was not replaced.
+        """
+        cluster, network = self._cluster, self._network
+        leader = self._settled_leader()
+        others = self._successors(leader)
+        candidate, *voters = majority = others[: cluster.n // 2 + 1]
+        minority = [leader, *others[len(majority) :]]
+        steady, last = self._readers
+        writer = self._writers[candidate]
+        network.disconnect(candidate)
+        if network.is_connected(candidate):  # a shrunk run leaves out the whole round with this fault
+            return 0.0
+        self._make_overdue(candidate)
+        for reader in self._readers:
+            reader.get(_KEY)
+
+        self._lag(voters, [leader], faults.lag)
+        self._wait_for_message(voters, [leader], is_reply=True)
+        began = answered = cluster.now
+        for voter in voters:
+            network.cut(leader, voter)
+        if faults.leader_pauses:
+            network.pause(leader)
+        network.partition([*minority[1:], steady.name, last.name], [*majority, writer.name])
+        network.cut(writer.name, leader)
+        network.enable(leader, candidate, faults.leader_may_vote)
+        is_over = False
+
+        def end_replies() -> None:
+            cluster.sleep(faults.lag + _STEP)
+            self._lag(voters, [leader], 0)
+            for voter in voters:
+                network.cut(voter, leader)
+                if faults.voters_restart:
+                    self._restart(voter)
+
+        def read() -> None:
+            nonlocal answered
+            cluster.sleep(max(wait, faults.lag + _STEP))
+            while not is_over and cluster.now < began + _ELECTION:
+                steady.get(_KEY)
+                if not is_over:
+                    answered = cluster.now
+                    cluster.sleep(max(_STEP, (answered - began) / 60))
+
+        ending, reading = cluster.spawn(end_replies), cluster.spawn(read)
+        cluster.sleep(max(wait, 2 * _STEP))
+        network.connect(candidate)
+        network.resume(candidate)
+        if faults.leader_may_vote:
+            self._new_leader(majority, within=_MARGINS[-1])
+            network.enable(leader, candidate, False)
+        self._new_leader(majority)
+        self._put(writer)
+        is_replaced = self._new_leader(majority) is not None
+        getting = cluster.spawn(last.get, _KEY)
+        if self._wait_for_message([last.name], [leader]) and is_replaced:
+            self._tried.add(_OLD_LEADER)
+        cluster.sleep(_STEP)
+        if faults.leader_pauses:
+            network.resume(leader)
+        ending.join()
+        cluster.sleep(_MARGINS[-1])
+        is_over = True
+        network.heal()
+        reading.join()
+        getting.join()
+        cluster.assert_linearizable()
+        return answered - began if is_replaced else 0.0
+
+    def _make_overdue(self, server: int) -> None:
+        """Pauses `server`, which was just disconnected, until its election timer has run out."""
+        cluster = self._cluster
+        began = cluster.now
+        # Once it has stood in vain its term is ahead, so a voter that stands too cannot split the vote.
+        self._wait_for_message([server], self._others(server))
+        cluster.sleep(_STEP)
+        self._network.pause(server)
+        cluster.sleep(2 * (cluster.now - began) + 0.2)  # its next timeout may be longer
+
+    # -------------------------------------------------------------- the beginning of a lease
+
+    def _read_at_new_leader(self, readers: list[Clerk], *, at_once: bool) -> None:
+        """Reads with each of the first replies that the new leader gets. If `at_once`, also before the first."""
+        cluster, network, lag = self._cluster, self._network, 0.015
+        old = self._settled_leader()
+        candidate, *voters = others = self._successors(old)
+        self._lag([old], others, lag)
+        self._put(self._writers[old])
+        network.partition([old], others)  # the new commit index is still on its way
+        self._lag([old], others, 0)
+        self._restart(old)  # now it refuses clerks at once
+        self._lag(others, others, lag / 3)
+        # A server that has led before may have kept something of its lease. It gets a head start of two terms.
+        for voter in voters:
+            network.pause(voter)
+        for _ in range(2):
+            cluster.sleep(lag)
+            self._wait_for_message([candidate], voters)
+        cluster.sleep(lag / 2)
+        for voter in voters:
+            network.resume(voter)
+        leader = self._new_leader(others)
+        if leader is not None:
+            gets = [cluster.spawn(self._writers[old].get, _KEY)] if at_once else []
+            for pair in zip(readers[::2], readers[1::2], strict=True):
+                # After the pause the gets race with the reply, which may commit entries that are not applied yet.
+                self._wait_for_message(others, [leader], is_reply=True)
+                network.pause(leader)
+                cluster.sleep(lag / 2)
+                gets += [cluster.spawn(reader.get, _KEY) for reader in pair]
+                cluster.sleep(lag)
+                network.resume(leader)
+            for get in gets:
+                get.join()
+            self._tried.add(_NEW_LEADER)
+        self._lag(others, others, 0)
+        network.heal()
+        cluster.assert_linearizable()
+
+    # -------------------------------------------------------------- steps of both
+
+    def _settled_leader(self) -> int:
+        """Returns the leader, once it has committed a put and the others have had time to catch up."""
+        leader = self._cluster.one_leader()
+        self._put(self._writers[leader])
+        self._cluster.sleep(0.15)
+        return leader
+
+    def _successors(self, leader: int) -> list[int]:
+        """Notes that `leader` is being replaced. Returns the other servers, its predecessor first."""
+        former, self._former_leader = self._former_leader, leader
+        return sorted(self._others(leader), key=lambda server: server != former)
+
+    def _new_leader(self, servers: list[int], *, within: float = _ELECTION) -> int | None:
+        """Waits until the messages of one of `servers` show that it leads. Returns it, or None if none does in time."""
+
+        def find() -> int | None:
+            leaders = self._cluster.may_lead()
+            return next((each for each in leaders if each in servers and len(leaders) < self._cluster.n), None)
+
+        self._cluster.wait_until(lambda: find() is not None, within=within, every=_STEP)
+        return find()
+
+    def _put(self, clerk: Clerk) -> None:
+        put_alone(clerk, _KEY, str(self._version), self._version)
+        self._version += 1
+
+    def _others(self, server: int) -> list[int]:
+        return [other for other in range(self._cluster.n) if other != server]
+
+    def _restart(self, server: int) -> None:
+        self._cluster.crash(server)
+        self._cluster.start(server)
+
+    def _lag(self, sources: list[int], targets: list[int], seconds: float) -> None:
+        for source, target in product(sources, targets):
+            if source != target:
+                self._network.lag(source, seconds, to=target)
+
+    def _on_sent(self, event: Sent) -> None:
+        self._sent_at[event.source, event.target, bool(event.reply_to)] = event.at / 1e9
+
+    def _wait_for_message(self, sources: Iterable[int | str], targets: list[int], *, is_reply: bool = False) -> bool:
+        """Waits until one of `sources` sends a request, or a reply, to one of `targets`. Returns whether one did."""
+        since = self._cluster.now
+        links = [(str(source), str(target), is_reply) for source, target in product(sources, targets)]
+        return self._cluster.wait_until(
+            lambda: any(self._sent_at.get(link, -1) >= since for link in links),
+            within=ELECTION_TIMEOUT if is_reply else _ELECTION,
+            every=_STEP,
+        )
+
+    def _demand_a_get_at(self, where: str) -> None:
+        plan = self._cluster.run.plan
+        is_shrunk = plan.calm or plan.overrides  # then the faults that replace a leader may be left out
+        if where not in self._tried and not is_shrunk:
+            raise SUBJECT_OCCURS.failed(
+                f"the test could never send a get to {where}: within {_ELECTION:g} s a majority must elect a leader, "
+                "and a clerk must try every server"
+            )
