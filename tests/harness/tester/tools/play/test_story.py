@@ -141,11 +141,15 @@ def test_after_an_edit_the_same_steps_are_taken_on_the_new_code(play, tmp_path):
 
 FIGURE_7 = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"]
 RAFTS = [each.name for each in load_all(ROOT) if "2D" in each.parts]
-
-
-@pytest.mark.parametrize(
-    "design", [pytest.param(name, marks=[pytest.mark.slow] * (name != "reference")) for name in RAFTS]
+HIGHER_TERMS = pytest.mark.xfail(
+    reason="`elect` makes a candidate stand again while voters ignore it (§6), so terms exceed those of the figures",
+    raises=AssertionError,
+    strict=True,
 )
+MARKS = {"reference": [], "lease": [pytest.mark.slow, HIGHER_TERMS]}
+
+
+@pytest.mark.parametrize("design", [pytest.param(name, marks=MARKS.get(name, [pytest.mark.slow])) for name in RAFTS])
 def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path, design):
     session = play(next(each for each in load_all(ROOT) if each.name == design).plant(ROOT, tmp_path / design))
     shown = {}
