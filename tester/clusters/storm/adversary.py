@@ -146,7 +146,7 @@ class Storm:
             cluster.network.connect(server)
 
     def with_late_requests(self, *jobs: LateJob) -> None:
-        """In the calm, runs each job up to eight times. Each time another of its requests is held or copied.
+        """In the calm, runs each job up to ten times. Each time another of its requests is held or copied.
 
         The storm calls `job(random, late)`. The job does one operation `with late:`, and then those that the request
         shall come after. It may return a check, which is called when all late requests have arrived.

@@ -42,8 +42,8 @@ _BRIEF = 2.0
 _TRAPS = 8
 """No step sets more."""
 
-_FIRST_REQUESTS, _MOST_REQUESTS = 6, 16
-"""Each of an operation's first requests is late in one round, and then two drawn ones of the rest."""
+_MOST_REQUESTS = 10
+"""Each of so many first requests of an operation is late in one round."""
 
 
 @dataclass(eq=False)
@@ -106,12 +106,11 @@ class LateMessages:
     def rounds(self, job: LateJob) -> Iterator[Callable[[], object] | None]:
         """Runs `job` with its first request late, then with its second, and so on. Yields what it returns."""
         first, self._jobs = self._jobs * _MOST_REQUESTS, self._jobs + 1
-        rest = Draws(self._streams.stream(f"rounds {first}")).shuffled(range(_FIRST_REQUESTS, _MOST_REQUESTS))
-        for skipped in (*range(_FIRST_REQUESTS), *sorted(rest[:2])):
+        for skipped in range(_MOST_REQUESTS):
             number = first + skipped
             if self._happens("round/work", number, f"the test runs {job.__name__}"):
                 random = Draws(self._streams.stream(f"round {number}"))
-                seconds = self._seconds(random, 1.5, 3)
+                seconds = self._seconds(random, 1.5, 2.9)
                 trap = _Trap(number, self._is_of_an_operation, skipped, ("echo", "lag"), seconds, "round")
                 yield job(random, self._while_set(trap))
                 if trap.skipped >= 0:  # the operation has no more requests

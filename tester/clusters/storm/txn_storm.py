@@ -52,7 +52,7 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
     def commit_too_early(_: Draws, late: Late) -> Callable[[], object]:
         """Mostly the commit expects a key that is only created after it. In the end both keys must be usable."""
         clerk, prefix = bank.clerk, f"late{next(rounds)}-"
-        keys = sorted(key_in(shard, prefix) for shard in shards[:2])
+        keys = [key_in(shard, f"{prefix}{place}-") for place, shard in enumerate(shards[:2])]
         missing = None if absent is None else keys[absent]
         with late:
             clerk.commit({key: int(key == missing) for key in keys}, dict.fromkeys(keys, "committed"))
