@@ -145,6 +145,8 @@ class ShardRules:
         self._current: dict[str, _Operation] = {}
         self._recognisable: dict[tuple[str, bytes], _Operation] = {}
         """(clerk, request) -> its first operation, if a server can know the request again by fields of its own."""
+        self._last_put: dict[str, _Operation] = {}
+        """clerk -> its newest put among those."""
         self._requests: dict[int, tuple[_Operation, Record]] = {}
 
     observes = Sent, Controlled
@@ -246,6 +248,8 @@ class ShardRules:
         now = _Operation(body.key, self._versions.get(body.key), self._frozen.get(shard_of(body.key), {}))
         operation = self._current.setdefault(event.source, now)
         if any(value for name, value in body.fields.items() if name not in _GIVEN_FIELDS):
+            if event.method == "KV.put" and (event.source, event.payload) not in self._recognisable:
+                self._last_put[event.source] = operation
             operation = self._recognisable.setdefault((event.source, event.payload), operation)
         self._requests[event.message] = operation, body
 
@@ -255,6 +259,8 @@ class ShardRules:
         if reply is None or err not in ("OK", "NO_KEY", "VERSION"):
             return
         name = event.method.removeprefix("KV.")
+        if name == "put" and self._last_put.get(event.target, operation) is not operation:
+            return  # nobody waits for it, so a table of clients may repeat the answer to the newer put (§8)
         answered = f"group {group} answered {host_title(event.target)}'s {name}({operation.key!r}) with"
         frozen = operation.frozen.get(group)
         if frozen is not None and self._installs.get((group, shard), 0) <= frozen.move.number:

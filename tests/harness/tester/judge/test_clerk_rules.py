@@ -29,8 +29,8 @@ class Wire:
         self.journal = Journal()
         self.journal.listeners.append(self.rules.observe)
 
-    def fail(self, error: BaseException) -> None:
-        raise error
+    def rule_broken(self, verdict: Verdict) -> None:
+        raise verdict.error(InvariantViolation)
 
     def attempt(self, args, reply=None, *, arrives: bool = True, method: str | None = None, clerk: str = "c0") -> None:
         """A request and, unless it is None, the reply to it."""

@@ -100,7 +100,14 @@ def test_only_a_doubted_put_that_is_ahead_of_its_key_may_take_effect_later(err, 
 @pytest.mark.slow
 def test_a_failure_shrinks_to_one_late_request(new_run, tmp_path):
     mutant = mutants.find(reference_root() / mutants.FOLDER, "only-the-last-request-is-known")
-    test, run = graded_test("test_service_storm"), new_run(solution=mutant.plant(reference_root(), tmp_path))
+    test, run = graded_test("test_service_storm"), new_run(3, solution=mutant.plant(reference_root(), tmp_path))
     shrunk = shrink_run(Attempt(test, run, test.attempt(run)), budget=Budget(runs=100))
     assert_breaks(Verdict.of(shrunk.error), LINEARIZABLE)
     assert [each.stream for each in shrunk.after] == ["event/storm/round/work", "event/storm/round/lag"]
+
+
+@pytest.mark.slow
+def test_a_table_of_clients_may_answer_a_late_put_as_it_did_the_newer_one(new_run, tmp_path):
+    change = Replacement("shardkv/shards.py", " if receipt.sequence == put.sequence else Err.WRONG_LEADER", "")
+    solution = ChangedSolution("repeats", reference_root(), "shards-all-at-once", [change]).write(tmp_path)
+    assert graded_test("test_shard_storm").attempt(new_run(solution=solution)) is None
