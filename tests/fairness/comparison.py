@@ -74,18 +74,16 @@ def unfair_gains(whole: Submission, feature: str, part: str) -> dict[str, str]:
     """test -> the rule that `whole` breaks there, if removing `feature` raises its points in `part`; else nothing.
 
     A test does not count if the removal ends a breach of safety in it. A rise under the first seed may be luck, so it
-    must also show under all seeds. To save time, `whole` without the feature is taken to get no more points than
-    the reference without it.
+    must also show under all seeds. To save time, a test that the reference fails without the feature is taken to fail
+    `whole` without it too.
     """
     less, tests = submission(whole.mutant, *whole.without, feature), graded_tests(part)
     failed = {test: rule for test in tests if (rule := whole.broken_rule(test)) and RULES[rule].kind != "safety"}
-    if not failed or submission("", feature).points(tests) <= whole.points(tests):
-        return {}
-    for seeds in (SEEDS[:1], SEEDS[:3], SEEDS):
-        failed = {test: rule for test, rule in failed.items() if not less.broken_rule(test, seeds)}
+    for other, seeds in ((submission("", feature), SEEDS[:1]), (less, SEEDS[:1]), (less, SEEDS[:3]), (less, SEEDS)):
+        failed = {test: rule for test, rule in failed.items() if not other.broken_rule(test, seeds)}
         rise = sum(test.points for test in failed)
         for test in tests:
-            if rise > 0 and not whole.broken_rule(test) and less.broken_rule(test, seeds):
+            if rise > 0 and not whole.broken_rule(test) and other.broken_rule(test, seeds):
                 rise -= 0 if whole.broken_rule(test, seeds) else test.points
         if rise <= 0:
             return {}
