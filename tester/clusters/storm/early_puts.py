@@ -17,13 +17,13 @@ __all__ = ["early_puts"]
 __tracebackhide__ = True
 
 
-def early_puts(clerk: Clerk, beside: str) -> list[LateJob]:
+def early_puts(clerk: Clerk, new_clerk: Callable[[], Clerk], beside: str) -> list[LateJob]:
     """Jobs of `clerk`, on new keys in the shard of the key `beside`. The history shows whether they went wrong."""
     keys = (key_in(shard_of(beside), f"early{number}-") for number in itertools.count())
 
-    def put_ahead(key: str, version: int, late: Late) -> Callable[[], object]:
+    def put_ahead(key: str, version: int, late: Late, sender: Clerk = clerk) -> Callable[[], object]:
         with late:
-            clerk.put(key, "too early", version + 1)
+            sender.put(key, "too early", version + 1)
         clerk.get(key)
         clerk.put(key, "in turn", version)
         return partial(clerk.get, key)
@@ -36,4 +36,10 @@ def early_puts(clerk: Clerk, beside: str) -> list[LateJob]:
         clerk.put(key := next(keys), "first", 0)
         return put_ahead(key, 1, late)
 
-    return [put_before_the_key_exists, put_a_version_ahead]
+    def put_ahead_of_another_clerk(_: Draws, late: Late) -> Callable[[], object]:
+        """The refused put stays the last one of its clerk."""
+        sender = new_clerk()
+        sender.put(key := next(keys), "first", 0)
+        return put_ahead(key, 1, late, sender)
+
+    return [put_before_the_key_exists, put_a_version_ahead, put_ahead_of_another_clerk]

@@ -147,7 +147,7 @@ class KeyWork:
 
     def check_late_requests(self, storm: Storm, *jobs: LateJob) -> None:
         """Makes single requests late, of puts that come too early and of `jobs`. Then checks the history."""
-        storm.with_late_requests(*early_puts(self.work[self.ask_in_vain][0], self._keys[0]))
+        storm.with_late_requests(*early_puts(self.work[self.ask_in_vain][0], self._cluster.clerk, self._keys[0]))
         storm.with_late_requests(*jobs)  # only now, since a late put does nothing if its shard has moved
         self._cluster.assert_linearizable()
 

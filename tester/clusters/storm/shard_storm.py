@@ -104,17 +104,17 @@ def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: in
             cluster.controller.recover()
         changes.check("after the storm")
 
-    def move_shards(random: Draws, late: Late) -> Callable[[], object]:
-        clerk = keys.work[keys.get_and_put][0]
+    def move_a_shard_and_back(_: Draws, late: Late) -> Callable[[], object]:
+        clerk, key = keys.work[keys.get_and_put][0], key_in(shards[0])
+        home = cluster.configuration.shards[shards[0]]
         with late:
-            changes.change_configuration(random, 0)
-        changes.check("after a change with a late request")
-        key = key_in(random.choice(*shards))
+            cluster.change_to(cluster.moved(shards[:1], home % groups + 1))
         version = clerk.get(key)[1]
         clerk.put(key, f"moved-{version}", version)
+        cluster.change_to(cluster.moved(shards[:1], home))
         return lambda: clerk.get(key)
 
     storm.rage(cluster, {changes.change_configuration: range(controllers), **keys.work}, faults=bears)
     storm.settle(finish_changes)
     keys.check()
-    keys.check_late_requests(storm, *storm.random.choice([move_shards], []))
+    keys.check_late_requests(storm, *storm.random.choice([move_a_shard_and_back], []))

@@ -72,5 +72,5 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
     bank.check()
     bank.goes_on("commit")
     bank.check()
-    storm.with_late_requests(*early_puts(bank.clerk, bank.accounts[0]), commit_too_early)
+    storm.with_late_requests(*early_puts(bank.clerk, cluster.clerk, bank.accounts[0]), commit_too_early)
     cluster.assert_linearizable()
