@@ -73,9 +73,9 @@ def submission(mutant: str = "", *without: str) -> Submission:
 def unfair_gains(whole: Submission, feature: str, part: str) -> dict[str, str]:
     """test -> the rule that `whole` breaks there, if removing `feature` raises its points in `part`; else nothing.
 
-    A test does not count if the removal ends a breach of safety in it. A rise under the first seed may be luck, so it
-    must also show under all seeds. To save time, a test that the reference fails without the feature is taken to fail
-    `whole` without it too.
+    A test does not count if the removal ends a breach of safety in it. Any change of the code changes which seeds show
+    a rare mistake, so a rise must show in two gradings under different seeds. To save time, a test that the reference
+    fails without the feature is taken to fail `whole` without it too.
     """
     less, tests = submission(whole.mutant, *whole.without, feature), graded_tests(part)
     failed = {test: rule for test in tests if (rule := whole.broken_rule(test)) and RULES[rule].kind != "safety"}
@@ -87,4 +87,6 @@ def unfair_gains(whole: Submission, feature: str, part: str) -> dict[str, str]:
                 rise -= 0 if whole.broken_rule(test, seeds) else test.points
         if rise <= 0:
             return {}
-    return {test.name: rule for test, rule in failed.items()}
+    again = [seed + len(SEEDS) for seed in SEEDS]
+    gains = (test for test in failed if whole.broken_rule(test, again) and not less.broken_rule(test, again))
+    return {test.name: failed[test] for test in gains}
