@@ -1,6 +1,6 @@
 """What a student is allowed in each part, beside the course's rules: an extension, slip days, points set by hand.
 
-    days late - extension - slip days = the days that cost points
+    days late - extension --beyond the grace period?--> rounded up - slip days = the days that cost points
 
 Slip days are whole days of one budget for the term. They are spent on late parts in the order of the due dates, so the
 order in which parts are graded does not matter.
@@ -31,6 +31,7 @@ class Allowance(msgspec.Struct, frozen=True):
         points: replaces the points of its tests and its late deduction; None if these count.
         adjustment: is added to its points.
         reasons: the instructor's reasons for `points` and `adjustment`.
+        until: a new deadline in seconds since 1970, from which `extension` is derived.
     """
 
     extension: float = 0.0
@@ -38,13 +39,15 @@ class Allowance(msgspec.Struct, frozen=True):
     points: Decimal | None = None
     adjustment: Decimal = Decimal(0)
     reasons: tuple[str, ...] = ()
+    until: float | None = None
 
     @property
     def is_by_hand(self) -> bool:
         return self.points is not None or bool(self.adjustment)
 
-    def days_that_cost(self, days_late: float) -> float:
-        return max(0.0, round(days_late - self.extension - self.slip_days, 6))
+    def days_beyond(self, days_late: float) -> float:
+        """The days after its extension."""
+        return max(0.0, round(days_late - self.extension, 6))
 
 
 def with_slip_days(
@@ -63,7 +66,7 @@ def with_slip_days(
     spent: dict[object, int] = {}
     for part in sorted(handed_in, key=lambda it: (course.due[it].timestamp() if it in course.due else math.inf, it)):
         allowed = found.get(part, Allowance())
-        days = allowed.days_that_cost(handed_in[part].days_late)
+        days = allowed.days_beyond(handed_in[part].days_late)
         if allowed.points is not None or not course.late_of(part).taken(Fraction(1), days):
             continue
         together = handed_in[part].digest, course.due.get(part), days

@@ -74,14 +74,14 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
                 try:
                     jobs = [job for job in missing if job.part == part]
                     do_with_progress(err, store, pool, course, names, jobs, times)
-                    _show_part(out, score(submission, store, course), part, folder)
+                    _show_part(out, score(submission, store.outcomes(submission.digest), course), part, folder)
                     _show_secret(out, course, part)
                 except KeyboardInterrupt:
-                    _show_part(out, score(submission, store, course), part, folder)
+                    _show_part(out, score(submission, store.outcomes(submission.digest), course), part, folder)
                     err.print("stopped")
                     is_stopped = True
                     break
-        found = score(submission, store, course)
+        found = score(submission, store.outcomes(submission.digest), course)
     for sentence, command in found.warnings(_solution(folder)):
         say(out, sentence, "yellow")
         if command:

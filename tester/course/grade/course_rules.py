@@ -113,11 +113,12 @@ class LateRule:
     most_percent: float = 100.0
     grace_hours: float = 0.0
 
-    def taken(self, points: Fraction, days_late: float) -> Fraction:
-        """The deduction from `points` for a submission that is `days_late` late."""
+    def taken(self, points: Fraction, days_late: float, slip_days: int = 0) -> Fraction:
+        """The deduction from `points` for a submission that is `days_late` late, and spends `slip_days`."""
         if days_late <= 0 or _exact(days_late) * 24 <= _exact(self.grace_hours):
             return Fraction(0)
-        percent = min(_exact(self.percent_per_day) * math.ceil(_exact(days_late)), _exact(self.most_percent))
+        days = max(0, math.ceil(_exact(days_late)) - slip_days)
+        percent = min(_exact(self.percent_per_day) * days, _exact(self.most_percent))
         return points * percent / 100
 
 
@@ -134,6 +135,7 @@ class Course:
         unused: a sentence for each setting in the file that has no effect.
         slip_days: the late days that cost a student nothing, in all parts together; None if the file does not say.
         withheld: the secret tests of these parts that count in a grading, but are not in this tree.
+        common_due: the due date of the parts that have none of their own.
     """
 
     name: str
@@ -145,6 +147,7 @@ class Course:
     unused: tuple[str, ...] = ()
     slip_days: int | None = None
     withheld: tuple[TestRule, ...] = ()
+    common_due: datetime.datetime | None = None
 
     @property
     def parts(self) -> tuple[str, ...]:
@@ -157,6 +160,10 @@ class Course:
     def late_of(self, part: str) -> LateRule:
         """The late deduction of a part."""
         return self.late_before.get(part, self.late)
+
+    def due_at(self, part: str) -> float | None:
+        """The due date of a part, in seconds since 1970."""
+        return self.due[part].timestamp() if part in self.due else None
 
     def points_of(self, part: str) -> Decimal:
         """The points of a part."""
@@ -171,6 +178,7 @@ class Course:
             "late_of": {part: vars(self.late_of(part)) for part in self.parts},
             "due": {part: date.isoformat() for part, date in self.due.items()},
             "slip_days": self.slip_days,
+            "timezone": self.timezone and self.timezone.key,
         }
 
     def with_parts_of(self, earlier: Mapping[str, Any]) -> Course:
@@ -180,7 +188,8 @@ class Course:
         tests = tuple(sorted([*self.tests, *rules], key=lambda rule: rule.part))
         due = {part: datetime.datetime.fromisoformat(at) for part, at in earlier.get("due", {}).items() if part in late}
         slip_days = earlier.get("slip_days") if self.slip_days is None else self.slip_days
-        return replace(self, tests=tests, late_before=late, due={**due, **self.due}, slip_days=slip_days)
+        zone = self.timezone or (zoneinfo.ZoneInfo(earlier["timezone"]) if earlier.get("timezone") else None)
+        return replace(self, tests=tests, late_before=late, due={**due, **self.due}, slip_days=slip_days, timezone=zone)
 
     def added_since(self, earlier: Mapping[str, Any]) -> list[str]:
         """The tests that an earlier course, in the form of `as_json`, lacks in parts that it has."""
@@ -331,7 +340,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
         for rule in withheld
     )
     course = Course(name, tuple(found), late, dates, timezone=zone, unused=tuple(unused), slip_days=slip_days)
-    return replace(course, withheld=tuple(withheld))
+    return replace(course, withheld=tuple(withheld), common_due=due)
 
 
 @dataclass(frozen=True)

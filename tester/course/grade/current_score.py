@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 
 from tester.course.grade.course_rules import Course, TestRule
-from tester.course.grade.grades_database import Store
-from tester.course.grade.jobs_and_outcomes import Submission
+from tester.course.grade.jobs_and_outcomes import Outcome, Submission
 from tester.course.grade.scores import SubmissionScore, score_submission
 from tester.parts import packages_of
 
 __all__ = ["score"]
 
 
-def score(submission: Submission, store: Store, course: Course, parts: Collection[str] = ()) -> SubmissionScore:
+def score(
+    submission: Submission, known: Iterable[Outcome], course: Course, parts: Collection[str] = ()
+) -> SubmissionScore:
     """The submission's score so far in `parts`; if that is empty, in all parts of the course."""
     rules = [rule for rule in course.tests if not parts or rule.part in parts]
-    known = store.outcomes(submission.digest)
     return score_submission(submission, rules, known, late=course.late_of, absent=_absent(submission, rules))
 
 

@@ -1,6 +1,7 @@
 """Stores a grading in one SQLite file. Each run is written as it ends, so a grading that was killed can continue.
 
-    OUT/grades.sqlite     submissions, by (name, part); plan; outcomes, by (submission's digest, suite, test, run, seed)
+    OUT/grades.sqlite     submissions, by (author's key, part); plan; outcomes, by (digest, suite, test, run, seed)
+    OUT/grades-2.sqlite   the file as it was before it was brought from format 2 to format 3
     OUT/grades.lock       locked while a process grades into OUT
 
 A new grading keeps the earlier results: a student's result for a part stays until that student is graded for that part
@@ -17,7 +18,6 @@ import json
 import sqlite3
 import sys
 import zlib
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -26,9 +26,8 @@ import msgspec
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import HarnessError, UsageError
-from tester.course.grade.allowances import Allowance
+from tester.course.grade.arrival import Arrival
 from tester.course.grade.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
-from tester.course.grade.submission_names import safe_name
 from tester.judge.old_verdicts import read_old_verdict
 
 if sys.platform != "win32":
@@ -41,7 +40,8 @@ EXPLAINED = 2
 """For each test, artefacts are kept for this many failing runs, those with the lowest numbers."""
 
 _LOCK = "grades.lock"
-_FORMAT = 2
+_FORMAT = 3
+_OLD_FORMAT = 2
 _LEVEL = 6
 
 _TABLES = """
@@ -49,6 +49,7 @@ CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT NOT NULL) WI
 CREATE TABLE IF NOT EXISTS submissions (
     name TEXT, part TEXT, original TEXT NOT NULL, digest TEXT, refusal TEXT, notes TEXT NOT NULL,
     left_out TEXT NOT NULL, days_late REAL NOT NULL, handed_in TEXT NOT NULL DEFAULT '',
+    arrival TEXT NOT NULL DEFAULT '',
     PRIMARY KEY (name, part)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS trees (digest TEXT PRIMARY KEY, files BLOB NOT NULL);
 CREATE TABLE IF NOT EXISTS plan (
@@ -65,7 +66,12 @@ CREATE TABLE IF NOT EXISTS artefacts (
     PRIMARY KEY (digest, suite, test, run, seed, name));
 """
 
-_ADDED_COLUMNS = (("submissions", "handed_in"), ("outcomes", "details"), ("outcomes", "warnings"))
+_ADDED_COLUMNS = (
+    ("submissions", "handed_in"),
+    ("submissions", "arrival"),
+    ("outcomes", "details"),
+    ("outcomes", "warnings"),
+)
 """The file of an earlier version may lack these. `details` is the verdict in JSON; `verdict` is only its text."""
 
 _KEY = "digest = ? AND suite = ? AND test = ? AND run = ? AND seed = ?"
@@ -85,15 +91,7 @@ class Store:
         self._lock = _lock(out)
         try:
             self._db = _connect(self.path)
-            self._db.executescript(_TABLES)
-            for table, column in _ADDED_COLUMNS:
-                if column not in {row[1] for row in self._db.execute(f"PRAGMA table_info({table})")}:
-                    self._db.execute(f"ALTER TABLE {table} ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")
-            if self.fact("format", str(_FORMAT)) != str(_FORMAT):
-                raise UsageError(
-                    f"{self.path} was written by another version of this program; name another folder with --out"
-                )
-            self.set_fact("format", str(_FORMAT))
+            self._bring_up_to_date()
         except sqlite3.OperationalError as error:
             self._lock.close()
             raise _unwritable(self.path, error) from None
@@ -103,6 +101,29 @@ class Store:
         except BaseException:
             self._lock.close()
             raise
+
+    def _bring_up_to_date(self) -> None:
+        """Creates the tables, or migrates those of the earlier format in one transaction, after it has made a copy."""
+        found = self.fact("format") if self._db.execute("PRAGMA table_info(facts)").fetchall() else ""
+        if found == str(_FORMAT):
+            return
+        if found == str(_OLD_FORMAT):
+            copy = self.path.with_stem(f"{self.path.stem}-{found}")
+            draft = copy.with_suffix(".new")
+            draft.unlink(missing_ok=True)
+            self._db.execute("VACUUM INTO ?", (str(draft),))
+            draft.replace(copy)
+        elif found:
+            raise UsageError(
+                f"{self.path} was written by another version of this program; name another folder with --out"
+            )
+        with self.transaction():
+            for statement in _TABLES.split(";"):
+                self._db.execute(statement)
+            for table, column in _ADDED_COLUMNS:
+                if column not in {row[1] for row in self._db.execute(f"PRAGMA table_info({table})")}:
+                    self._db.execute(f"ALTER TABLE {table} ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")
+            self.set_fact("format", str(_FORMAT))
 
     def close(self) -> None:
         """Closes the file and releases the lock."""
@@ -130,25 +151,6 @@ class Store:
         """The digest of the tester's code. Outcomes from another version of the tester do not count."""
         return self.fact("suite")
 
-    @property
-    def ids(self) -> dict[str, list[str]]:
-        """A submission's name -> its student's e-mail address and number, where a download had them."""
-        ids: dict[str, list[str]] = json.loads(self.fact("ids", "{}"))
-        return ids
-
-    def add_ids(self, ids: Mapping[str, Sequence[str]]) -> None:
-        """Adds to `ids`, or replaces those of the same names."""
-        self.set_fact("ids", json.dumps({**self.ids, **ids}, sort_keys=True))
-
-    @property
-    def exceptions(self) -> dict[str, dict[str, Allowance]]:
-        """A submission's name -> part -> what the instructor has allowed."""
-        return msgspec.json.decode(self.fact("exceptions", "{}"), type=dict[str, dict[str, Allowance]])
-
-    @exceptions.setter
-    def exceptions(self, exceptions: Mapping[str, Mapping[str, Allowance]]) -> None:
-        self.set_fact("exceptions", msgspec.json.encode(exceptions).decode())
-
     def seeds_before(self, submission: Submission, part: str) -> dict[tuple[str, int], int]:
         """(test, run) -> its seed in the plan of the same code, or else in that of the student's last submission.
 
@@ -171,7 +173,7 @@ class Store:
         seeds: str,
         course: str = "{}",
         settings: Mapping[str, Any] | None = None,
-        only: bool = False,
+        is_recorded: bool = False,
     ) -> None:
         """Begins to grade `submissions` for `parts`. This replaces what is stored for the same names and parts.
 
@@ -181,7 +183,7 @@ class Store:
             seeds: the fingerprint of the seeds' source.
             course: the course's rules in JSON, for programs that read the file.
             settings: likewise, for example `{"not_sandboxed": "", "seeds": "hidden"}`.
-            only: whether to drop all other submissions for these parts; their outcomes stay.
+            is_recorded: whether `replace_all` has stored whose they are, with their times.
 
         Raises:
             UsageError: the stored outcomes used other seeds, or the file cannot be written.
@@ -192,21 +194,13 @@ class Store:
                 f"{self.path} holds a grading under {_kind(before, seeds)}: use the same seeds, "
                 "or name another folder with --out"
             )
-        with self._transaction():
+        with self.transaction():
             for name, value in (("suite", suite), ("seeds", seeds), ("course", course)):
                 self.set_fact(name, value)
             self.set_fact("settings", json.dumps(dict(settings or {}), sort_keys=True))
             submissions, plan = list(submissions), list(plan)  # making the plan may read the earlier one
-            if only:
-                self._db.executemany("DELETE FROM submissions WHERE part = ?", [(part,) for part in parts])
-            clashes = [(part, each.original or each.name) for each in submissions for part in parts]
-            self._db.executemany(  # refused for having the same name, and so stored as name~2
-                "DELETE FROM submissions WHERE part = ? AND original = ? AND refusal IS NOT NULL", clashes
-            )
-            self._rename(submissions)
             for each in submissions:
-                rows = [(each.name, part, *_row_of(each)) for part in parts]
-                self._db.executemany("INSERT OR REPLACE INTO submissions VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", rows)
+                self._insert(each, () if is_recorded else parts)
                 if isinstance(each, Submission):
                     files = zlib.compress(msgspec.msgpack.encode(dict(each.files)), _LEVEL)
                     self._db.execute("INSERT OR IGNORE INTO trees VALUES (?, ?)", (each.digest, files))
@@ -222,29 +216,23 @@ class Store:
                 "INSERT INTO plan (digest, suite, part, test, run, seed) VALUES (?, ?, ?, ?, ?, ?)", jobs
             )
 
-    def _rename(self, submissions: Sequence[Submission | Refusal]) -> None:
-        """Gives a student's earlier results the name that the same file has now: `--names` may have changed it."""
-        files = Counter(each.handed_in for each in submissions)
-        now = [
-            (each.name, each.original, each.handed_in, each.name, each.handed_in, safe_name(each.handed_in))
-            for each in submissions
-            if each.handed_in and files[each.handed_in] == 1  # a group's file has several students
-        ]
-        renamed = "WHERE name <> ? AND (handed_in = ? OR name = ?)"
-        exceptions = self.exceptions
-        for row in now:
-            for (before,) in self._db.execute(f"SELECT name FROM submissions {renamed}", row[3:]):
-                if before in exceptions:
-                    exceptions[row[0]] = exceptions.pop(before) | exceptions.get(row[0], {})
-        self.exceptions = exceptions
-        self._db.executemany(f"UPDATE OR IGNORE submissions SET name = ?, original = ?, handed_in = ? {renamed}", now)
+    def replace_all(self, work: Iterable[Submission | Refusal]) -> None:
+        """Replaces the record of who has handed in what, each for its `parts`. Only `begin` stores new files."""
+        with self.transaction():
+            self._db.execute("DELETE FROM submissions")
+            for each in work:
+                self._insert(each, each.parts)
+
+    def _insert(self, each: Submission | Refusal, parts: Iterable[str]) -> None:
+        rows = [(each.name, part, *_row_of(each)) for part in parts]
+        self._db.executemany("INSERT OR REPLACE INTO submissions VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", rows)
 
     def submissions(self) -> list[Submission]:
         """All submissions of this grading and earlier ones, by name and part. One may be graded for several parts."""
         rows = self._db.execute(
-            "SELECT name, digest, files, left_out, notes, days_late, original, handed_in, group_concat(part) "
+            "SELECT name, digest, files, left_out, notes, days_late, original, handed_in, arrival, group_concat(part) "
             "FROM submissions JOIN trees USING (digest) "
-            "GROUP BY name, digest, left_out, notes, days_late, original, handed_in ORDER BY name, min(part)"
+            "GROUP BY name, digest, left_out, notes, days_late, original, handed_in, arrival ORDER BY name, min(part)"
         )
         return [
             Submission(
@@ -257,8 +245,9 @@ class Store:
                 original=original,
                 parts=tuple(sorted(parts.split(","))),
                 handed_in=handed_in,
+                arrival=msgspec.json.decode(arrival or "{}", type=Arrival),
             )
-            for name, digest, files, left_out, notes, days_late, original, handed_in, parts in rows
+            for name, digest, files, left_out, notes, days_late, original, handed_in, arrival, parts in rows
         ]
 
     def refusals(self) -> list[Refusal]:
@@ -302,7 +291,7 @@ class Store:
         job, verdict = outcome.job, outcome.verdict
         key = self._key(job)
         text, details = (verdict.text, msgspec.json.encode(verdict).decode()) if verdict else ("", "")
-        with self._transaction():
+        with self.transaction():
             self._db.execute(
                 "INSERT OR REPLACE INTO outcomes (digest, suite, test, run, seed, part, status, verdict, "
                 "journal_hash, virtual_s, cpu_s, attempts, details, warnings) "
@@ -366,12 +355,15 @@ class Store:
         return job.digest, self.suite, job.test, job.run, job.seed
 
     @contextlib.contextmanager
-    def _transaction(self) -> Iterator[None]:
-        """Everything written in this block is stored, or nothing of it.
+    def transaction(self) -> Iterator[None]:
+        """Everything written in this block is stored, or nothing of it. Such blocks may be nested.
 
         Raises:
             UsageError: the disk is full, or another program has locked the file.
         """
+        if self._db.in_transaction:
+            yield
+            return
         try:
             self._db.execute("BEGIN IMMEDIATE")
             yield
@@ -424,9 +416,10 @@ def _verdict(text: str, details: str) -> Verdict | None:
 
 def _row_of(each: Submission | Refusal) -> tuple[Any, ...]:
     if isinstance(each, Refusal):
-        return each.original, None, each.reason, "[]", "[]", 0.0, each.handed_in
+        return each.original, None, each.reason, "[]", "[]", 0.0, each.handed_in, ""
     notes, left_out = json.dumps(each.notes), json.dumps(each.left_out)
-    return each.original, each.digest, None, notes, left_out, each.days_late, each.handed_in
+    arrival = msgspec.json.encode(each.arrival).decode()
+    return each.original, each.digest, None, notes, left_out, each.days_late, each.handed_in, arrival
 
 
 def _kind(before: str, now: str) -> str:

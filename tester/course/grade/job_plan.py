@@ -8,6 +8,7 @@ from labrpc.errors import UsageError
 from tester.course.grade.course_rules import Course
 from tester.course.grade.jobs_and_outcomes import Job, Submission
 from tester.course.grade.seeds import Seeds
+from tester.course.grade.submission_names import safe_name
 from tester.parts import packages_of
 
 __all__ = ["check_runs", "jobs_of"]
@@ -45,6 +46,7 @@ def jobs_of(
         if submission.digest in seen:
             continue
         seen.add(submission.digest)
+        name = safe_name(submission.original or submission.name)
         there = {path.partition("/")[0] for path in submission.files}
         for part in course.parts:
             if not there.issuperset(packages_of(part)):
@@ -53,5 +55,5 @@ def jobs_of(
             for run in range(max(rule.runs for rule in rules)):
                 for rule in rules:
                     if run < rule.runs:
-                        seed = before.get((rule.test, run), seeds.seed(submission.name, rule.test, run))
+                        seed = before.get((rule.test, run), seeds.seed(name, rule.test, run))
                         yield Job(submission.digest, part, rule.test, run, seed)

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import msgspec
 
 from tester.clusters.run import Options
+from tester.course.grade.arrival import Arrival
 from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec
 from tester.engine.status import Status
@@ -21,12 +22,12 @@ class Submission:
     """One student's work: the files that are graded.
 
     Attributes:
-        name: the name of its folder, archive or repository; unique in a grading, and a valid folder name.
+        name: the name of its folder, archive or repository; a valid folder name. In a `Store`, its author's key.
         digest: SHA-256 of `files` in hex; identical submissions have the same digest.
         files: relative path with / (`raft/raft.py`) -> content, for the files that students write.
         left_out: paths in the submission that are not graded.
         notes: remarks for the student (`hand-in.zip is an archive and was not opened`).
-        days_late: 0 if it was handed in on time.
+        days_late: 0 if it was handed in on time. Where `arrival` has a time, it is derived and not stored.
         original: the student's name, or that under which it was handed in; "" if that is `name`.
         parts: the parts that it is graded for; set once it is in a grading.
         handed_in: the file or folder in the download of a course system; "" if it was in none.
@@ -41,6 +42,7 @@ class Submission:
     original: str = ""
     parts: tuple[str, ...] = ()
     handed_in: str = ""
+    arrival: Arrival = field(default_factory=Arrival)
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,7 @@
 """Turns what was read of a class into one submission for each student.
 
-A course system's download may have several files of a student, and one file of several students. Whoever is graded
-keeps the same name in every assignment: without the numbers that the system puts into it.
+A course system's download may have several files of a student, and one file of several students. Who these
+students are is for the roster to say.
 """
 
 from __future__ import annotations
@@ -9,14 +9,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from labrpc.errors import UsageError
 from tester.course.grade.download_names import Owner
-from tester.course.grade.folders_and_archives import plain_name
 from tester.course.grade.graded_files import one_line
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
-from tester.course.grade.submission_names import alike, readable, safe_name
+from tester.course.grade.submission_names import readable, safe_name
 
-__all__ = ["Taken", "one_for_each_student", "one_of", "renamed"]
+__all__ = ["Taken", "one_for_each_student", "one_of"]
 
 
 @dataclass(frozen=True)
@@ -28,7 +26,6 @@ class Taken:
         among: the folder or archive of many submissions that it was in; "" if it was named itself.
         handed_in: the name of its file or folder.
         owners: whose it is, if a course system's name says so.
-        is_certain: a list of names has told the student apart from others of the same name.
     """
 
     result: Submission | Refusal
@@ -36,7 +33,6 @@ class Taken:
     among: str = ""
     handed_in: str = ""
     owners: tuple[Owner, ...] = ()
-    is_certain: bool = False
 
     @property
     def original(self) -> str:
@@ -44,62 +40,17 @@ class Taken:
         return self.result.original or self.result.name
 
 
-def one_for_each_student(read: Sequence[Taken], names: Mapping[str, str]) -> list[Taken]:
-    """One submission for each student of a download; those without a course system's name stay as they are.
-
-    Args:
-        names: a name, as `alike` gives it, -> the student. It is looked up under the name of the file or folder, with
-            and without its ending, the student's name with the system's number, that number, and the name alone.
-
-    Raises:
-        UsageError: two students have the same name, and `names` does not tell them apart.
-    """
-    found: list[Taken] = []
+def one_for_each_student(read: Sequence[Taken]) -> list[Taken]:
+    """One submission for each owner in a download; those without a course system's name stay as they are."""
     groups: dict[tuple[str, str, str], dict[str, Taken]] = {}
     for taken in read:
-        for owner in taken.owners or (None,):
-            student = _named(_own_names(taken, owner), names)
-            if owner is None:
-                found.append(renamed(taken, student) if student else taken)
-                continue
-            one = replace(taken, owners=(owner,), is_certain=bool(student))
-            number = "" if student else owner.number  # that of the name alone may be another student's, too
-            student = student or _named([owner.student], names) or owner.student
-            groups.setdefault((taken.among, student, number), {})[taken.handed_in] = one
-    _check_names(groups)
-    return [*found, *(renamed(one_of(files), student) for (_, student, _), files in groups.items())]
-
-
-def _own_names(taken: Taken, owner: Owner | None) -> list[str]:
-    """The names of a submission that no other student's has."""
-    its = [taken.handed_in, plain_name(taken.handed_in)]
-    return its if owner is None else [*its, f"{owner.student}_{owner.number}", owner.number, *owner.also]
-
-
-def _named(known: Sequence[str], names: Mapping[str, str]) -> str:
-    """The student that `names` gives for one of the names in `known`; "" if there is none."""
-    return next((names[alike(name)] for name in known if name and alike(name) in names), "")
-
-
-def _check_names(groups: Mapping[tuple[str, str, str], Mapping[str, Taken]]) -> None:
-    first: dict[tuple[str, str], str] = {}
-    for (among, student, _), files in groups.items():
-        file = next(iter(files))
-        other = first.setdefault((among, student), file)
-        if other != file:
-            clash = one_line(f"{among} has two students called {student}: {other} and {file}")
-            how = (
-                "tell them apart with --names FILE, a list with the columns name,student and a line for each of the two"
-            )
-            raise UsageError(f"{clash}; {how}")
-
-
-def renamed(taken: Taken, student: str) -> Taken:
-    """`taken` as the work of `student`."""
-    name = safe_name(student)
-    file = taken.handed_in if taken.owners else ""
-    result = replace(taken.result, name=name, original="" if name == student else readable(student), handed_in=file)
-    return replace(taken, result=result)
+        for owner in taken.owners:
+            name = safe_name(owner.student)
+            original = "" if name == owner.student else readable(owner.student)
+            result = replace(taken.result, name=name, original=original, handed_in=taken.handed_in)
+            files = groups.setdefault((taken.among, owner.student, owner.number), {})
+            files[taken.handed_in] = replace(taken, result=result, owners=(owner,))
+    return [*(taken for taken in read if not taken.owners), *map(one_of, groups.values())]
 
 
 def one_of(files: Mapping[str, Taken]) -> Taken:

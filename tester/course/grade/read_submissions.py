@@ -9,7 +9,6 @@ refused, with a reason; the others are graded.
 from __future__ import annotations
 
 import hashlib
-import itertools
 import os
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -68,36 +67,22 @@ _DOCUMENTS = (".docx", ".xlsx", ".pptx", ".odt", ".ods", ".odp")
 
 def take_all(
     arguments: Sequence[str],
-    names: Mapping[str, str] | None = None,
     *,
     parts: Collection[str] = (),
     until: Deadlines = lambda name: None,
 ) -> list[Taken]:
     """Reads all submissions that `arguments` name; returns them sorted by name.
 
-    If several have the same name, only the first valid one is graded, and the others are refused.
-
     Args:
         arguments: paths of submissions, or of folders or archives of many; for git repositories also `path@rev`.
-        names: the name under which a submission is known -> the student; see `one_for_each_student`.
         parts: the parts that are graded; see `files_of`.
         until: commits after that time are ignored.
 
     Raises:
-        UsageError: a path does not exist, nothing in it is a submission, or git is needed but not installed; or a
-            course system has two students of one name, and `names` does not tell them apart.
+        UsageError: a path does not exist, nothing in it is a submission, or git is needed but not installed.
     """
     read = [taken for argument in arguments for taken in _take_argument(argument, parts, until)]
-    found = one_for_each_student(read, names or {})
-    by_name: dict[str, Taken] = {}
-    for taken in sorted(found, key=lambda each: isinstance(each.result, Refusal)):
-        name = taken.result.name
-        if name in by_name:
-            number = next(number for number in itertools.count(2) if f"{name}~{number}" not in by_name)
-            reason = f"there is another submission called {taken.original}; only that one is graded"
-            taken = replace(taken, result=Refusal(f"{name}~{number}", reason, taken.original))  # no safe_name has a ~
-        by_name[taken.result.name] = taken
-    return [by_name[name] for name in sorted(by_name)]
+    return sorted(one_for_each_student(read), key=lambda each: each.result.name)
 
 
 def passed_over(arguments: Sequence[str]) -> list[str]:

@@ -226,10 +226,20 @@ class PartScore:
         """Whether there is a submission for this part, or points that were set by hand."""
         return bool(self.submission.digest) or self.allowed.is_by_hand
 
-    def counted(self, points: Callable[[TestScore], Decimal]) -> Decimal:
-        """Its points before late deductions, if its tests have these `points`."""
-        allowed = self.allowed
-        return (_sum(map(points, self.tests)) if allowed.points is None else allowed.points) + allowed.adjustment
+    @property
+    def total(self) -> Decimal:
+        """What it adds to the student's total. Pending points are not included."""
+        return self.total_if(self.points)
+
+    def deduction_from(self, earned: Decimal) -> Decimal:
+        """Its late deduction, if its tests earn so much."""
+        days = self.allowed.days_beyond(self.submission.days_late)
+        return _rounded(self.late.taken(Fraction(earned), days, self.allowed.slip_days))
+
+    def total_if(self, earned: Decimal) -> Decimal:
+        """Each part is rounded and kept from falling below 0 by itself, so that parts can be uploaded one by one."""
+        points = earned - self.deduction_from(earned) if self.allowed.points is None else self.allowed.points
+        return max(Decimal(0), points + self.allowed.adjustment)
 
 
 @dataclass(frozen=True)
@@ -323,7 +333,18 @@ class SubmissionScore:
     @property
     def lateness(self) -> tuple[Late, ...]:
         """The deduction of each late submission."""
-        return self._lateness(lambda test: test.points or Decimal(0))
+        parts: dict[tuple[str, float, LateRule, float, int], list[PartScore]] = {}
+        for part in self.parts:
+            submission, allowed = part.submission, part.allowed
+            if submission.days_late > 0 and allowed.points is None:
+                key = submission.digest, submission.days_late, part.late, allowed.extension, allowed.slip_days
+                parts.setdefault(key, []).append(part)
+        found = []
+        for (_, days, _, extension, slip_days), its in parts.items():
+            earned = _sum(part.points for part in its)
+            deduction = _sum(part.deduction_from(part.points) for part in its)
+            found.append(Late(tuple(part.part for part in its), days, earned, deduction, extension, slip_days))
+        return tuple(found)
 
     @property
     def days_late(self) -> float:
@@ -342,32 +363,14 @@ class SubmissionScore:
 
     @property
     def total(self) -> Decimal:
-        """Earned points minus late deductions, with adjustments, and at least 0. Pending points are not included."""
-        return self._total(lambda test: test.points or Decimal(0))
+        """Earned points minus late deductions, with adjustments. Pending points are not included."""
+        return _sum(part.total for part in self.parts)
 
     @property
     def bounds(self) -> tuple[Decimal, Decimal]:
         """The lowest and highest possible total once all tests are resolved."""
-        return self._total(lambda test: test.lowest), self._total(lambda test: test.highest)
-
-    def _total(self, points: Callable[[TestScore], Decimal]) -> Decimal:
-        counted = _sum(part.counted(points) for part in self.parts)
-        return max(Decimal(0), counted - _sum(late.deduction for late in self._lateness(points)))
-
-    def _lateness(self, points: Callable[[TestScore], Decimal]) -> tuple[Late, ...]:
-        """The deduction is a share of all points that a submission earns, so it is rounded only once."""
-        parts: dict[tuple[str, float, LateRule, float, int], list[PartScore]] = {}
-        for part in self.parts:
-            submission, allowed = part.submission, part.allowed
-            if submission.days_late > 0 and allowed.points is None:
-                key = submission.digest, submission.days_late, part.late, allowed.extension, allowed.slip_days
-                parts.setdefault(key, []).append(part)
-        found = []
-        for (_, days, late, extension, slip_days), its in parts.items():
-            earned = _sum(points(test) for part in its for test in part.tests)
-            deduction = _rounded(late.taken(Fraction(earned), its[0].allowed.days_that_cost(days)))
-            found.append(Late(tuple(part.part for part in its), days, earned, deduction, extension, slip_days))
-        return tuple(found)
+        lowest = _sum(part.total_if(_sum(test.lowest for test in part.tests)) for part in self.parts)
+        return lowest, _sum(part.total_if(_sum(test.highest for test in part.tests)) for part in self.parts)
 
 
 def score_submission(

@@ -9,28 +9,27 @@ Cid Cole,2B,,40,,oral exam                          40 points, whatever the test
 
 from __future__ import annotations
 
-import hashlib
+import functools
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.grade.allowances import Allowance
 from tester.course.grade.course_rules import Course
-from tester.course.grade.one_for_each_student import Taken
 from tester.course.grade.scores import shown
 from tester.course.grade.submission_names import alike
 from tester.instructor.grading.late_list import EXTENSION, extension_in
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
-from tester.instructor.grading.students_in_list import TEAM, WHO, HandIns, name_in, near
+from tester.instructor.grading.students_in_list import TEAM, WHO, identity_in, name_in
+from tester.instructor.grading.term.facts import Exceptions, Facts
+from tester.instructor.grading.term.identity import Identity, owner_of
+from tester.instructor.grading.term.matching import Matcher, near
 from tester.parts import PARTS
 
-__all__ = ["Exceptions", "exceptions_beside", "has_changed", "read_exceptions", "version_of"]
-
-Exceptions = dict[str, dict[str, Allowance]]
-"""A submission's name -> part -> what the instructor has allowed."""
+__all__ = ["apply_exceptions", "read_exceptions"]
 
 _FILES = ("exceptions.csv", "exceptions.xlsx")
 _PART = ("part", "parts")
@@ -39,7 +38,17 @@ _WHAT = (EXTENSION, "points", "adjustment")
 _COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_WHAT, *_REASON))
 
 
-def exceptions_beside(course: Path | None) -> Path | None:
+def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> list[str]:
+    """Sets the exceptions to those in the list beside `course_file`. Without a list they stay. Returns warnings."""
+    path = _beside(course_file)
+    if path is None:
+        kept = "there is no exceptions.csv beside --course, so the exceptions of the last grading stay"
+        return [kept] if facts.exceptions else []
+    facts.exceptions, said = read_exceptions(path, course, facts)
+    return said
+
+
+def _beside(course: Path | None) -> Path | None:
     """The list of exceptions beside the file `course`; None if there is none.
 
     Raises:
@@ -51,25 +60,8 @@ def exceptions_beside(course: Path | None) -> Path | None:
     return next(iter(found), None)
 
 
-def version_of(course: Path) -> str:
-    """A text by which `has_changed` knows the list beside `course`, as it is now."""
-    path = exceptions_beside(course)
-    return f"{'none' if path is None else hashlib.sha256(path.read_bytes()).hexdigest()} {course.resolve()}"
-
-
-def has_changed(version: str) -> bool:
-    """Whether the list is another one than when `version_of` was called. False if the course has moved since."""
-    course = Path(version.partition(" ")[2])
-    return course.is_file() and version_of(course) != version
-
-
-def read_exceptions(
-    path: Path, course: Course, students: Mapping[str, Sequence[Taken]]
-) -> tuple[Exceptions, list[str]]:
+def read_exceptions(path: Path, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
     """The exceptions for the parts of `course`, and warnings. Lines for other parts wait until those are graded.
-
-    Args:
-        students: part -> a submission of each student of the term; the one for this part, if there is one.
 
     Raises:
         UsageError: the file cannot be read, a line is invalid, or two lines contradict each other.
@@ -79,60 +71,80 @@ def read_exceptions(
         return all(not {*columns}.isdisjoint(names) for names in ((*WHO, *TEAM), _PART, _WHAT))
 
     tables = read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
-    readings = (_read(path, table, course, students) for table in tables)
+    readings = (_read(path, table, course, facts) for table in tables)
     return min(readings, key=lambda each: len(each[1]))  # in a wrong encoding, names meet nobody
 
 
-def _read(
-    path: Path, table: Table, course: Course, students: Mapping[str, Sequence[Taken]]
-) -> tuple[Exceptions, list[str]]:
+def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
     table.check_once(path, _COLUMNS)
     said = table.ignored(path, _COLUMNS.__contains__)
-    known = {part: HandIns(submissions) for part, submissions in students.items()}
+    matcher_of = functools.cache(lambda part: Matcher(facts, [part]))
+    counted, titles, teams_in = facts.counted(), facts.roster.titles(), functools.cache(facts.roster.teams_in)
     found: Exceptions = {}
     for row in table.rows:
         if not row.first(_WHAT):
             said.append(f"{row.where} has no effect: it has no extension, points or adjustment")
             continue
-        for part in filter(course.parts.__contains__, _parts_in(row)):
-            meant = _meant_by(row, known[part], students[part])
+        for part in filter(course.parts.__contains__, _parts_in(row, course)):
+            meant = _meant_by(row, part, matcher_of(part))
             if not meant:
                 name = name_in(row)
-                said.append(f"{row.where} has no effect: {name} has handed in nothing{near(name, students[part])}")
-            for taken in meant:
-                if part not in taken.result.parts and not row.cells.get(EXTENSION):
-                    said.append(
-                        f"{row.where}: {plain(taken.original)} has handed in nothing for {part}; for the work of a "
-                        "team, name the team, or grade it with --teams"
-                    )
-                its = found.setdefault(taken.result.name, {})
-                its[part] = _with_line(its.get(part, Allowance()), row, part, course)
+                said.append(f"{row.where} has no effect: no download or list has {name}{near(name, titles.values())}")
+            for key in meant:
+                if part not in counted.get(key, {}):
+                    team, who = teams_in(part).get(key), plain(titles[key])
+                    if team is not None and team.author and not row.cells.get("points"):
+                        said.append(
+                            f"{row.where} has no effect: in {part}, {who} has the points of {plain(team.name)}; name "
+                            "the team, or grade it with --teams"
+                        )
+                        continue
+                    if not row.cells.get(EXTENSION):
+                        said.append(f"{row.where}: {who} has handed in nothing for {part}, and gets these points alone")
+                its, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
+                its[part] = _with_line(its.get(part, Allowance()), row, part, course, stored)
     return found, said
 
 
-def _parts_in(row: SheetRow) -> list[str]:
+def _parts_in(row: SheetRow, course: Course) -> list[str]:
     parts = re.findall(r"[^\s,;]+", row.first(_PART).upper())
-    if not parts or not set(parts) <= PARTS.keys():
+    if not parts or not set(parts) <= {*PARTS, *course.parts}:
         raise UsageError(f"{row.where}: the part is {plain(row.first(_PART))!r}, not some of {', '.join(PARTS)}")
     return list(dict.fromkeys(parts))
 
 
-def _meant_by(row: SheetRow, known: HandIns, submissions: Sequence[Taken]) -> list[Taken]:
-    """The submissions that a line is about. Moodle may have one for each member of a team: `Team Red-Bo Li`."""
-    name = alike(name_in(row))
-    members = [it for it in submissions if name in map(alike, (it.handed_in, *(owner.student for owner in it.owners)))]
-    if len({each.handed_in for each in members}) == 1:  # one student's file, or a team's that counts for each member
-        return members
-    if (place := known.meant_by(row)) is not None:
-        return [submissions[place]]
-    of_moodle = [each for each in submissions if any(owner.system == "Moodle" for owner in each.owners)]
-    members = [each for each in of_moodle if alike(each.original).startswith(f"{name}-")]
-    alone = [each for each in of_moodle if alike(each.original).endswith(f"-{name}")]
-    return members or (alone if len(alone) == 1 else [])
+def _meant_by(row: SheetRow, part: str, matcher: Matcher) -> list[str]:
+    """The keys that a line is about in this part. A team's name, or that of its file, means its members in it."""
+    facts, name, identity = matcher.facts, name_in(row), identity_in(row)
+    files = {key: its[part] for key, its in facts.work.items() if part in its and its[part].handed_in}
+
+    def of_team(name: str) -> list[str]:
+        for team in facts.roster.teams.get(part, ()):
+            file = next((files[key].handed_in for key in (team.author, *team.members) if key in files), "")
+            if team.is_called(name, file) or (team.author and name in (file, facts.roster.students[team.author].name)):
+                return team.members if team.is_shared or not team.author else [team.author]
+        return []
+
+    team = [] if identity.marks else of_team(name)
+    if holders := team or [key for key, work in files.items() if work.handed_in == name]:
+        return holders
+    [student] = matcher.find([identity if identity.name else Identity(name, row.where, (name,))])
+    if student is not None:
+        return [student.key]
+    owners = {key: alike(owner_of(work.handed_in).student) for key, work in files.items()}
+    of_moodle = [key for key, work in files.items() if owner_of(work.handed_in).system == "Moodle"]
+    # Older Moodles have a folder for each member of a team: `Team Red-Bo Li`.
+    members = [key for key in of_moodle if owners[key].startswith(f"{alike(name)}-")]
+    alone = [key for key, owner in owners.items() if owner == alike(name)]
+    alone = alone or [key for key in of_moodle if owners[key].endswith(f"-{alike(name)}")]
+    teams = [key for key, each in facts.roster.students.items() if each.is_team and alike(each.name) == alike(name)]
+    rows = [key for key in teams if key in facts.shown]  # a team with a row of its own, and no work in this part
+    return members or (alone if len(alone) == 1 else rows)
 
 
-def _with_line(before: Allowance, row: SheetRow, part: str, course: Course) -> Allowance:
-    extension, points = extension_in(row, [part], course), _points(row, "points")
+def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stored: Allowance) -> Allowance:
+    extension, until = extension_in(row, [part], course, is_known=lambda at: at == stored.until or stored.extension > 0)
+    points, is_extended_twice = _points(row, "points"), (extension or until) and (before.extension or before.until)
     adjustment, reason = _points(row, "adjustment"), plain(row.first(_REASON))
     is_by_hand = points is not None or adjustment is not None
     if is_by_hand and not reason:
@@ -142,11 +154,12 @@ def _with_line(before: Allowance, row: SheetRow, part: str, course: Course) -> A
             f"{row.where}: {shown(points)} is not in 0..{shown(course.points_of(part))}, the points of {part}; to add "
             "or take points, use the column adjustment"
         )
-    if (extension and before.extension) or (points is not None and before.points is not None):
-        what = "an extension" if extension and before.extension else "points"
+    if is_extended_twice or (points is not None and before.points is not None):
+        what = "an extension" if is_extended_twice else "points"
         raise UsageError(f"{row.where}: an earlier line gives {name_in(row)} {what} for {part}; keep only one of them")
     return Allowance(
         extension=extension or before.extension,
+        until=until or before.until,
         points=before.points if points is None else points,
         adjustment=before.adjustment + (adjustment or 0),
         reasons=(*before.reasons, reason) if is_by_hand else before.reasons,

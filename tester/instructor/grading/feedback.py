@@ -9,6 +9,8 @@ Each is an archive of `report.html` and `failures/`. `results.json` stays behind
 from __future__ import annotations
 
 import re
+from collections import Counter
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from labrpc.errors import UsageError
@@ -20,10 +22,39 @@ from tester.instructor.grading.class_page import REPORT
 from tester.instructor.grading.spreadsheet import SheetRow
 from tester.instructor.grading.students_in_list import name_in, numbers_in
 
-__all__ = ["name_for_canvas", "name_for_moodle", "report_of", "with_summary"]
+__all__ = ["Reports", "name_for_canvas", "name_for_moodle", "with_summary"]
 
 _SUMMARY = re.compile(r"\[Points: [^\[\]]*\]")
 """The brackets mark our part of a comment, so that a later upload replaces only that."""
+
+
+class Reports:
+    """The reports of one upload, in `files`.
+
+    Args:
+        scores: those of the whole class.
+        name_for: gives the name under which the course system takes a report.
+    """
+
+    def __init__(
+        self, grades: Path, scores: Iterable[SubmissionScore], name_for: Callable[[SheetRow, SubmissionScore], str]
+    ) -> None:
+        self._grades, self._name_for = grades, name_for
+        work = ((part.part, part.submission.handed_in) for score in scores for part in score.parts)
+        self._shared = {each for each, count in Counter(work).items() if count > 1 and owners_in([each[1]])}
+        self.files: dict[str, bytes] = {}
+
+    def add(self, row: SheetRow, score: SubmissionScore) -> str:
+        """Adds the report for a line. Returns why that cannot be done; "" if it is."""
+        file, folder = self._name_for(row, score), self._grades / "submissions" / score.name
+        if not file:
+            how = f"grade that download, or attach {folder} yourself"
+            return f"the course system needs a number from its own download; {how}"
+        if any((part.part, part.submission.handed_in) in self._shared for part in score.parts):
+            return f"the course system would show it to the whole team; hand out {folder} yourself"
+        if file not in self.files:
+            self.files[file] = _report_of(self._grades, score, file)
+        return ""
 
 
 def with_summary(comment: str, score: SubmissionScore, *, scaled: str = "", has_report: bool = False) -> str:
@@ -63,7 +94,7 @@ def name_for_canvas(row: SheetRow, score: SubmissionScore) -> str:
     return next((file for file, owner in owners_in(_files(score)).items() if owner.system == "Canvas"), "")
 
 
-def report_of(grades: Path, score: SubmissionScore, name: str) -> bytes:
+def _report_of(grades: Path, score: SubmissionScore, name: str) -> bytes:
     """The archive of a student's report, of the kind that the ending of `name` says.
 
     Raises:

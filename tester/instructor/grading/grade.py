@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from decimal import Decimal
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -17,7 +17,6 @@ from tester.base.text import some
 from tester.course.grade import commands, grading_options
 from tester.course.grade.commands import say, warn
 from tester.course.grade.course_rules import FILE, Course, load_course
-from tester.course.grade.days_late import shown_days
 from tester.course.grade.grades_database import FILE as GRADES
 from tester.course.grade.grades_database import Store
 from tester.course.grade.job_plan import check_runs, jobs_of
@@ -25,19 +24,21 @@ from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.progress import announce, do_with_progress
 from tester.course.grade.read_submissions import Taken
 from tester.course.grade.run_jobs import needed_jobs
-from tester.course.grade.scores import SubmissionScore, shown
 from tester.course.grade.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
 from tester.course.grade.worker_pool import Limits, LocalPool, Pool
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.waiting.run_times import RUN_TIMES, RunTimes
 from tester.engine.worker_count import worker_count
-from tester.instructor.grading.exceptions_list import exceptions_beside, version_of
 from tester.instructor.grading.grade_request import GradeRequest
-from tester.instructor.grading.read_class import in_canvas, read_class
+from tester.instructor.grading.read_class import read_class
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_code import similar_line
+from tester.instructor.grading.term.changes import changes, days_that_stay, recall_shown
+from tester.instructor.grading.term.facts import Facts, stored_course
+from tester.instructor.grading.term.points import Points, derive, without_work
+from tester.instructor.grading.term.todays_rules import CourseFile, with_todays_rules
 from tester.instructor.grading.terminal_tables import points_table, submissions_table
-from tester.instructor.grading.write_results import check_place, scores_of, write
+from tester.instructor.grading.write_results import check_place, write
 
 __all__ = ["grade"]
 
@@ -48,7 +49,7 @@ _MOST_NAMES = 8
 
 
 def grade(out: Console, err: Console, request: GradeRequest) -> int:
-    """Grades; returns the exit code: 0, or 1 if a submission was refused, a run is unresolved, or a student uncertain.
+    """Grades; returns the exit code: 0, or 1 if a submission was refused or a run is unresolved.
 
     Raises:
         UsageError: an argument is invalid, or something that it names does not exist.
@@ -75,48 +76,65 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
         try:
             earlier = json.loads(store.fact("course", "{}"))
             course = _as_begun(err, course, earlier)
-            whole = course.with_parts_of(earlier)
-            taken, exceptions = read_class(err, store, request, course, whole)
-            submissions = [each.result for each in taken if isinstance(each.result, Submission)]
-            refusals = [each.result for each in taken if isinstance(each.result, Refusal)]
-            has_namesakes = _tell_of_namesakes(err, store, taken)
-            _tell_of_replaced(err, store, course, [*submissions, *refusals])
-            before = _points_in_other_parts(store, Course("", ()).with_parts_of(earlier), course)
-            store.begin(
-                [*submissions, *refusals],
-                jobs_of(course, submissions, seeds, store.seeds_before),
-                parts=course.parts,
-                suite=grading_options.suite_digest(),
-                seeds=seeds.fingerprint,
-                course=json.dumps(whole.as_json()),
-                settings={"not_sandboxed": why_not, "seeds": "hidden" if isinstance(seeds, HiddenSeeds) else "public"},
-                only=request.only,
-            )
-            if exceptions_beside(request.course) is not None:
-                store.exceptions = exceptions
-            store.set_fact("exceptions version", version_of(request.course) if request.course else "")
-            store.add_ids({each.result.name: owner.also for each in taken for owner in each.owners if owner.also})
-            _tell_of_other_parts(err, before, _points_in_other_parts(store, whole, course))
-            changed = course.changed_since(earlier)
-            _tell_of_earlier(err, store, course, {each.result.name for each in taken}, changed)
+            facts, file, whole, download = _read(err, store, request, course)
+            titles = facts.roster.titles()
+            results = [replace(it.result, original=titles.get(key, it.original)) for key, it in download.items()]
+            submissions = [each for each in results if isinstance(each, Submission)]
+            plan = list(jobs_of(course, submissions, seeds, store.seeds_before))
+            kind = "hidden" if isinstance(seeds, HiddenSeeds) else "public"
+            with store.transaction():
+                facts.save(store)
+                store.begin(
+                    results,
+                    plan,
+                    parts=course.parts,
+                    suite=grading_options.suite_digest(),
+                    seeds=seeds.fingerprint,
+                    course=json.dumps(whole.as_json()),
+                    settings={"not_sandboxed": why_not, "seeds": kind},
+                    is_recorded=True,
+                )
+                file.save(store)
+            _tell_of_earlier(err, facts, course, download, course.changed_since(earlier))
             _do(err, store, course, request, submissions)
         except KeyboardInterrupt:
             say(err, "stopped; the results are kept, and the same command continues from there")
             return STOPPED
-        return _show(out, err, store, whole, request, refusals) or (_UNFINISHED if has_namesakes else 0)
+        points = _show(out, err, store, whole, request)
+        warn(err, *changes(facts, points, course.parts), *_missing(facts, course))
+        facts.save(store)
+        return _conclude(err, store, whole, [each for each in results if isinstance(each, Refusal)])
+
+
+def _read(
+    err: Console, store: Store, request: GradeRequest, course: Course
+) -> tuple[Facts, CourseFile, Course, dict[str, Taken]]:
+    """The term with this command's input: its facts, its file, the rules of all parts; and the new submissions."""
+    facts, file = Facts.load(store), CourseFile.load(store).after(request.course, request.out, course.parts)
+    whole, said = with_todays_rules(store, course, request.course, file.parts)
+    warn(err, *recall_shown(facts, store), *said)
+    download = read_class(err, facts, request, course, whole)
+    warn(err, *days_that_stay(facts, stored_course(store), whole))
+    return facts, file, whole, download
 
 
 def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) -> int:
     """Shows what would be graded. Nothing is run, and no result in --out changes."""
     check_place(request.out)
     with TemporaryDirectory() as empty, Store(request.out if (request.out / GRADES).exists() else Path(empty)) as store:
-        whole = course.with_parts_of(json.loads(store.fact("course", "{}")))
-        taken, exceptions = read_class(err, store, request, course, whole)
-        has_namesakes = _tell_of_namesakes(err, store, taken)
-        _tell_of_replaced(err, store, course, [each.result for each in taken], "would replace")
-        out.print(submissions_table(course, whole, taken, store.submissions(), exceptions))
+        course = course.as_begun(json.loads(store.fact("course", "{}")))
+        facts, _, whole, download = _read(err, store, request, course)
+        points = derive(facts, whole, store.outcomes)
+    out.print(submissions_table(course, facts, points, download))
+    warn(err, *(f"after a grading, {each}" for each in changes(facts, points, course.parts)), *_missing(facts, course))
     say(err, "nothing was graded; to grade, leave out --dry-run")
-    return _UNFINISHED if has_namesakes or any(isinstance(each.result, Refusal) for each in taken) else 0
+    return _UNFINISHED if any(isinstance(each.result, Refusal) for each in download.values()) else 0
+
+
+def _missing(facts: Facts, course: Course) -> list[str]:
+    titles = facts.roster.titles()
+    names = "; ".join(sorted(plain(titles[key]) for key in without_work(facts, course.parts)))
+    return [f"no submission for {', '.join(course.parts)}: {names}"] if names else []
 
 
 def _seeds(err: Console, request: GradeRequest) -> Seeds:
@@ -166,78 +184,18 @@ def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Cours
     return course.as_begun(earlier)
 
 
-def _tell_of_namesakes(err: Console, store: Store, taken: Iterable[Taken]) -> bool:
-    """Says who may get the earlier results of another student of the same name; returns whether there is somebody.
-
-    Canvas's numbers tell, except those of groups: they are of any member.
-    """
-    before = [(each, owner.number) for each in store.handed_in() for owner in in_canvas(each.handed_in)]
-    found = False
-    for each in taken:
-        numbers = [owner.number for owner in in_canvas(each.handed_in)]
-        others = [its.handed_in for its, number in before if its.name == each.result.name and number not in numbers]
-        if numbers and others and not each.is_certain:
-            found = True
-            text = (
-                f"{each.handed_in} counts for the same student as {others[0]} before; if these are two students, or to "
-            )
-            text += "confirm that they are one, use --names with a line for each"
-            say(err, plain(text), "red")
-    return found
-
-
-def _tell_of_replaced(
-    err: Console, store: Store, course: Course, results: Iterable[Submission | Refusal], verb: str = "replaces"
-) -> None:
-    """Warns where a submission replaces an earlier one for the same parts: it may be an older version."""
-    now = {each.name: _version(each) for each in results}
-    for each in store.submissions():
-        parts, before = sorted({*each.parts} & {*course.parts}), _version(each)
-        after = now.get(each.name, before)
-        if parts and after != before:
-            text = f"{plain(each.original or each.name)}, {', '.join(parts)}: {after} {verb} {before}"
-            warn(err, text)
-
-
-def _version(each: Submission | Refusal) -> str:
-    if isinstance(each, Refusal):
-        return "a refused submission"
-    return f"submission {each.digest[:8]} ({shown_days(each.days_late)} late)"
-
-
-def _points_in_other_parts(store: Store, term: Course, course: Course) -> dict[tuple[str, str], Decimal]:
-    """(student, part) -> points, for the parts of `term` that are not being graded. Exceptions can change them."""
-    if set(term.parts) <= set(course.parts):
-        return {}
-    return {
-        (plain(score.original), part.part): SubmissionScore((part,)).total
-        for score in scores_of(store, term)[0]
-        for part in score.parts
-        if part.part not in course.parts
-    }
-
-
-def _tell_of_other_parts(
-    err: Console, before: Mapping[tuple[str, str], Decimal], after: Mapping[tuple[str, str], Decimal]
-) -> None:
-    for (student, part), points in after.items():
-        if (old := before.get((student, part), points)) != points:
-            warn(err, f"{student}, {part}: now {shown(points)} points instead of {shown(old)}; upload that part again")
-
-
-def _tell_of_earlier(
-    err: Console, store: Store, course: Course, names: Collection[str], changed: Sequence[str]
-) -> None:
+def _tell_of_earlier(err: Console, facts: Facts, course: Course, keys: Collection[str], changed: Sequence[str]) -> None:
     """Says which results of earlier gradings stay.
 
     Args:
         changed: the parts that were graded by other rules before.
     """
-    there = [(each, part) for each in store.handed_in() for part in each.parts]
+    titles = facts.roster.titles()
+    there = [(key, part, each) for key, its in facts.work.items() for part, each in its.items()]
     others = sorted(
-        {plain(each.original or each.name) for each, part in there if part in course.parts and each.name not in names}
+        {plain(titles.get(key, it.original)) for key, part, it in there if part in course.parts and key not in keys}
     )
-    parts = sorted({part for _, part in there} - set(course.parts))
+    parts = sorted({part for _, part, _ in there} - set(course.parts))
     if others:
         text = f"earlier results are kept for: {some(others, _MOST_NAMES)} (drop them with --only)"
         say(err, text)
@@ -277,19 +235,21 @@ def _pool(request: GradeRequest) -> Pool:
 # ------------------------------------------------------------------ results
 
 
-def _show(
-    out: Console, err: Console, store: Store, course: Course, request: GradeRequest, refusals: Sequence[Refusal]
-) -> int:
+def _show(out: Console, err: Console, store: Store, course: Course, request: GradeRequest) -> Points:
     kept: dict[Path, Path] = {}
-    scores = write(store, course, request.out, kept.__setitem__)
+    points = write(store, course, request.out, kept.__setitem__)
     if request.as_json:
         said = json.loads((request.out / "class.json").read_text(encoding="utf-8"))
         out.print(json.dumps(said), soft_wrap=True, markup=False, emoji=False)
     else:
-        out.print(points_table(course, scores))
+        out.print(points_table(course, list(points.scores.values())))
     for file, copy in kept.items():
         warn(err, f"{file} was changed by hand, and is written anew without these changes; your version is {copy}")
     warn(err, *filter(None, [similar_line(store, commands.names(request.parts))]))
+    return points
+
+
+def _conclude(err: Console, store: Store, course: Course, refusals: Sequence[Refusal]) -> int:
     for refusal in refusals:
         say(err, f"refused: {plain(refusal.original or refusal.name)}: {refusal.reason}", "red")
     lost = len(needed_jobs(store, course.tests))

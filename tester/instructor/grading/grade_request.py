@@ -114,3 +114,7 @@ class GradeRequest:
         bool, typer.Option("--only", help="Drop the other submissions that were graded for these parts before.")
     ] = False
     all_runs: Annotated[bool, ALL_RUNS] = False
+    class_list: Annotated[
+        Path | None,
+        typer.Option(help="A list of all students, so that those without a submission are named.", show_default=False),
+    ] = None

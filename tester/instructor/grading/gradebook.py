@@ -8,9 +8,7 @@ from __future__ import annotations
 
 import csv
 import io
-import json
 import re
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import ROUND_HALF_UP, Decimal
@@ -18,21 +16,22 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.grade.commands import on_os_error
-from tester.course.grade.course_rules import Course
-from tester.course.grade.grades_database import FILE, Store
-from tester.course.grade.jobs_and_outcomes import Submission
-from tester.course.grade.one_for_each_student import Taken
 from tester.course.grade.scores import SubmissionScore, shown
-from tester.course.grade.submission_names import alike
 from tester.instructor.grading.archives import zipped
-from tester.instructor.grading.exceptions_list import has_changed
-from tester.instructor.grading.feedback import name_for_canvas, name_for_moodle, report_of, with_summary
+from tester.instructor.grading.feedback import Reports, name_for_canvas, name_for_moodle, with_summary
 from tester.instructor.grading.results_folder import is_edited, keep_copy
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
-from tester.instructor.grading.students_in_list import TEAM, WHO, HandIns, as_taken, is_named_like, name_in
-from tester.instructor.grading.teams import with_teams
-from tester.instructor.grading.write_results import parts_without_points, scores_of
+from tester.instructor.grading.students_in_list import (
+    WHO,
+    identity_in,
+    name_in,
+    students_of,
+)
+from tester.instructor.grading.term.facts import open_grading
+from tester.instructor.grading.term.identity import owner_of, spellings
+from tester.instructor.grading.term.teams import best_reading
+from tester.instructor.grading.term.upload import Upload
 
 __all__ = ["Filled", "fill"]
 
@@ -57,6 +56,7 @@ class Filled:
         left_out: why others have none, if they should.
         notes: warnings about points that were written.
         reports: the students' reports, by the names under which the course system takes them.
+        missing: the students who have neither a submission nor points by hand.
     """
 
     lines: tuple[tuple[str, ...], ...]
@@ -65,6 +65,7 @@ class Filled:
     left_out: tuple[str, ...]
     notes: tuple[str, ...] = ()
     reports: Mapping[str, bytes] = field(default_factory=dict)
+    missing: tuple[str, ...] = ()
 
     def write(self, path: Path) -> Path | None:
         """Writes the list as CSV, in the form that Moodle and Canvas read.
@@ -101,6 +102,9 @@ def fill(
     most: float | None = None,
     teams: Path | None = None,
     with_reports: bool = False,
+    course: Path | None = None,
+    names: Path | None = None,
+    missing_as_zero: bool = False,
 ) -> Filled:
     """Writes the points of some parts into a list, and a summary of them into Moodle's column for comments.
 
@@ -109,71 +113,70 @@ def fill(
         grades: the folder with the results of the gradings.
         column: the name of the column for the points; "" for the one that is named like the part.
         most: scales the points so that this is the most; None to leave them as they are.
-        teams: a list of who is in which team, for a gradebook that does not say it.
+        teams: a list of who is in which team, if neither the grading nor the gradebook says it.
         with_reports: whether to pack the reports of those who get points.
+        course, names: see `Upload`.
+        missing_as_zero: whether an empty cell of a student without a submission gets 0.
 
     Raises:
         UsageError: there is no such grading, part or column; the column has another number of points; or a line may
             mean several students; or there can be no reports.
     """
-    course, scores, taken, refused = _graded(grades, parts)
-    of = sum(map(course.points_of, parts), Decimal(0))
-    known = HandIns(taken)
-    tables = read_tables(gradebook, "", lambda columns: bool(WHO.intersection(columns)), "name, and one for the points")
-    readings = [(table, *_lines_of(table, known, teams)) for table in tables]
-    table, rows, notes = max(readings, key=lambda each: sum(map(len, each[1].values())))
-    at = _column(table, column, parts, gradebook)
-    heads = [row for row in table.rows if row.written[0].strip().lower() == _CANVAS_MOST]
-    _check_most(table, at, heads, of if most is None else Decimal(str(most)))
-    is_moodle = _MOODLE.issubset(table.columns)
-    if with_reports and not is_moodle and not _CANVAS.issubset(table.columns):
-        raise UsageError(
-            f"--feedback needs Moodle's grading worksheet or Canvas's gradebook, and {gradebook} is neither; "
-            f"hand out the reports in {grades / 'submissions'} yourself"
-        )
-    name_for = name_for_moodle if is_moodle else name_for_canvas
-    reports: dict[str, bytes] = {}
-    shared = Counter(each.handed_in for each in taken if each.owners)
-    left_out = [f"{name}: refused, so there are no points" for name in refused]
+    with open_grading(grades) as store:
+        upload = Upload(store, parts, course, names)
+        of = sum(map(upload.course.points_of, parts), Decimal(0))
+        out_of = of if most is None else Decimal(str(most))
+        tables = read_tables(gradebook, "", lambda it: not WHO.isdisjoint(it), "name, and one for the points")
+        table = best_reading(tables, upload.matcher)
+        rows = students_of(table.rows)
+        keys_of_rows = upload.match(rows, teams)
+        at = _column(table, column, parts, gradebook)
+        heads = [row for row in table.rows if row.written[0].strip().lower() == _CANVAS_MOST]
+        _check_most(table, at, heads, out_of)
+        is_moodle = _MOODLE.issubset(table.columns)
+        if with_reports and not is_moodle and not _CANVAS.issubset(table.columns):
+            raise UsageError(
+                f"--feedback needs Moodle's grading worksheet or Canvas's gradebook, and {gradebook} is neither; "
+                f"hand out the reports in {grades / 'submissions'} yourself"
+            )
+        upload.store()
+    listed = {(key, part) for keys in keys_of_rows for part, key in keys.items()}
+    left_out = [
+        f"{name}: {why or f'not in {gradebook}'}"
+        for each, name in upload.graded().items()
+        if (why := upload.obstacle(*each)) or each not in listed
+    ]
+    left_out, notes, missing = list(dict.fromkeys(left_out)), upload.notes, []
+    reports = Reports(grades, upload.points.scores.values(), name_for_moodle if is_moodle else name_for_canvas)
     filled: dict[str, tuple[str, ...]] = {}
-    for place, score in enumerate(scores):
-        if score.unresolved:
-            left_out.append(f"{plain(score.original)}: some points are pending; repeat the grading")
+    for row, keys in zip(rows, keys_of_rows, strict=True):
+        if not keys:
+            missing.append(name_in(row))
+            if missing_as_zero and not _why_kept(row, at) and not _number(row.written[at]):
+                filled[row.where] = _with(row.written, at, "0")
+        if not keys or any(upload.obstacle(key, part) for part, key in keys.items()):
             continue
-        if place not in rows:
-            left_out.append(f"{plain(score.original)}: not in {gradebook}")
-        scaled = score.total if most is None else score.total / of * Decimal(str(most))
-        new = scaled.quantize(Decimal("0.01"), ROUND_HALF_UP)
-        for row in rows.get(place, ()):
-            if why := _why_kept(row, at):
-                left_out.append(
-                    f"{name_in(row)}: {why}, so {shown(new)} points are not written; enter them yourself if they count"
-                )
-                continue
-            file = name_for(row, score) if with_reports else ""
-            if file and shared[taken[place].handed_in] > 1:
-                file = ""
-                left_out.append(
-                    f"{name_in(row)}: no report, since the course system would show it to the whole team; "
-                    f"hand out {grades / 'submissions' / score.name} yourself"
-                )
-            elif file and file not in reports:
-                reports[file] = report_of(grades, score, file)
-            elif with_reports and not file:
-                left_out.append(
-                    f"{name_in(row)}: no report, since the course system needs a number from its own download; "
-                    f"grade that download, or attach {grades / 'submissions' / score.name} yourself"
-                )
-            line = row.written
-            if is_moodle and _MOODLES_COMMENT in table.columns:
-                comment = table.columns.index(_MOODLES_COMMENT)
-                out_of = "" if most is None else f"{shown(new)} of {shown(Decimal(str(most)))}"
-                line = _with(line, comment, with_summary(line[comment], score, scaled=out_of, has_report=bool(file)))
-            filled[row.where] = _with(line, at, shown(new))
-            if _number(row.written[at]) not in (None, new):
-                notes.append(f"{name_in(row)}: {shown(new)} replaces {row.written[at].strip()}")
-            if known.team_of(row) != place:
-                notes += _if_of_a_team(row, taken[place])
+        score = upload.score(keys)
+        new = (score.total if most is None else score.total / of * out_of).quantize(Decimal("0.01"), ROUND_HALF_UP)
+        if why := _why_kept(row, at):
+            text = f"{why}, so {shown(new)} points are not written; enter them yourself if they count"
+            left_out.append(f"{name_in(row)}: {text}")
+            continue
+        if why := reports.add(row, score) if with_reports else "":
+            left_out.append(f"{name_in(row)}: no report, since {why}")
+        line = row.written
+        if is_moodle and _MOODLES_COMMENT in table.columns:
+            comment = table.columns.index(_MOODLES_COMMENT)
+            scaled = "" if most is None else f"{shown(new)} of {shown(out_of)}"
+            summary = with_summary(line[comment], score, scaled=scaled, has_report=with_reports and not why)
+            line = _with(line, comment, summary)
+        filled[row.where] = _with(line, at, shown(new))
+        if _number(row.written[at]) not in (None, new):
+            notes.append(f"{name_in(row)}: {shown(new)} replaces {row.written[at].strip()}")
+        if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
+            notes += _if_of_a_team(row, score)
+    if missing_as_zero and missing and any(each not in listed for each in upload.graded()):
+        notes.append("some submissions are in no line, so check that none of them is of a student who gets 0")
     notes += [
         f"{grades / file} was changed by hand; these changes are not in the points"
         for file in ("class.csv", "class.xlsx", "class.json")
@@ -187,37 +190,14 @@ def fill(
         column=table.written[at],
         count=len(filled),
         left_out=tuple(left_out),
-        notes=tuple(notes),
-        reports=reports,
+        notes=tuple(dict.fromkeys(notes)),
+        reports=reports.files,
+        missing=tuple(missing),
     )
 
 
 def _with(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
     return (*line[:at], text, *line[at + 1 :])
-
-
-def _lines_of(table: Table, known: HandIns, teams: Path | None) -> tuple[dict[int, list[SheetRow]], list[str]]:
-    """The lines of the student or the team of each submission, by its place; and warnings."""
-    rows, of_teams = (table.rows, []) if teams is None else with_teams(table.rows, teams)
-    places, notes = known.places_of(rows)
-    found: dict[int, list[SheetRow]] = {}
-    for row, place in zip(rows, places, strict=True):
-        if place is None:
-            continue
-        first = next(iter(found.setdefault(place, [])), row)
-        in_team = place in (known.team_of(row), known.team_of(first))
-        if in_team and alike(row.first(TEAM)) != alike(first.first(TEAM)):
-            raise UsageError(
-                f"{row.where}: {name_in(row)} and {name_in(first)} would get the points of one submission, but are "
-                "not listed in the same team: correct their teams, or their names in the list of teams"
-            )
-        if first is not row and not in_team:
-            raise UsageError(
-                f"{row.where}: {name_in(row)} may be the same student as in {first.where}: remove the line of "
-                "the one who handed in nothing"
-            )
-        found[place].append(row)
-    return found, [*of_teams, *notes]
 
 
 def _why_kept(row: SheetRow, at: int) -> str:
@@ -234,46 +214,16 @@ def _number(text: str) -> Decimal | None:
     return Decimal(found[0].replace(",", ".")) if found else None
 
 
-def _if_of_a_team(row: SheetRow, taken: Taken) -> list[str]:
+def _if_of_a_team(row: SheetRow, score: SubmissionScore) -> list[str]:
     """A warning if Canvas's file has another name than its student: a team's has the number of one member."""
     return [
         f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
         "with --teams FILE"
-        for owner in taken.owners
-        if owner.system == "Canvas" and not is_named_like(row, owner) and taken.original == owner.student
+        for file in {part.submission.handed_in for part in score.parts}
+        if (owner := owner_of(file)).system == "Canvas"
+        and score.original == owner.student
+        and identity_in(row).sought.isdisjoint(spellings([owner.student], (), [file]))
     ]
-
-
-def _graded(grades: Path, parts: Sequence[str]) -> tuple[Course, list[SubmissionScore], list[Taken], list[str]]:
-    """The rules; the scores for `parts` alone of those who handed in some, and their submissions; who was refused."""
-    if not (grades / FILE).exists():
-        raise UsageError(f"{grades} has no results of tester grade; name the folder that was its --out")
-    with Store(grades) as store:
-        course = Course("", ()).with_parts_of(json.loads(store.fact("course", "{}")))
-        if not parts or not set(parts) <= set(course.parts):
-            raise UsageError(f"--parts must name some of the parts in {grades}: {', '.join(course.parts)}")
-        if has_changed(store.fact("exceptions version")):
-            raise UsageError(
-                "the list of exceptions has changed since the last grading; repeat that tester grade command"
-            )
-        scores, _ = scores_of(store, course)
-        ids = store.ids
-        refused = {
-            each.name: plain(each.original or each.name)
-            for each in store.refusals()
-            if {*parts_without_points(each, store)} & {*parts}
-        }
-    found = []
-    for score in scores:
-        its = tuple(part for part in score.parts if part.part in parts)
-        if score.name not in refused and any(part.is_graded for part in its):
-            found.append(SubmissionScore(its))
-    taken = [as_taken(_submission(score), ids.get(score.name, ())) for score in found]
-    return course, found, taken, list(refused.values())
-
-
-def _submission(score: SubmissionScore) -> Submission:
-    return next(part.submission for part in score.parts if part.is_graded)
 
 
 def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) -> int:

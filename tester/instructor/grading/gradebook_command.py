@@ -48,10 +48,19 @@ def gradebook_command(
         Path | None,
         typer.Option(help="A zip to write, with the students' reports for Moodle or Canvas.", show_default=False),
     ] = None,
+    course: Annotated[
+        Path | None, typer.Option(help="The course's rules.", show_default="the file that the grading used")
+    ] = None,
+    names: Annotated[
+        Path | None, typer.Option(help="A list that says which student a line is: name,student.", show_default=False)
+    ] = None,
+    missing_as_zero: Annotated[
+        bool, typer.Option("--missing-as-zero", help="Write 0 into the empty cells of students without a submission.")
+    ] = False,
 ) -> None:
     """Write points into the list that a course system exported, to upload it again.
 
-    The points are those after the deduction for lateness. The new file has only
+    The points follow today's course.toml and exceptions.csv. The new file has only
     students with points, so that uploading it changes nobody else's grade. Each
     member of a team gets its points. A cell with text, such as EX, is left alone.
     Moodle's feedback comments get a summary of the points, after your own text.
@@ -72,6 +81,9 @@ def gradebook_command(
         most=of,
         teams=teams,
         with_reports=feedback is not None,
+        course=course,
+        names=names,
+        missing_as_zero=missing_as_zero,
     )
     err = Console(stderr=True, highlight=False)
     if copy := found.write(out):
@@ -82,4 +94,11 @@ def gradebook_command(
             warn(err, f"{feedback} had other content, which is now in {copy}")
         say(err, f"{feedback}: {len(found.reports)} reports")
     warn(err, *found.notes, *found.left_out)
+    if found.missing:
+        what = (
+            "their empty cells get 0"
+            if missing_as_zero
+            else "give them 0 with --missing-as-zero, or points in exceptions.csv"
+        )
+        warn(err, f"no submission: {'; '.join(found.missing)}; {what}")
     raise typer.Exit(1 if found.left_out else 0)

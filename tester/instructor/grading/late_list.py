@@ -1,6 +1,6 @@
 """Reads lists of who is late: one's own, and those that Moodle, Canvas, Gradescope and GitHub Classroom export.
 
-late.csv --read_late_lists--> LateList: each line, with its days
+late.csv --read_late_lists--> LateList: each line, with its time or its days
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.stored_files import decoded
+from tester.course.grade.arrival import Arrival
 from tester.course.grade.course_rules import Course
 from tester.course.grade.days_late import DAY_S, days_between, days_in, depends_on_zone, in_zone
 from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
@@ -46,7 +47,7 @@ class LateList:
     """A list of who is late.
 
     Attributes:
-        lines: each student's line, with the days; 0 if the student is on time, or has handed in nothing.
+        lines: each student's line, with what it says of the time, and with the days if it has no time.
         has_times: the days were counted from the due date.
         empty: the students whose line does not say it, in a list that one wrote oneself.
         is_whole_class: it is a course system's, which also names those whose work is not being graded.
@@ -54,7 +55,7 @@ class LateList:
         ignored: warnings about what else is in the file.
     """
 
-    lines: tuple[tuple[SheetRow, float], ...]
+    lines: tuple[tuple[SheetRow, Arrival, float], ...]
     has_times: bool
     is_whole_class: bool
     empty: tuple[str, ...] = ()
@@ -74,26 +75,31 @@ def due_of(course: Course, option: str) -> datetime.datetime:
     return due
 
 
-def extension_in(row: SheetRow, parts: Sequence[str], course: Course) -> float:
-    """The days of a line's extension for `parts`. Its cell has a number of days, or the new deadline.
+def extension_in(
+    row: SheetRow, parts: Sequence[str], course: Course, *, is_known: Callable[[float], bool] = lambda until: False
+) -> tuple[float, float | None]:
+    """A line's extension for `parts`: (days, None), or (0, the new deadline in seconds since 1970).
+
+    Args:
+        is_known: whether this deadline was accepted before. The due date may have moved past it since.
 
     Raises:
-        UsageError: it has neither, it moves the deadline forward, or the parts have no common due date to count from.
+        UsageError: its cell has neither, it moves the deadline forward, or the parts have no common due date.
     """
-    text = row.cells.get(EXTENSION, "")
+    text, days, until = row.cells.get(EXTENSION, ""), 0.0, None
     if found := re.fullmatch(r"([+-]?[\d.,]+) *(?:days?)?", text or "0", re.IGNORECASE):
         days = _number(found[1], row.where, "days", _MOST_DAYS)
     else:
-        at, dates = _timestamp(text, row.where, course.timezone), {course.due.get(part) for part in parts}
+        until, dates = _timestamp(text, row.where, course.timezone), {course.due_at(part) for part in parts}
         if len(dates) > 1 or (due := dates.pop()) is None:
             raise UsageError(
                 f"{row.where}: a new deadline needs one due date for {', '.join(parts)}: write due = … in course.toml, "
                 "or give the extension in days"
             )
-        days = days_between(due.timestamp(), at, course.timezone) if at >= due.timestamp() else -1
+        days = 0.0 if until >= due or is_known(until) else -1
     if days < 0:
         raise UsageError(f"{row.where}: the extension {text[:40]!r} ends before the due date; correct or remove it")
-    return days
+    return days, until
 
 
 def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
@@ -117,22 +123,24 @@ def _late_list(path: Path, table: Table, course: Course) -> LateList:
     due = due_of(course, f"--submitted {path}") if source in _TIMES else None
     lines, near_a_change = [], []
     for row in table.rows:
+        at = own_due = None
         if source in _DAYS:
             days = max(0.0, _number(row.cells[source], row.where, "days", _MOST_DAYS)) if row.cells.get(source) else 0.0
         elif span := _span(row, source, due, course):
             days = days_between(span[0].timestamp(), span[1], course.timezone)
+            if due or _handed_in_at(row, span[0].tzinfo) is not None:
+                at, own_due = span[1], None if due else span[0].timestamp()
             if course.timezone is None and depends_on_zone(*span):
                 near_a_change.append(name_in(row))
         else:
             days = 0.0 if due else days_in(_seconds_late(row, source))
-        if row.cells.get(EXTENSION):
-            days = max(0.0, round(days - extension_in(row, course.parts, course), 6))
         if name_in(row):
-            lines.append((row, days))
+            arrival = Arrival(at, own_due, None, *extension_in(row, course.parts, course))
+            lines.append((row, arrival, days if at is None else 0.0))
         elif days:
             raise UsageError(f"{row.where}: somebody is late, but the line has no name")
     is_whole_class = source in (_LATENESS, _SECONDS, _MODIFIED, "submission timestamp")
-    empty = [name_in(row) for row, _ in lines if not is_whole_class and not row.cells.get(source)]
+    empty = [name_in(row) for row, *_ in lines if not is_whole_class and not row.cells.get(source)]
 
     def is_known(column: str) -> bool:
         return column in (source, EXTENSION, *WHO, *TEAM) or (is_whole_class and EXPORTED.fullmatch(column) is not None)
@@ -189,12 +197,14 @@ def _span(
     if due is not None:
         text = row.cells.get(source)
         return (due, _timestamp(text, row.where, course.timezone)) if text else None
-    seconds = _seconds_late(row, source)
-    if seconds <= 0:
-        return None
+    seconds = max(0.0, _seconds_late(row, source))
     due = min(course.due.values(), default=None)
     zone = datetime.UTC if due is None else due.tzinfo
     at = _handed_in_at(row, course.timezone or zone)
+    if not seconds and (at is None or due is None):
+        return None
+    if not seconds and at is not None and due is not None:  # after the course's date, it has had an extension
+        return datetime.datetime.fromtimestamp(max(at, due.timestamp()), zone), at
     if at is not None:
         due = datetime.datetime.fromtimestamp(round(at) - seconds, zone)
     return None if due is None else (due, due.timestamp() + seconds)

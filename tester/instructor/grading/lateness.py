@@ -1,4 +1,4 @@
-"""Finds out how late each submission is, from a list or from the dates of a repository's commits.
+"""Finds out when each submission was handed in, from a list or from the dates of a repository's commits.
 
 name,days_late            name,timestamp
 student-42,1.5            student-42,2026-10-02T08:30:00+02:00      with due in course.toml
@@ -6,57 +6,71 @@ student-42,1.5            student-42,2026-10-02T08:30:00+02:00      with due in 
 
 from __future__ import annotations
 
-import dataclasses
+import itertools
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.text import some
+from tester.course.grade.arrival import Arrival
 from tester.course.grade.course_rules import Course
-from tester.course.grade.days_late import days_between, depends_on_zone
-from tester.course.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.days_late import depends_on_zone
+from tester.course.grade.jobs_and_outcomes import Submission
 from tester.course.grade.one_for_each_student import Taken
-from tester.instructor.grading.late_list import LateList, due_of, read_late_lists
+from tester.instructor.grading.late_list import LateList, due_of
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow
-from tester.instructor.grading.students_in_list import HandIns, as_taken, name_in, near
+from tester.instructor.grading.students_in_list import TEAM, identity_in, name_in
+from tester.instructor.grading.term.matching import Matcher, near
+from tester.instructor.grading.term.roster import Team
 
-__all__ = ["by_commit", "by_file", "by_system"]
+__all__ = ["Times", "by_commit", "by_file", "by_system"]
 
 
-def by_file(
-    path: Path, course: Course, submissions: Sequence[Taken], earlier: Iterable[Submission | Refusal] = ()
-) -> tuple[list[Taken], list[str]]:
-    """Sets the lateness of each submission from the list at `path`; also returns warnings.
+Times = dict[str, tuple[Arrival, float]]
+"""An author's key -> the arrival, and the days if it has no time."""
 
-    A submission that the list does not name counts as on time, with a warning.
 
-    Args:
-        earlier: the work of students who were graded before, whom the list may also name.
+def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, download: Mapping[str, Taken]) -> Times:
+    """The times that the list at `path` gives the submissions in `download`. It may also name others in the roster.
 
     Raises:
-        UsageError: the file cannot be read, a line is invalid, there is no due date, or somebody late cannot be found.
+        UsageError: lines contradict each other, or somebody who is late cannot be found.
     """
-    found = [(late_list, *_placed(late_list, submissions)) for late_list in read_late_lists(path, course)]
-    late_list, late, strange, said = min(found, key=lambda each: len(each[2]))  # in a wrong encoding, names meet nobody
-    by_fit = sorted(earlier, key=lambda each: not {*each.parts}.isdisjoint(course.parts))
-    before = list({each.name: each for each in by_fit}.values())
-    known = HandIns([as_taken(each) for each in before])
+    facts, said, part = matcher.facts, matcher.notes, course.parts[0]
+    teams, when = facts.roster.teams_in(part), (course.due_at(part), course.timezone)
+    students = matcher.record([identity_in(row) for row, *_ in late_list.lines], enrols=False, among=download)
+    times: Times = {}
+    late: dict[str, float] = {}
     lost, unknown, unchanged = [], [], []
-    for row, days in strange:
-        place = known.meant_by(row)
-        if place is None and days > 0:
-            lost.append(row)
-        elif place is None and not late_list.is_whole_class:
-            unknown.append(row)
-        elif place is not None and _differs(before[place], days, course):
-            unchanged.append(name_in(row))
-    unnamed = [
-        taken for place, taken in enumerate(submissions) if place not in late and isinstance(taken.result, Submission)
-    ]
+    for (row, arrival, listed), student in zip(late_list.lines, students, strict=True):
+        days, own = arrival.days_late(listed, *when), student.key if student else ""
+        of_team = teams[own].author if own in teams else ""
+        key = own if own in download else of_team or _team_in(row, matcher, download, is_unknown=not own) or own
+        if key not in download:
+            before = facts.work.get(key, {}).get(part)
+            if isinstance(before, Submission) and before.arrival.days_late(before.days_late, *when) != days:
+                unchanged.append(name_in(row))
+            elif key not in facts.work and days:
+                lost.append(row)
+            elif not key and not late_list.is_whole_class:
+                unknown.append(row)
+            continue
+        if late.setdefault(key, days) != days:
+            both = f"{late[key]:g} and {days:g} days late"
+            if key == own:
+                raise UsageError(f"{row.where}: {name_in(row)} occurs twice, and is {both}")
+            differ = f"{row.where}: members of {plain(download[key].original)} are {both}"
+            if not late_list.is_whole_class:
+                raise UsageError(f"{differ}; give them all the same days")
+            said.append(f"{differ}; the fewest days count for all")  # one of them has an extension
+        if days <= late[key]:
+            late[key], times[key] = days, (arrival, listed)
+    unnamed = [it.original for key, it in download.items() if key not in times and isinstance(it.result, Submission)]
     if lost and (unnamed or not late_list.is_whole_class):
-        names = some([name_in(row) + near(name_in(row), unnamed or submissions) for row in lost])
+        others = unnamed or [each.original for each in download.values()]
+        names = some([name_in(row) + near(name_in(row), others) for row in lost])
         raise UsageError(
             f"{lost[0].where}: there is no submission of {names}, so nobody knows who is late: write the names as the "
             "submissions have them, or remove these lines"
@@ -73,57 +87,42 @@ def by_file(
     if unchanged:
         said.append(f"{path} gives {some(unchanged)} other days than before; to apply them, grade their work again")
     if unnamed:
-        which = plain(unnamed[0].original) if len(unnamed) == 1 else f"{len(unnamed)} submissions"
+        which = plain(unnamed[0]) if len(unnamed) == 1 else f"{len(unnamed)} submissions"
         said.append(f"{path} does not name {which}, so it counts as on time")
-    said += by_system(course, unnamed)
-    return [_with(taken, late.get(place, 0.0)) for place, taken in enumerate(submissions)], said
+    said += by_system(
+        course, [each for key, each in download.items() if key not in times and isinstance(each.result, Submission)]
+    )
+    return dict.fromkeys(download, (Arrival(), 0.0)) | times
 
 
-def _differs(graded: Submission | Refusal, days: float, course: Course) -> bool:
-    return isinstance(graded, Submission) and not {*graded.parts}.isdisjoint(course.parts) and graded.days_late != days
+def _team_in(row: SheetRow, matcher: Matcher, download: Mapping[str, Taken], *, is_unknown: bool) -> str:
+    """The key of the work that has the name of the line's team. An unknown name may be that of a team or its file."""
+    name = row.first(TEAM) or (name_in(row) if is_unknown else "")
+    if not name:
+        return ""
+    stored = ((key, each) for key, its in matcher.facts.work.items() for each in its.values())
+    for key, work in itertools.chain(((key, each.result) for key, each in download.items()), stored):
+        if name == work.handed_in or Team(name).is_called(work.original or key, work.handed_in):
+            return key
+    return next((it.author for it in matcher.facts.roster.teams.get(matcher.parts[0], ()) if it.is_called(name)), "")
 
 
-def _placed(
-    late_list: LateList, submissions: Sequence[Taken]
-) -> tuple[Mapping[int, float], list[tuple[SheetRow, float]], list[str]]:
-    """The days of each submission that the list names, by its place; the lines that mean no submission; warnings."""
-    known = HandIns(submissions)
-    places, said = known.places_of([row for row, _ in late_list.lines])
-    late: dict[int, float] = {}
-    strange = []
-    for (row, days), place in zip(late_list.lines, places, strict=True):
-        if place is None:
-            strange.append((row, days))
-        elif late.setdefault(place, days) != days:
-            both = f"{late[place]:g} and {days:g} days late"
-            if known.team_of(row) != place:
-                raise UsageError(f"{row.where}: {name_in(row)} occurs twice, and is {both}")
-            differ = f"{row.where}: members of {plain(submissions[place].original)} are {both}"
-            if not late_list.is_whole_class:
-                raise UsageError(f"{differ}; give them all the same days")
-            late[place] = min(late[place], days)  # one of them has an extension
-            said.append(f"{differ}; the fewest days count for all")
-    return late, strange, said
-
-
-def by_commit(course: Course, submissions: Sequence[Taken]) -> tuple[list[Taken], list[str]]:
-    """Sets the lateness of each submission from the last commit to its graded files; also returns warnings.
+def by_commit(course: Course, download: Mapping[str, Taken], said: list[str]) -> Times:
+    """The time of the last commit to each submission's graded files. Warnings are added to `said`.
 
     Raises:
         UsageError: there is no due date.
     """
     due = due_of(course, "--late-by-commit")
-    strange = _doubts(course)
+    said += _doubts(course)
     near_a_change = []
-    found = []
-    for taken in submissions:
+    for taken in download.values():
         if taken.committed_at is None and isinstance(taken.result, Submission):
-            strange.append(f"{plain(taken.original)} is not a git repository, so it counts as on time")
-        at = due.timestamp() if taken.committed_at is None else taken.committed_at
-        if course.timezone is None and depends_on_zone(due, at):
+            said.append(f"{plain(taken.original)} is not a git repository, so it counts as on time")
+        if course.timezone is None and depends_on_zone(due, taken.committed_at or 0):
             near_a_change.append(plain(taken.original))
-        found.append(_with(taken, days_between(due.timestamp(), at, course.timezone)))
-    return found, [*strange, *_without_zone(course, near_a_change)]
+    said += _without_zone(course, near_a_change)
+    return {key: (Arrival(each.committed_at), 0.0) for key, each in download.items()}
 
 
 def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
@@ -141,12 +140,6 @@ def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
             "say how many: say it with --submitted FILE, a list with the columns name,days_late"
         )
     return [f"handed in late: {some(late)}; the course deducts nothing for that"]
-
-
-def _with(taken: Taken, days: float) -> Taken:
-    if not isinstance(taken.result, Submission):
-        return taken
-    return dataclasses.replace(taken, result=dataclasses.replace(taken.result, days_late=days))
 
 
 def _without_zone(course: Course, names: Sequence[str]) -> list[str]:

@@ -2,120 +2,211 @@
 
 from __future__ import annotations
 
+import copy
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 
+from msgspec import structs
 from rich.console import Console
 
+from labrpc.errors import UsageError
 from tester.base.text import some
+from tester.course.grade.allowances import Allowance
+from tester.course.grade.arrival import Arrival
 from tester.course.grade.commands import warn
 from tester.course.grade.course_rules import Course
-from tester.course.grade.days_late import time_after
-from tester.course.grade.download_names import Owner, owners_in
-from tester.course.grade.grades_database import Store
+from tester.course.grade.days_late import shown_days, time_after
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.read_submissions import Taken, doubtful, passed_over, take_all
-from tester.course.grade.submission_names import safe_name
+from tester.course.grade.submission_names import readable
 from tester.instructor.grading import lateness
 from tester.instructor.grading.classroom50_names import all_new
-from tester.instructor.grading.exceptions_list import Exceptions, exceptions_beside, read_exceptions
+from tester.instructor.grading.exceptions_list import apply_exceptions
 from tester.instructor.grading.grade_request import GradeRequest
-from tester.instructor.grading.late_list import due_of
+from tester.instructor.grading.late_list import LateList, due_of, read_late_lists
 from tester.instructor.grading.safe_text import plain
-from tester.instructor.grading.students_in_list import as_taken, read_names
-from tester.instructor.grading.teams import for_each_member
+from tester.instructor.grading.spreadsheet import SheetRow, read_tables
+from tester.instructor.grading.students_in_list import WHO, identity_in, read_names, students_of
+from tester.instructor.grading.term.authors import by_author
+from tester.instructor.grading.term.facts import SECOND, Facts, Work
+from tester.instructor.grading.term.identity import identity_of, owner_of, spellings
+from tester.instructor.grading.term.matching import Matcher
+from tester.instructor.grading.term.renaming import apply_names
+from tester.instructor.grading.term.teams import best_reading, claim_work, read_teams, set_teams
 
-__all__ = ["in_canvas", "read_class"]
+__all__ = ["read_class", "record_download"]
 
 _MOST_NAMES = 8
 
 
-def read_class(
-    err: Console, store: Store, request: GradeRequest, course: Course, term: Course
-) -> tuple[list[Taken], Exceptions]:
-    """The submissions with their lateness, and the exceptions of the whole term. Warnings go to `err`.
+def read_class(err: Console, facts: Facts, request: GradeRequest, course: Course, term: Course) -> dict[str, Taken]:
+    """Adds the command's submissions and lists to `facts`. Returns the submissions by key. Warnings go to `err`.
 
     Args:
         term: `course` with the parts that were graded before.
 
     Raises:
-        UsageError: a submission does not exist, or a list is invalid.
+        UsageError: a submission does not exist, or a list is invalid, ambiguous or in conflict with the roster.
     """
-    names = {} if request.names_file is None else read_names(request.names_file, lambda text: warn(err, text))
+    grace = course.late.grace_hours * 3600
     due = due_of(course, "--at-deadline").timestamp() if request.at_deadline else None
-    taken = take_all(request.submissions, names, parts=course.parts, until=lambda name: due)
-    earlier = store.handed_in()
-    ids = store.ids
-    known = [as_taken(each, ids.get(each.name, ())) for each in earlier]
-
-    def of_students(taken: list[Taken]) -> list[Taken]:
-        by_name = {each.result.name: each for each in known}
-        return taken if request.teams is None else for_each_member(taken, request.teams, list(by_name.values()))
-
-    exceptions, of_exceptions = _exceptions(store, request, course, term, known, of_students(taken))
-    if due is not None and (later := _later_deadlines(due, course, of_students(taken), exceptions)):
-        taken = take_all(request.submissions, names, parts=course.parts, until=lambda name: later.get(name, due))
-    met = {each.result.name for each in taken} | {each.name for each in earlier if {*each.parts} & {*course.parts}}
-    if unmet := [plain(student) for student in dict.fromkeys(names.values()) if safe_name(student) not in met]:
-        warn(
-            err, f"{request.names_file} names {some(unmet, _MOST_NAMES)}, but no submission has the name in their lines"
-        )
+    taken = take_all(request.submissions, parts=course.parts, until=lambda name: due and due + grace)
+    if due is not None:
+        trial = copy.deepcopy(facts)
+        download, _ = record_download(trial, taken, request, course)
+        apply_exceptions(trial, request.course, term)
+        if later := _later_deadlines(due, course, trial, download):
+            taken = take_all(request.submissions, parts=course.parts, until=lambda name: later.get(name, due) + grace)
     if beside := passed_over(request.submissions):
         text = f"ignored: {', '.join(beside)}; a submission is a folder, an archive or a repository, "
         warn(err, f"{text}but not a hidden one, nor a grading")
-    taken, strange = _with_lateness(request, course, taken, earlier)
-    taken = of_students(taken)
-    submissions = [each.result for each in taken if isinstance(each.result, Submission)]
-    notes = [f"{plain(each.original or each.name)}: {note}" for each in submissions for note in each.notes]
-    new = all_new([each.result.name for each in taken], {each.name for each in earlier})
-    warn(err, *doubtful(taken), *new, *strange, *of_exceptions, *notes)
-    return taken, exceptions
+    download, said = record_download(facts, taken, request, course)
+    said += apply_exceptions(facts, request.course, term)
+    results = [each.result for each in download.values() if isinstance(each.result, Submission)]
+    notes = [f"{plain(each.original)}: {note}" for each in results for note in each.notes]
+    warn(err, *doubtful(taken), *dict.fromkeys(said), *notes)
+    return download
 
 
-def in_canvas(file: str) -> list[Owner]:
-    """The owner of a file, if its name is one that Canvas gives, with the student's number."""
-    return [owner for owner in owners_in([file]).values() if owner.system == "Canvas" and owner.number]
+def record_download(
+    facts: Facts, taken: Sequence[Taken], request: GradeRequest, course: Course
+) -> tuple[dict[str, Taken], list[str]]:
+    """Records whose each submission is, and when it came. Returns them by key, and warnings."""
+    said: list[str] = []
+    names = {} if request.names_file is None else read_names(request.names_file, said.append)
+    matcher = Matcher(facts, course.parts, names)
+    matcher.notes = said
+    apply_names(matcher)
+    late_list = None if request.submitted is None else _late_list(request.submitted, course, matcher, taken)
+    _record_lists(
+        matcher, request, [row for row, *_ in late_list.lines] if late_list and late_list.is_whole_class else []
+    )
+    earlier = {*facts.counted()}
+    download = by_author(matcher, taken)
+    if request.submitted is not None and late_list is not None:
+        times = lateness.by_file(request.submitted, late_list, course, matcher, download)
+    elif request.late_by_commit or request.at_deadline:
+        times = lateness.by_commit(course, download, said)
+    else:
+        times = {}
+        new = [it for key, it in download.items() if not all(_same(facts, key, part, it) for part in course.parts)]
+        said += lateness.by_system(course, new)
+        if new and course.late.percent_per_day and not any(owner_of(it.handed_in).system == "Canvas" for it in new):
+            said.append("[late] is not applied: without --submitted or --late-by-commit everybody counts as on time")
+    said += _record_work(facts, download, times, request, course)
+    teams = [team for part in course.parts for team in facts.roster.teams.get(part, ())]
+    if request.teams is not None and not any(team.author or facts.work.keys() & {*team.members} for team in teams):
+        raise UsageError(
+            f"--teams {request.teams}: no submission has the name of a team in it, or of a member; name them as the "
+            "files do"
+        )
+    students = facts.roster.students
+    met = {each.name for key, each in students.items() if not facts.work.get(key, {}).keys().isdisjoint(course.parts)}
+    if unmet := [plain(name) for name in dict.fromkeys(names.values()) if readable(name) not in met]:
+        text = f"names {some(unmet, _MOST_NAMES)}, but no submission has the name in their lines"
+        said.append(f"{request.names_file} {text}")
+    if not any(team.author in download for team in teams):
+        said += all_new(download.keys(), earlier)
+    return download, said
 
 
-def _with_lateness(
-    request: GradeRequest, course: Course, taken: list[Taken], earlier: Sequence[Submission | Refusal]
-) -> tuple[list[Taken], list[str]]:
-    if request.submitted is not None:
-        return lateness.by_file(request.submitted, course, taken, earlier)
-    if request.late_by_commit or request.at_deadline:
-        return lateness.by_commit(course, taken)
-    strange = lateness.by_system(course, taken)
-    if course.late.percent_per_day and not any(in_canvas(each.handed_in) for each in taken):
-        strange.append("[late] is not applied: without --submitted or --late-by-commit everybody counts as on time")
-    return taken, strange
+def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
+    """In a wrong encoding, names meet nobody."""
+    files = {it for each in map(identity_of, taken) for it in spellings(each.names, (), each.files)}
+
+    def met(reading: LateList) -> int:
+        identities = (identity_in(row) for row, *_ in reading.lines)
+        return sum(matcher.knows(each) or not files.isdisjoint(each.sought) for each in identities)
+
+    return max(read_late_lists(path, course), key=met)
 
 
-def _exceptions(
-    store: Store, request: GradeRequest, course: Course, term: Course, earlier: Sequence[Taken], taken: Sequence[Taken]
-) -> tuple[Exceptions, list[str]]:
-    """Those in the list beside --course, and warnings. Without a list, the stored ones stay."""
-    path = exceptions_beside(request.course)
-    if path is None:
-        kept = "there is no exceptions.csv beside --course, so the exceptions of the last grading stay"
-        return store.exceptions, [kept] if store.exceptions else []
-    files = {each.handed_in for each in taken if each.owners}
-    known = [each for each in earlier if each.handed_in not in files]
-    known += [replace(each, result=replace(each.result, parts=course.parts)) for each in taken]
-    students = {
-        part: list({each.result.name: each for each in sorted(known, key=lambda it: part in it.result.parts)}.values())
-        for part in term.parts
-    }
-    return read_exceptions(path, term, students)
+def _record_lists(matcher: Matcher, request: GradeRequest, of_system: Sequence[SheetRow]) -> None:
+    """Lists come before the download, since they tell its namesakes and its teams apart."""
+    of_teams = () if request.teams is None else read_teams(request.teams, matcher)
+    claim_work(matcher.facts, of_teams or of_system)
+    students = matcher.record([*map(identity_in, of_system)], enrols=True)
+    if not of_teams:
+        kept = set_teams(matcher, of_system, students, replaces="unshared")
+        matcher.notes += [f"{each}; to change that, use --teams" for each in kept]
+    if request.class_list is not None:
+        tables = read_tables(request.class_list, "--class-list", lambda it: not WHO.isdisjoint(it), "name,email")
+        matcher.record([*map(identity_in, students_of(best_reading(tables, matcher).rows))], enrols=True)
+    if of_teams:
+        members = [identity_in(row) for row in of_teams]
+        if request.teams != request.submitted:  # it may be the worksheet of another assignment
+            members = [replace(each, participant="") if each.names else each for each in members]
+        set_teams(matcher, of_teams, matcher.record(members, enrols=True), replaces="all")
 
 
-def _later_deadlines(due: float, course: Course, taken: Sequence[Taken], exceptions: Exceptions) -> Mapping[str, float]:
+def _same(facts: Facts, key: str, part: str, taken: Taken) -> Submission | None:
+    """The stored submission, if it has the same files."""
+    before = facts.work.get(key, {}).get(part)
+    return before if isinstance(before, Submission) and before.digest == getattr(taken.result, "digest", "") else None
+
+
+def _record_work(
+    facts: Facts, download: Mapping[str, Taken], times: lateness.Times, request: GradeRequest, course: Course
+) -> list[str]:
+    """Returns a warning for each submission that replaces another: it may be an older version."""
+    before, titles = facts.counted(), facts.roster.titles()
+    for key in [key for key in facts.work if key not in download]:
+        if request.only or key.partition(SECOND)[0] in download:
+            facts.drop(key, course.parts)
+            if key in titles and key not in facts.work and not _is_needed(facts, key):
+                facts.roster.remove(facts.roster.students[key])
+    for part in course.parts:
+        teams = [team for team in facts.roster.teams.get(part, ()) if team.author in download]
+        files = {download[team.author].handed_in for team in teams}
+        copies = [key for key, its in facts.work.items() if part in its and its[part].handed_in in files]
+        for key in {*copies, *(key for team in teams if team.is_shared for key in team.members)} - download.keys():
+            facts.drop(key, [part])
+        for key, taken in download.items():
+            facts.put(key, _timed(taken.result, times.get(key), _same(facts, key, part, taken), course, part), [part])
+    replaced: dict[tuple[str, str, str], list[str]] = {}
+    for key, its in facts.counted().items():
+        for part in its.keys() & before.get(key, {}).keys() & {*course.parts}:
+            new, old = (_version(each[part], course) for each in (its, before[key]))
+            if new != old and isinstance(before[key][part], Submission):
+                replaced.setdefault((plain(titles[key]), new, old), []).append(part)
+    verb = "would replace" if request.dry_run else "replaces"
+    return [f"{name}, {', '.join(sorted(parts))}: {new} {verb} {old}" for (name, new, old), parts in replaced.items()]
+
+
+def _is_needed(facts: Facts, key: str) -> bool:
+    student, roster = facts.roster.students[key], facts.roster
+    return student.is_listed or student.is_team or any(key in roster.teams_in(part) for part in roster.teams)
+
+
+def _timed(work: Work, time: tuple[Arrival, float] | None, same: Submission | None, course: Course, part: str) -> Work:
+    """`work` with its time. What is known of the same files stays, unless the command says something new."""
+    if isinstance(work, Refusal):
+        return work
+    arrival, days = time or (Arrival(), 0.0)
+    if same is not None and time in (None, (structs.replace(same.arrival, due_then=None), same.days_late)):
+        return replace(work, arrival=same.arrival, days_late=same.days_late)
+    return replace(work, arrival=structs.replace(arrival, due_then=course.due_at(part)), days_late=days)
+
+
+def _version(work: Work, course: Course) -> str:
+    if isinstance(work, Refusal):
+        return "a refused submission"
+    days = work.arrival.days_late(work.days_late, course.due_at(work.parts[0]), course.timezone)
+    return f"submission {work.digest[:8]} ({shown_days(days)} late)"
+
+
+def _later_deadlines(due: float, course: Course, facts: Facts, download: Mapping[str, Taken]) -> dict[str, float]:
     """The name of a repository's folder -> its deadline, for students with an extension in all graded parts.
 
     A team's repository has the latest deadline of its members.
     """
     found: dict[str, float] = {}
-    for each in taken:
-        its = exceptions.get(each.result.name, {})
-        if days := min(its[part].extension if part in its else 0.0 for part in course.parts):
-            found[each.handed_in] = max(found.get(each.handed_in, due), time_after(due, days, course.timezone))
+    teams = facts.roster.teams_in(course.parts[0])
+    for key, its in facts.exceptions.items():
+        allowed = (its.get(part, Allowance()) for part in course.parts)
+        deadline = min(each.until or time_after(due, each.extension, course.timezone) for each in allowed)
+        taken = download.get(key) or download.get(teams[key].author if key in teams else "")
+        if taken is not None and deadline > found.get(taken.handed_in, due):
+            found[taken.handed_in] = deadline
     return found

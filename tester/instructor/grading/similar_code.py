@@ -8,7 +8,6 @@ A pair is a hint for the instructor. Nothing here is stored, so it reaches neith
 from __future__ import annotations
 
 import itertools
-import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -21,14 +20,16 @@ from tester.base.shell_words import command_line
 from tester.base.stored_files import load
 from tester.clusters.options import reference_root
 from tester.course.grade.commands import on_os_error
-from tester.course.grade.course_rules import Course
 from tester.course.grade.grades_database import Store
 from tester.course.grade.imported_modules import imported_modules, module_of
 from tester.course.grade.jobs_and_outcomes import Submission
+from tester.course.grade.submission_names import safe_name
 from tester.instructor.grading.fingerprints import fingerprints
 from tester.instructor.grading.safe_text import plain
-from tester.instructor.grading.students_in_list import HandIns, as_taken
-from tester.instructor.grading.teams import teams_of
+from tester.instructor.grading.students_in_list import identity_in
+from tester.instructor.grading.term.facts import Facts, stored_course
+from tester.instructor.grading.term.matching import Matcher
+from tester.instructor.grading.term.teams import read_teams, set_teams
 from tester.instructor.release.own_parts import files_of_own_parts
 from tester.instructor.release.release_rules import FILE
 from tester.instructor.release.skeleton import ModuleRules, exported_names, skeleton
@@ -94,15 +95,22 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
 
     Args:
         parts: empty for all that were graded.
-        teams: a list of who is in which team, for members who have a submission each.
+        teams: a list of who is in which team, in place of the teams that the grading knows.
 
     Raises:
         UsageError: a part was not graded, or the list of teams or the reference cannot be read.
     """
-    graded = Course("", ()).with_parts_of(json.loads(store.fact("course", "{}"))).parts
+    graded = stored_course(store).parts
     if not set(parts) <= set(graded):
         raise UsageError(f"--parts must name some of the parts in {store.path.parent}: {', '.join(graded)}")
-    submissions, ids = store.submissions(), store.ids
+    facts = Facts.load(store)
+    counted, titles = facts.counted(), facts.roster.titles()
+    if teams is not None:
+        matcher = Matcher(facts, parts or graded)
+        rows = read_teams(teams, matcher)
+        set_teams(
+            matcher, rows, matcher.find([replace(identity_in(row), participant="") for row in rows]), replaces="all"
+        )
     found: list[Comparison] = []
     notes = []
     for part in [each for each in graded if each in parts or not parts]:
@@ -110,8 +118,11 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
             notes.append(f"{part} is not compared, since it is a course's own part; add --course FILE")
             continue
         package = packages_of(part)[-1]
-        its = [each for each in submissions if part in each.parts]
-        listed = teams_of(HandIns([as_taken(each, ids.get(each.name, ())) for each in its]), teams) if teams else {}
+        keys = sorted((key for key in titles if part in counted.get(key, ())), key=lambda key: safe_name(titles[key]))
+        work = {key: each for key in keys if isinstance(each := counted[key][part], Submission)}
+        its = [replace(each, name=safe_name(titles[key]), original=titles[key]) for key, each in work.items()]
+        in_teams = facts.roster.teams_in(part)
+        listed = {at: in_teams[key].name for at, key in enumerate(work) if key in in_teams}
         works = _works(its, package, listed)
         same = next((at for at, each in enumerate(found) if (each.package, each.works) == (package, works)), None)
         if same is None:

@@ -8,8 +8,8 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from labrpc.errors import UsageError
 from tester.course.grade.commands import names, say, warn
+from tester.instructor.grading.term.facts import open_grading
 
 __all__ = ["register"]
 
@@ -46,15 +46,12 @@ def similar_command(
     For example: tester similar --grades grades --parts 2A
     """
     from tester.course.grade.course_rules import load_course
-    from tester.course.grade.grades_database import FILE, Store
     from tester.instructor.grading import similar_export
     from tester.instructor.grading.similar_code import LEAST, comparisons, pairs_in
 
-    if not (grades / FILE).exists():
-        raise UsageError(f"{grades} has no results of tester grade; name the folder that was its --out")
     if course is not None:
         load_course(course)
-    with Store(grades) as store:
+    with open_grading(grades) as store:
         found, notes = comparisons(store, names(parts), teams)
     commands = [] if export is None else similar_export.export(found, export)
     out = Console(highlight=False)

@@ -2,24 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
-from fractions import Fraction
 
 from rich.table import Table
 from rich.text import Text
 
 from tester.base.text import some
-from tester.course.grade.allowances import Allowance, with_slip_days
 from tester.course.grade.course_rules import Course
-from tester.course.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.jobs_and_outcomes import Refusal
 from tester.course.grade.one_for_each_student import Taken
-from tester.course.grade.scores import SubmissionScore, shown
-from tester.instructor.grading.exceptions_list import Exceptions
+from tester.course.grade.scores import PartScore, SubmissionScore, shown
 from tester.instructor.grading.results_json import days_sentence, signed
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_failures import kinds
+from tester.instructor.grading.term.facts import Facts
+from tester.instructor.grading.term.points import Points
 
 __all__ = ["points_table", "submissions_table"]
 
@@ -57,37 +55,30 @@ def _failing(score: SubmissionScore) -> str:
     return ", ".join([*names[:_MOST_NAMES], *more])
 
 
-def submissions_table(
-    course: Course, term: Course, taken: Sequence[Taken], earlier: Sequence[Submission], exceptions: Exceptions
-) -> Table:
-    """A table with a row for each submission: whose it is, its graded files and its lateness, or why it is refused.
-
-    Args:
-        term: `course` with the parts that were graded before.
-        earlier: the submissions that were graded before. They may have spent slip days.
-    """
+def submissions_table(course: Course, facts: Facts, points: Points, download: Mapping[str, Taken]) -> Table:
+    """Who has handed in which files for the parts of `course`, and what lateness costs."""
     table = Table(title=course.name or None)
     for column in ("student", "handed in as", "graded files", "late"):
         table.add_column(column, overflow="fold")
-    for each in taken:
-        result, late = each.result, ""
-        if isinstance(result, Refusal):
-            files = Text(f"refused: {result.reason}", "red")
+    titles, first = facts.roster.titles(), course.parts[0]
+    mine = {key: its[first] for key, its in facts.counted().items() if first in its and its[first].name in download}
+    for title, key in sorted((titles.get(key, work.original), key) for key, work in mine.items()):
+        work, late = mine[key], ""
+        if isinstance(work, Refusal):
+            files = Text(f"refused: {work.reason}", "red")
         else:
-            files = Text(some(sorted(result.files), _MOST_NAMES))
-            its = [*(it for it in earlier if it.name == result.name), replace(result, parts=course.parts)]
-            allowed, _ = with_slip_days(exceptions.get(result.name, {}), its, term)
-            texts = {part: _late(course, result.days_late, allowed.get(part, Allowance())) for part in course.parts}
-            is_alike = len({*texts.values()}) == 1
-            late = texts[course.parts[0]] if is_alike else "\n".join(map(": ".join, texts.items()))
-        table.add_row(Text(plain(each.original)), Text(plain(each.handed_in)), files, late)
+            files = Text(some(sorted(work.files), _MOST_NAMES))
+            texts = {each.part: _late(each) for each in points.scores[key].parts if each.part in course.parts}
+            late = texts[first] if len({*texts.values()}) == 1 else "\n".join(map(": ".join, texts.items()))
+        table.add_row(Text(plain(title)), Text(plain(download[work.name].handed_in)), files, late)
     return table
 
 
-def _late(course: Course, days: float, allowed: Allowance) -> str:
+def _late(part: PartScore) -> str:
+    allowed, days = part.allowed, part.submission.days_late
     if allowed.points is not None:
         return f"{shown(allowed.points)} points by hand"
     if not days:
         return "on time"
-    percent = course.late.taken(Fraction(100), allowed.days_that_cost(days))
-    return f"{days_sentence(days, allowed.extension, allowed.slip_days)}: {shown(Decimal(float(percent)))} % off"
+    percent = shown(part.deduction_from(Decimal(100)))
+    return f"{days_sentence(days, allowed.extension, allowed.slip_days)}: {percent} % off"

@@ -1,0 +1,169 @@
+"""All that is stored of a term, beside its runs. No points are among it that anything is computed from."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from pathlib import Path
+
+import msgspec
+
+from labrpc.errors import UsageError
+from tester.course.grade.allowances import Allowance
+from tester.course.grade.arrival import Arrival
+from tester.course.grade.course_rules import Course
+from tester.course.grade.download_names import Owner
+from tester.course.grade.grades_database import FILE, Store
+from tester.course.grade.jobs_and_outcomes import Refusal, Submission
+from tester.course.grade.one_for_each_student import Taken
+from tester.instructor.grading.safe_text import plain
+from tester.instructor.grading.term.identity import Identity, identity_of, owner_of
+from tester.instructor.grading.term.roster import Roster, Student, Team
+
+__all__ = ["SECOND", "Exceptions", "Facts", "Shown", "Work", "open_grading", "stored_course"]
+
+Work = Submission | Refusal
+Exceptions = dict[str, dict[str, Allowance]]
+"""Key -> part -> what the instructor has allowed."""
+
+SECOND = "~"
+"""`KEY~2` holds the refusal of a student's second submission in one command. No key has this character."""
+
+
+class Shown(msgspec.Struct, frozen=True):
+    """A student's points in a part as a command last showed them, with what they followed from."""
+
+    name: str
+    points: Decimal
+    causes: dict[str, str]
+
+
+@dataclass
+class Facts:
+    """`work`, `exceptions` and `shown` each map a key to parts."""
+
+    roster: Roster = field(default_factory=Roster)
+    work: dict[str, dict[str, Work]] = field(default_factory=dict)
+    exceptions: Exceptions = field(default_factory=dict)
+    shown: dict[str, dict[str, Shown]] = field(default_factory=dict)
+
+    @classmethod
+    def load(cls, store: Store) -> Facts:
+        facts = cls(
+            roster=msgspec.json.decode(store.fact("roster", "{}"), type=Roster),
+            exceptions=msgspec.json.decode(store.fact("exceptions", "{}"), type=Exceptions),
+            shown=msgspec.json.decode(store.fact("shown", "{}"), type=dict[str, dict[str, Shown]]),
+        )
+        for each in store.handed_in():
+            facts.put(each.name, each, each.parts)
+        if unknown := [key for key in facts.work if key not in facts.roster.students and SECOND not in key]:
+            facts._adopt(unknown, json.loads(store.fact("ids", "{}")), stored_course(store))
+        return facts
+
+    def save(self, store: Store) -> None:
+        with store.transaction():
+            store.replace_all(each for its in self.work.values() for each in its.values())
+            for name in ("roster", "exceptions", "shown"):
+                store.set_fact(name, msgspec.json.encode(getattr(self, name)).decode())
+
+    def put(self, key: str, work: Work, parts: Iterable[str]) -> None:
+        """Makes `work` that of `key` in these parts."""
+        self.work.setdefault(key, {}).update({part: replace(work, name=key, parts=(part,)) for part in parts})
+
+    def drop(self, key: str, parts: Iterable[str]) -> None:
+        for part in list(parts):
+            self.work.get(key, {}).pop(part, None)
+        if not self.work.get(key):
+            self.work.pop(key, None)
+
+    def move(self, source: Student, target: Student, parts: Iterable[str]) -> None:
+        """Gives `target` the work of `source` in these parts, with the files' names and Moodle's numbers."""
+        for part in list(parts):
+            work = self.work[source.key][part]
+            self.drop(source.key, [part])
+            self.put(target.key, work, [part])
+            target.participants.setdefault(part, []).extend(source.participants.pop(part, ()))
+            if work.handed_in in source.files:
+                source.files.remove(work.handed_in)
+                target.files.append(work.handed_in)
+
+    def merge(self, source: Student, target: Student, graded: Collection[str]) -> None:
+        """Makes two entries one student.
+
+        Raises:
+            UsageError: they have different work for a part that is not among those being `graded`.
+        """
+        own, others = self.work.get(source.key, {}), self.work.get(target.key, {})
+        for part in sorted(own.keys() & others.keys() - {*graded}):
+            if getattr(own[part], "digest", "") != getattr(others[part], "digest", ""):
+                both = plain(
+                    f"{source.name} and {target.name} are one student by --names, but each has work for {part}"
+                )
+                raise UsageError(f"{both}; grade the right one of the two for {part} first, with the same --names")
+        self.move(source, target, own.keys() - others.keys())
+        self.work.pop(source.key, None)
+        target.learn(Identity("", "", tuple(source.names), tuple(source.ids), tuple(source.files)), ())
+        for part, numbers in source.participants.items():
+            target.participants.setdefault(part, []).extend(numbers)
+        target.is_listed |= source.is_listed
+        if source.key in self.exceptions:
+            self.exceptions[target.key] = self.exceptions.pop(source.key) | self.exceptions.get(target.key, {})
+        for part in self.shown.get(source.key, {}).keys() - self.shown.get(target.key, {}).keys():
+            self.shown.setdefault(target.key, {})[part] = self.shown[source.key].pop(part)
+        for part in self.roster.teams:
+            teams = self.roster.teams_in(part)
+            if source.key in teams:
+                teams[source.key].members.remove(source.key)
+                teams[source.key].members += [target.key] * (target.key not in teams)
+        self.roster.remove(source)
+
+    def counted(self) -> dict[str, dict[str, Work]]:
+        """As `work`, but a shared team's work is that of each member who has none of their own."""
+        found = {key: dict(its) for key, its in self.work.items()}
+        for part, teams in self.roster.teams.items():
+            for team in teams:
+                if team.is_shared and (work := found.get(team.author, {}).pop(part, None)):
+                    for key in team.members:
+                        found.setdefault(key, {}).setdefault(part, work)
+        return {key: its for key, its in found.items() if its}
+
+    def _adopt(self, keys: Iterable[str], ids: dict[str, list[str]], course: Course) -> None:
+        """Makes the roster of a grading of format 2. Each name in it is one student, so all points stay."""
+        holders = Counter((part, each.handed_in) for its in self.work.values() for part, each in its.items())
+        teams: dict[tuple[str, str], Team] = {}
+        for key in keys:
+            for part, each in self.work[key].items():
+                name, file = each.original or key, each.handed_in
+                student = self.roster.students.setdefault(key, Student(key, name, [name]))
+                if isinstance(each, Submission):
+                    self.work[key][part] = replace(each, arrival=Arrival(due_then=course.due_at(part)))
+                owner = owner_of(file)
+                if file and holders[part, file] > 1 and owner.system != "Gradescope":  # a copy for each member
+                    teams.setdefault((part, file), Team(owner.student, is_shared=True)).members.append(key)
+                    continue
+                is_renamed = owner.system in ("Moodle", "Canvas") and owner.student != name
+                student.is_named |= is_renamed
+                owner = Owner(name, owner.system, owner.number, also=tuple(ids.get(key, ())))
+                student.learn(identity_of(Taken(each, handed_in=file, owners=(owner,))), [part])
+        for (part, _), team in teams.items():
+            self.roster.teams.setdefault(part, []).append(team)
+
+
+def open_grading(folder: Path) -> Store:
+    """The grading in `folder`.
+
+    Raises:
+        UsageError: there is none.
+    """
+    if not (folder / FILE).exists():
+        raise UsageError(f"{folder} has no results of tester grade; name the folder that was its --out")
+    return Store(folder)
+
+
+def stored_course(store: Store) -> Course:
+    """The rules of all graded parts, as the last command knew them."""
+    earlier = json.loads(store.fact("course", "{}"))
+    return Course(earlier.get("name", ""), ()).with_parts_of(earlier)
