@@ -92,8 +92,9 @@ def record_download(
         times = {}
         new = [it for key, it in download.items() if not all(_same(facts, key, part, it) for part in course.parts)]
         said += lateness.by_system(course, new)
-        if new and course.late.percent_per_day and not any(owner_of(it.handed_in).system == "Canvas" for it in new):
-            said.append("[late] is not applied: without --submitted or --late-by-commit everybody counts as on time")
+        if course.late.percent_per_day and not any(owner_of(it.handed_in).system == "Canvas" for it in taken):
+            text = "without --submitted or --late-by-commit, work counts as on time unless its lateness is stored"
+            said.append(f"[late] is not applied: {text}")
     said += _record_work(facts, download, times, request, course)
     teams = [team for part in course.parts for team in facts.roster.teams.get(part, ())]
     if request.teams is not None and not any(team.author or facts.work.keys() & {*team.members} for team in teams):

@@ -137,7 +137,10 @@ class Facts:
         for key in keys:
             for part, each in self.work[key].items():
                 name, file = each.original or key, each.handed_in
-                student = self.roster.students.setdefault(key, Student(key, name, [name]))
+                student = self.roster.students.setdefault(key, Student(key, name, [name], old_title=name))
+                if not file and owner_of(name).system:  # version 0.1 kept a course system's numbers in names
+                    name, file = owner_of(name).student, name
+                    self.work[key][part] = each = replace(each, original=name, handed_in=file)
                 if isinstance(each, Submission):
                     self.work[key][part] = replace(each, arrival=Arrival(due_then=course.due_at(part)))
                 owner = owner_of(file)

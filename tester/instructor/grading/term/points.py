@@ -12,7 +12,6 @@ from tester.course.grade.course_rules import Course
 from tester.course.grade.current_score import score
 from tester.course.grade.jobs_and_outcomes import Outcome, Refusal, Submission
 from tester.course.grade.scores import PartScore, SubmissionScore, score_submission
-from tester.course.grade.submission_names import safe_name
 from tester.instructor.grading.term.facts import Facts, Work
 
 __all__ = ["Points", "derive", "without_work"]
@@ -45,7 +44,8 @@ def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
     found, counted, titles = Points(), facts.counted(), facts.roster.titles()
     by_hand = {key for key, its in facts.exceptions.items() if any(each.is_by_hand for each in its.values())}
     folders = {
-        key: safe_name(titles[key]) if key in titles else key for key in counted.keys() | by_hand & titles.keys()
+        key: facts.roster.students[key].folder(titles[key]) if key in titles else key
+        for key in counted.keys() | by_hand & titles.keys()
     }
     for key, folder in sorted(folders.items(), key=lambda each: each[1]):
         its, allowed = counted.get(key, {}), facts.exceptions.get(key, {})

@@ -23,6 +23,7 @@ class Student(Struct, omit_defaults=True, eq=False):
         is_named: whether `--names` has set `name`. Otherwise it follows the downloads.
         is_listed: whether a list has the student, who then stays in the roster without any work.
         is_team: whether it stands for the author of a team's work.
+        old_title: the name in a grading of format 2, where the key was its folder.
     """
 
     key: str
@@ -34,6 +35,11 @@ class Student(Struct, omit_defaults=True, eq=False):
     is_named: bool = False
     is_listed: bool = False
     is_team: bool = False
+    old_title: str = ""
+
+    def folder(self, title: str) -> str:
+        """The name of the folder with the student's reports."""
+        return self.key if title == self.old_title else safe_name(title)
 
     def learn(self, identity: Identity, parts: Iterable[str]) -> None:
         """Adds what `identity` says."""

@@ -49,7 +49,7 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
 
     Call it before the lines are matched: Canvas's file of a team has the ID of one member.
     """
-    names = {row.first(TEAM) for row in rows} - {""}
+    names = {alike(name): name for row in reversed(rows) if (name := row.first(TEAM))}.values()
     people = {alike(it) for each in map(identity_in, rows) for it in (*each.names, *(id[1] for id in each.ids))}
     teams = [Team(name) for name in sorted(names) if alike(name) not in people]
     for student in [each for each in facts.roster.students.values() if teams and not each.is_team]:

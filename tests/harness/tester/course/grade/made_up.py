@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+
+import msgspec
 
 from labrpc.base.verdict import ASSERTION, Verdict
 from tester.course.grade.course_rules import Course, LateRule, TestRule
@@ -55,6 +57,12 @@ class MadeUpStore:
     known: dict[str, list[Outcome]] = field(default_factory=dict)
     kept: dict[Job, Mapping[str, bytes]] = field(default_factory=dict)
     exceptions: dict = field(default_factory=dict)
+
+    def fact(self, name: str, default: str = "") -> str:
+        return msgspec.json.encode(self.exceptions).decode() if name == "exceptions" else default
+
+    def handed_in(self) -> list[Submission | Refusal]:
+        return [*self.taken, *(replace(each, parts=each.parts or tuple(TESTS)) for each in self.refused)]
 
     def submissions(self) -> list[Submission]:
         return self.taken

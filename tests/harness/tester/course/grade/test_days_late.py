@@ -14,7 +14,7 @@ from tester.course.grade.course_rules import Course, course_from
 from tester.course.grade.days_late import depends_on_zone
 from tester.course.grade.jobs_and_outcomes import Submission
 from tester.course.grade.one_for_each_student import Taken
-from tester.instructor.grading import lateness
+from tests.harness.tester.instructor.grading.recorded import by_commit
 
 NEW_YORK = 'timezone = "America/New_York"\n'
 
@@ -25,7 +25,7 @@ def course(text: str) -> Course:
 
 def days(rules: Course, at: str) -> float:
     committed = Taken(Submission("ann", "d", {}), datetime.datetime.fromisoformat(at).timestamp())
-    [found], _ = lateness.by_commit(rules, [committed])
+    [found], _ = by_commit(rules, [committed])
     assert isinstance(found.result, Submission)
     return found.result.days_late
 

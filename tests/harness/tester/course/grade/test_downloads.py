@@ -17,6 +17,7 @@ from tester.course.grade.download_names import Owner, owners_in, submitters_in
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.read_submissions import doubtful, passed_over, take_all
 from tester.course.grade.submission_names import alike
+from tests.harness.tester.instructor.grading.recorded import of_students
 from tests.harness.verdicts import golden
 
 Files = Mapping[str, bytes]
@@ -105,7 +106,7 @@ def found(path: Path, names: Mapping[str, str] | None = None) -> dict[str, str]:
         taken.original: taken.result.files["raft/raft.py"].decode()[2:-1]
         if isinstance(taken.result, Submission)
         else taken.result.reason
-        for taken in take_all([str(path)], names)
+        for taken in of_students(take_all([str(path)]), names)
     }
 
 
@@ -159,18 +160,18 @@ def test_two_students_of_one_name_are_told_apart_by_the_list_of_names(tmp_path):
     files = {f"Bo Li_{number}_assignsubmission_file/x.zip": zipped(work(number)) for number in ("3", "7")}
     folder = unpacked({**files, **MOODLE}, tmp_path / "class")
     with pytest.raises(UsageError, match=r"has two students called Bo Li: Bo Li_3_assign.* and Bo Li_7_.*--names FILE"):
-        take_all([str(folder)])
+        found(folder)
     for three, seven in (("Bo Li_3_assignsubmission_file", "Bo Li_7_assignsubmission_file"), ("Bo Li_3", "7")):
         students = found(folder, {alike(three): "Bo Li, maths", alike(seven): "Bo Li, physics"})
         assert (students["Bo Li, maths"], students["Bo Li, physics"], len(students)) == ("3", "7", 5)
-    with pytest.raises(UsageError, match="has two students called Robert"):
-        take_all([str(folder)], {"bo li": "Robert"})
+    with pytest.raises(UsageError, match="both fit Robert"):
+        found(folder, {"bo li": "Robert"})
 
 
 def test_a_name_cannot_write_on_the_terminal(tmp_path):
     folder = unpacked({f"B\x1b[2J_{n}_assignsubmission_file/x.zip": zipped(work("b")) for n in (1, 2)}, tmp_path)
     with pytest.raises(UsageError) as caught:
-        take_all([str(folder)])
+        found(folder)
     assert str(caught.value).isprintable()
 
 
@@ -278,5 +279,5 @@ def test_a_git_bundle_is_refused_with_what_to_do(tmp_path):
 def test_gradescopes_list_that_cannot_be_read_stops_the_grading(tmp_path):
     folder = unpacked({**GRADESCOPE, "assignment_4711_export/submission_metadata.yml": b"a: [b"}, tmp_path)
     with pytest.raises(UsageError, match=r"submission_metadata\.yml cannot be read: while parsing"):
-        take_all([str(folder)])
+        found(folder)
     assert submitters_in(METADATA)["submission_11"] == [("Zoë Müller", "zoe@example.edu", "0042")]

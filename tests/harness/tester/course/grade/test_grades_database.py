@@ -16,10 +16,14 @@ import pytest
 from labrpc.base.code_rules import STARTS
 from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
+from tester.course.grade.course_rules import course_from
 from tester.course.grade.grades_database import FILE, Store
 from tester.course.grade.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
 from tester.course.grade.submission_names import safe_name
+from tester.instructor.grading.term.facts import Facts
 from tests.harness.conftest import ROOT
+from tests.harness.tester.instructor.grading.recorded import recorded
+from tests.harness.tester.instructor.grading.test_lists import hand_ins
 
 ANN = Submission("ann", "a" * 64, {"raft/x.py": b"1"}, ("README",), ("kvraft/ is not there",), 1.5, parts=("2A",))
 BOB = Submission("bob", "b" * 64, {"raft/x.py": b"2", "kvraft/y.py": b"\0"}, parts=("2A",))
@@ -137,20 +141,11 @@ def test_who_and_what_is_not_graded_again_stays_as_it_was(tmp_path):
         assert (store.missing(), store.count()) == (plan, 1)
         assert len(store.outcomes(ANN.digest)) == 8, "though another judge is at work now"
         assert store.artefacts(PLAN[0]) == failed(PLAN[0]).artefacts
-        store.begin([BOB], [], parts=["2A"], suite="s2", seeds="public 100", only=True)
+        store.replace_all(each for each in store.handed_in() if "2A" not in each.parts)
+        store.begin([BOB], [], parts=["2A"], suite="s2", seeds="public 100")
         assert store.submissions() == [replace(later, parts=("2B",)), BOB]
         assert store.refusals() == [Refusal("bob", "empty", parts=("2B",))]
         assert store.outcomes(ANN.digest) == []
-
-
-def test_a_second_of_one_name_is_forgotten_with_the_next_grading(tmp_path):
-    with Store(tmp_path) as store:
-        for taken in (
-            [ANN, Refusal("ann~2", "there is another", "ann"), Refusal("ann~3", "and another", "ann")],
-            [ANN],
-        ):
-            store.begin(taken, [], parts=["2A"], suite="s1", seeds="public 100")
-            assert len(store.refusals()) == len(taken) - 1
 
 
 def test_what_was_not_run_of_others_is_not_run_with_the_next(tmp_path):
@@ -241,20 +236,46 @@ def test_the_file_can_be_read_by_others_meanwhile(tmp_path):
 def test_a_student_keeps_earlier_results_under_a_new_name(tmp_path):
     """Whoever is told apart with --names later, or was graded by a program that kept Moodle's numbers in names."""
     file = "Bo Li_3_assignsubmission_file"
+    (tmp_path / "names.csv").write_text(f"name,student\n{file},Bo Li maths\n")
     with Store(tmp_path) as store:
-        for name, handed_in, part in ((safe_name(file), "", "2A"), ("Bo_Li", file, "2B"), ("Bo_Li_maths", file, "2C")):
-            its = Submission(name, "d", {}, handed_in=handed_in)
-            store.begin([its], [], parts=[part], suite="s1", seeds="public 1")
-        assert [(each.name, each.parts) for each in store.submissions()] == [("Bo_Li_maths", ("2A", "2B", "2C"))]
+        store.begin([Submission(safe_name(file), "d", {}, original=file)], [], parts=["2A"], suite="s", seeds="x")
+        facts = Facts.load(store)
+    for part, names in (("2B", None), ("2C", tmp_path / "names.csv")):
+        recorded(course_from({}, "", [part]), hand_ins([file]), facts, names_file=names)
+    assert {facts.roster.titles()[key]: [*its] for key, its in facts.work.items()} == {
+        "Bo Li maths": ["2A", "2B", "2C"]
+    }
 
 
-def test_a_grading_of_an_earlier_version_goes_on(tmp_path):
+def as_format_2(folder, *columns):
+    with contextlib.closing(sqlite3.connect(folder / FILE, isolation_level=None)) as database:
+        for table, column in (("submissions", "arrival"), ("outcomes", "warnings"), *columns):
+            database.execute(f"ALTER TABLE {table} DROP COLUMN {column}")
+        database.execute("UPDATE facts SET value = '2' WHERE name = 'format'")
+
+
+def contents(file):
+    with contextlib.closing(sqlite3.connect(file)) as database:
+        return list(database.iterdump())
+
+
+def test_a_migration_is_whole_or_not_at_all_and_leaves_a_copy(tmp_path, monkeypatch):
+    with Store(tmp_path) as store:
+        begin(store)
+        stored = store.submissions()
+    as_format_2(tmp_path, ("submissions", "handed_in"))
+    before = contents(tmp_path / FILE)
+    with monkeypatch.context() as patch:
+        patch.setattr(Store, "set_fact", lambda *_: sys.exit())  # its last step
+        with pytest.raises(SystemExit):
+            Store(tmp_path)
+    assert contents(tmp_path / FILE) == before
+    with Store(tmp_path) as store:
+        assert store.submissions() == stored
+        store.begin([Submission("ann", "d", {}, handed_in="x")], [], parts=["2A"], suite="s1", seeds="public 100")
+        assert store.submissions()[0].handed_in == "x"
     Store(tmp_path).close()
-    with sqlite3.connect(tmp_path / FILE) as database:
-        database.execute("ALTER TABLE submissions DROP COLUMN handed_in")
-    with Store(tmp_path) as store:
-        store.begin([Submission("ann", "d", {}, handed_in="x")], [], parts=["2A"], suite="s1", seeds="public 1")
-        assert [each.handed_in for each in store.submissions()] == ["x"]
+    assert contents(tmp_path / "grades-2.sqlite") == before
 
 
 def test_outcomes_that_have_only_a_text_keep_their_rule_beside_new_ones(tmp_path):
@@ -263,9 +284,7 @@ def test_outcomes_that_have_only_a_text_keep_their_rule_beside_new_ones(tmp_path
         begin(store)
         store.add(Outcome(PLAN[0], Status.PASSED))
         store.add(Outcome(PLAN[1], Status.FAILED, verdict=ASSERTION.broken(text)))
-    with contextlib.closing(sqlite3.connect(tmp_path / FILE)) as database:
-        database.execute("ALTER TABLE outcomes DROP COLUMN details")
-        database.execute("ALTER TABLE outcomes DROP COLUMN warnings")
+    as_format_2(tmp_path, ("outcomes", "details"))
 
     with Store(tmp_path) as store:
         store.add(failed(PLAN[2]))

@@ -16,6 +16,7 @@ from tester.course.grade.read_submissions import digest_of, doubtful, passed_ove
 from tester.course.grade.submission_names import is_name, safe_name
 from tests.harness.tester.course.grade.a_class import make_class
 from tests.harness.tester.course.grade.handed_in import GOOD, make_folder, make_tar, make_zip, reason, submission
+from tests.harness.tester.instructor.grading.recorded import of_students
 from tests.harness.verdicts import golden
 
 # ------------------------------------------------------------------ what is taken
@@ -184,7 +185,7 @@ def test_what_is_not_taken_of_raft_is_noted(tmp_path):
 
 def test_of_two_with_one_name_the_first_is_taken(tmp_path):
     a, b = make_folder(tmp_path / "1" / "ann", GOOD), make_folder(tmp_path / "2" / "ann", GOOD)
-    first, second = (taken.result for taken in take_all([str(a), str(b)]))
+    first, second = (taken.result for taken in of_students(take_all([str(a), str(b)])))
     assert (first.name, second.name) == ("ann", "ann~2")
     golden(second.reason)
 
@@ -193,7 +194,9 @@ def test_a_name_that_is_there_twice_takes_no_other_students_name(tmp_path):
     names = ("1/ann", "2/ann", "2/ann-2")
     for name in names:
         make_folder(tmp_path / name, {"raft/x.py": name.encode()})
-    found = {taken.result.name: taken.result for taken in take_all([str(tmp_path / "1"), str(tmp_path / "2")])}
+    found = {
+        taken.result.name: taken.result for taken in of_students(take_all([str(tmp_path / "1"), str(tmp_path / "2")]))
+    }
     assert [name for name, result in found.items() if isinstance(result, Submission)] == ["ann", "ann-2"]
     assert isinstance(found["ann~2"], Refusal)
     assert safe_name("ann~2") != "ann~2", "nor that of one who is graded another time"
@@ -202,7 +205,7 @@ def test_a_name_that_is_there_twice_takes_no_other_students_name(tmp_path):
 def test_who_hands_in_again_what_could_not_be_taken_is_graded(tmp_path):
     (tmp_path / "ann.rar").write_bytes(b"Rar!")
     make_zip(tmp_path / "ann.zip", GOOD)
-    first, second = (taken.result for taken in take_all([str(tmp_path)]))
+    first, second = (taken.result for taken in of_students(take_all([str(tmp_path)])))
     assert isinstance(first, Submission)
     assert (first.name, second.name) == ("ann", "ann~2")
     assert isinstance(second, Refusal)

@@ -23,8 +23,8 @@ from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.read_submissions import Taken, digest_of, take_all
 from tester.course.grade.seeds import HiddenSeeds, PublicSeeds, read_secret, read_seeds
 from tester.engine.graded import graded_tests
-from tester.instructor.grading import lateness
 from tests.harness.tester.course.grade.a_class import ROOT
+from tests.harness.tester.instructor.grading.recorded import by_commit, by_file
 
 
 def course(text: str, **options: object) -> Course:
@@ -197,7 +197,7 @@ def days_of(found: Sequence[Taken]) -> dict[str, float]:
 def test_a_file_says_who_is_late(tmp_path):
     path = tmp_path / "s.csv"
     path.write_text("\ufeffname,days_late\nann, 1.5\n\nzed,0\n")
-    found, strange = lateness.by_file(path, load_course(None), [taken("ann"), taken("bob")])
+    found, strange = by_file(path, load_course(None), [taken("ann"), taken("bob")])
     assert days_of(found) == {"ann": 1.5, "bob": 0.0}
     assert strange == [
         f"{path} names zed, but there is no such submission",
@@ -205,7 +205,7 @@ def test_a_file_says_who_is_late(tmp_path):
     ]
     due = course("due = 2026-10-01T12:00:00+02:00", parts=["2A"])
     path.write_text("email,timestamp,name\nx,2026-10-02T22:00:00Z,ann\ny,2026-09-01T00:00:00Z,bob\n")
-    assert days_of(lateness.by_file(path, due, [taken("ann"), taken("bob")])[0]) == {"ann": 1.5, "bob": 0.0}
+    assert days_of(by_file(path, due, [taken("ann"), taken("bob")])[0]) == {"ann": 1.5, "bob": 0.0}
 
 
 def test_a_name_is_the_same_however_its_accents_are_written(tmp_path):
@@ -218,7 +218,7 @@ def test_a_name_is_the_same_however_its_accents_are_written(tmp_path):
     assert found[0] == found[1]
     for name in (one, two):
         (tmp_path / "s.csv").write_text(f"name,days_late\n{name},3\n", encoding="utf-8")
-        late, strange = lateness.by_file(tmp_path / "s.csv", load_course(None), found[1])
+        late, strange = by_file(tmp_path / "s.csv", load_course(None), found[1])
         assert (days_of(late), strange) == ({one: 3.0}, [])
 
 
@@ -229,8 +229,8 @@ def test_a_due_date_that_is_still_to_come_is_doubted(tmp_path, monkeypatch):
     for now, expected in ((due.due[("2A")].timestamp() - 1, 1), (due.due["2A"].timestamp(), 0)):
         monkeypatch.setattr(time, "time", lambda now=now: now)
         for _, said in (
-            lateness.by_commit(due, [taken("ann", 1.0)]),
-            lateness.by_file(tmp_path / "s.csv", due, [taken("ann")]),
+            by_commit(due, [taken("ann", 1.0)]),
+            by_file(tmp_path / "s.csv", due, [taken("ann")]),
         ):
             assert [text for text in said if "is due only on 2030-10-01 23:59:00+02:00" in text] == said
             assert len(said) == expected
@@ -238,7 +238,7 @@ def test_a_due_date_that_is_still_to_come_is_doubted(tmp_path, monkeypatch):
 
 def test_commits_say_who_is_late():
     due = course("due = 1970-01-02T00:00:00Z", parts=["2A"])
-    found, strange = lateness.by_commit(due, [taken("ann", 2.25 * 86400), taken("bob"), Taken(Refusal("c", "no"))])
+    found, strange = by_commit(due, [taken("ann", 2.25 * 86400), taken("bob"), Taken(Refusal("c", "no"))])
     assert days_of(found) == {"ann": 1.25, "bob": 0.0}
     assert strange == ["bob is not a git repository, so it counts as on time"]
 
@@ -259,7 +259,7 @@ def test_commits_say_who_is_late():
 def test_a_mistake_in_the_file_is_told_with_its_line(tmp_path, text, expected):
     (tmp_path / "s.csv").write_text(text)
     with pytest.raises(UsageError) as caught:
-        lateness.by_file(tmp_path / "s.csv", load_course(None), [taken("ann")])
+        by_file(tmp_path / "s.csv", load_course(None), [taken("ann")])
     assert expected in str(caught.value)
 
 

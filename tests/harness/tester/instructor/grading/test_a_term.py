@@ -130,11 +130,10 @@ def test_a_term(tmp_path):
     assert uploaded("2B") == ["50", "40", "40", "50", "50", "50"]
     exceptions += "Team Red,2B,,,5,Moodle was down\nEve East,2A 2B,,0,,copied\n"
     Path("exceptions.csv").write_text(exceptions)
-    early = command_line("gradebook", "2B.csv", "--grades", "grades", "--parts", "2B", "--out", "early.csv")
-    assert "exceptions has changed" in str(early.exception)
-    said = grade("2B")
-    assert "5 of 5 runs are already known" in said
+    said = succeeds("gradebook", "2B.csv", "--grades", "grades", "--parts", "2B", "--out", "early.csv")
     assert "Eve East, 2A: now 0 points instead of 50" in said
+    assert results("Eve")["score"] == 0
+    assert "5 of 5 runs are already known" in grade("2B")
     assert uploaded("2B") == ["50", "45", "45", "50", "0", "50"]
 
     hand_in("2C", work, {"Dee Dunn": "1 day 1 hour", "Fay Fox": "1 day 1 hour"})

@@ -5,6 +5,7 @@ import pytest
 from tester.course.grade.read_submissions import take_all
 from tester.instructor.grading.classroom50_names import all_new
 from tester.instructor.grading.students_in_list import read_names
+from tests.harness.tester.instructor.grading.recorded import of_students
 
 ROSTER = """username,first_name,last_name,email,section,github_id,role
 Ann-B,Ann,Berg,ann@example.org,a,1,student
@@ -24,7 +25,7 @@ def test_students_have_their_accounts_or_the_names_of_the_roster(tmp_path, folde
     (tmp_path / "roster.csv").write_text(ROSTER)
 
     def students(names):
-        return [each.original for each in take_all([str(tmp_path / folder)], names)]
+        return [each.original for each in of_students(take_all([str(tmp_path / folder)]), names)]
 
     assert students({}) == ["ann-b", "li1", "li2", "nameless"]
     assert sorted(students(read_names(tmp_path / "roster.csv"))) == [

@@ -12,18 +12,21 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.course.grade.allowances import Allowance, with_slip_days
+from tester.course.grade.arrival import Arrival
 from tester.course.grade.course_rules import course_from
 from tester.course.grade.grades_database import Store
 from tester.course.grade.job_plan import jobs_of
 from tester.course.grade.jobs_and_outcomes import Submission
 from tester.course.grade.seeds import HiddenSeeds
-from tester.instructor.grading import lateness
 from tester.instructor.grading.exceptions_list import read_exceptions
 from tester.instructor.grading.gradescope_run import _secret_of_students
+from tester.instructor.grading.term.facts import Facts
+from tester.instructor.grading.term.points import derive
 from tester.instructor.grading.write_results import write
 from tests.harness.tester.course.grade.a_class import GIT
 from tests.harness.tester.course.grade.handed_in import make_folder
 from tests.harness.tester.course.grade.made_up import PASSED, MadeUpStore, a_rule, outcomes
+from tests.harness.tester.instructor.grading.recorded import by_file, recorded
 from tests.harness.tester.instructor.grading.test_grade import command_line
 from tests.harness.tester.instructor.grading.test_lists import hand_ins
 from tests.harness.verdicts import golden
@@ -60,7 +63,8 @@ def work(days: dict[str, float], digest: str = "") -> list[Submission]:
 def exceptions(tmp_path, course, text: str | bytes, names=("ann", "bob")):
     path = tmp_path / "exceptions.csv"
     path.write_bytes(text if isinstance(text, bytes) else (HEAD + text).encode())
-    return read_exceptions(path, course, dict.fromkeys(PARTS, hand_ins(list(names))))
+    recorded(course, hand_ins(list(names)), facts := Facts())
+    return read_exceptions(path, course, facts)
 
 
 @pytest.mark.parametrize(
@@ -87,7 +91,7 @@ def test_the_report_tells_every_exception_and_the_total_follows_them(tmp_path, c
     lines = "ann,2A,1,,,\nann,2A,,,2.5,<b>typo</b>\nann,2a,,,-1,style\nann,2B,,30,,oral exam\n"
     store = MadeUpStore(work({"2A": 5.5, "2B": 4}), exceptions=exceptions(tmp_path, course, lines)[0])
     store.known = {rule.part: outcomes(rule.part, rule, [PASSED]) for rule in course.tests}
-    [score] = write(store, course, tmp_path / "out")
+    [score] = write(store, course, tmp_path / "out").scores.values()
     assert (score.total, score.bounds, score.deduction, score.by_hand) == (71.5, (71.5, 71.5), 10, -18.5)
     golden(
         "\n".join(json.loads((tmp_path / "out/submissions/ann/results.json").read_text())["output"].splitlines()[:5])
@@ -100,14 +104,14 @@ def test_the_report_tells_every_exception_and_the_total_follows_them(tmp_path, c
 def test_a_total_does_not_fall_below_zero(tmp_path, course):
     store = MadeUpStore(work({"2A": 0}), exceptions=exceptions(tmp_path, course, "ann,2A,,,-300,copied\n")[0])
     store.known = {rule.part: outcomes(rule.part, rule, [PASSED]) for rule in course.tests}
-    [score] = write(store, course, tmp_path / "out")
+    [score] = write(store, course, tmp_path / "out").scores.values()
     assert (score.total, score.by_hand) == (0, -50)
     assert "1 at 0 to 10 %" in (tmp_path / "out/index.html").read_text(encoding="utf-8")
 
 
 def test_points_by_hand_do_not_wait_for_runs(tmp_path, course):
     store = MadeUpStore(work({"2A": 0}), exceptions=exceptions(tmp_path, course, "ann,2A,,40,,oral exam\n")[0])
-    [score] = write(store, course, tmp_path / "out")
+    [score] = write(store, course, tmp_path / "out").scores.values()
     assert (score.total, score.is_final) == (40, True)
 
 
@@ -127,13 +131,13 @@ def test_points_by_hand_count_for_a_refused_submission(tmp_path, monkeypatch):
     golden("\n".join(json.loads(Path("out/submissions/cid/results.json").read_text())["output"].splitlines()))
 
 
-def test_stored_exceptions_follow_a_student_who_is_renamed(tmp_path):
-    submission = replace(work({"2A": 0})[0], handed_in="ann_1_2_lab.zip")
-    with Store(tmp_path) as store:
-        store.begin([submission], [], parts=["2A"], suite="s", seeds="x")
-        store.exceptions = {"ann": {"2A": Allowance(2)}}
-        store.begin([replace(submission, name="Ann_Lee")], [], parts=["2A"], suite="s", seeds="x")
-        assert store.exceptions == {"Ann_Lee": {"2A": Allowance(2)}}
+def test_stored_exceptions_follow_a_student_who_is_renamed(tmp_path, course):
+    recorded(course, hand_ins(["ann_1_2_lab.zip"]), facts := Facts())
+    facts.exceptions = {"ann": {"2A": Allowance(2)}}
+    (tmp_path / "names.csv").write_text("name,student\nann_1_2_lab.zip,Ann Lee\n")
+    recorded(course, hand_ins(["ann_1_2_lab.zip"]), facts, names_file=tmp_path / "names.csv")
+    [score] = derive(facts, course, lambda _: []).scores.values()
+    assert (score.original, score.parts[0].allowed) == ("Ann Lee", Allowance(2))
 
 
 @pytest.mark.parametrize(
@@ -148,7 +152,9 @@ def test_stored_exceptions_follow_a_student_who_is_renamed(tmp_path):
 )
 def test_the_list_is_read_as_people_save_it(tmp_path, course, content):
     found, said = exceptions(tmp_path, course, content, ["Zoë"])
-    assert (list(found.values()), said) == ([{"2A": Allowance(1.5)}], [])
+    [allowed] = (its["2A"] for its in found.values())
+    days = allowed.extension + Arrival().days_until(allowed.until, course.due_at("2A"), course.timezone)
+    assert (days, said) == (1.5, [])
 
 
 def test_a_line_names_a_team_or_one_member_where_moodle_has_a_folder_for_each(tmp_path, course):
@@ -178,14 +184,14 @@ def test_an_invalid_line_stops_the_grading(tmp_path, course, lines, error):
 def test_a_line_without_effect_is_named_unless_its_part_is_not_graded_yet(tmp_path, course):
     found, [nobody, nothing] = exceptions(tmp_path, course, "anm,2A,1,,,\nann,2A,,,,ill\ncid,4A,1,,,\n")
     assert not found
-    assert nobody.endswith("anm has handed in nothing (did you mean ann?)")
+    assert nobody.endswith("no download or list has anm (did you mean ann?)")
     assert "line 3 has no effect" in nothing
 
 
 def test_the_list_of_late_students_may_have_extensions(tmp_path):
     path = tmp_path / "late.csv"
     path.write_text("name,timestamp,extension\nann,2026-11-01 19:30,2026-11-03 20:00\nbob,2026-11-03 08:00,1\n")
-    found, said = lateness.by_file(path, course_from(tomllib.loads(RULES), "", ["2A"]), hand_ins(["ann", "bob"]))
+    found, said = by_file(path, course_from(tomllib.loads(RULES), "", ["2A"]), hand_ins(["ann", "bob"]))
     assert ([each.result.days_late for each in found], said) == ([0, 1.5], [])
 
 
@@ -199,7 +205,9 @@ def test_a_student_keeps_the_seeds_in_later_submissions_and_under_another_name(t
         submission = replace(work({"2A": 0})[0], name=name, digest=digest)
         with Store(tmp_path / out) as store:
             plan = jobs_of(course, [submission], seeds, store.seeds_before)
-            store.begin([submission], plan, parts=PARTS, suite="s", seeds="hidden x", only=name == "Ann_Lee")
+            jobs = list(plan)
+            store.replace_all(each for each in store.handed_in() if name != "Ann_Lee")
+            store.begin([submission], jobs, parts=PARTS, suite="s", seeds="hidden x")
             return [job.seed for job in store.missing()]
 
     first = seeds_of("ann", "first", "out")

@@ -17,6 +17,7 @@ from tester.cli import app
 from tester.course.grade.allowances import Allowance
 from tester.course.grade.grades_database import Store
 from tester.instructor.grading.gradebook import Filled, fill
+from tester.instructor.grading.term.facts import Facts
 from tester.instructor.grading.write_results import write
 from tests.harness.tester.instructor.grading.test_gradebook import CANVAS, COURSE, graded, read
 from tests.harness.verdicts import golden
@@ -128,7 +129,9 @@ def test_the_summary_adds_up_to_the_grade_and_replaces_only_an_earlier_summary(t
     )
     grades = prepared(tmp_path, book, {"Ann": "", "Bob": ""})
     with Store(grades) as store:
-        store.exceptions = {"s1": {"2A": Allowance(adjustment=Decimal(2), reasons=("<b>",))}}
+        facts = Facts.load(store)
+        facts.exceptions = {"s1": {"2A": Allowance(adjustment=Decimal(2), reasons=("<b>",))}}
+        facts.save(store)
     found = fill(tmp_path / "book.csv", grades=grades, parts=["2A"], most=60)
     assert [(line[2], line[-1]) for line in found.lines[1:]] == [
         ("40", "<p>Good &amp; clear</p> [Points: 2A 20 of 30, scaled to 40 of 60.]"),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import json
+import shutil
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -95,6 +96,9 @@ def test_a_namesake_who_handed_in_nothing_gets_no_points(tmp_path):
     found = fill(tmp_path / "sheet.csv", grades=grades, parts=["2A"])
     assert found.lines[1:] == (("Participant 8", "Bo Li", "20", "30", "-"),)
     (tmp_path / "list.csv").write_text("Name,2A\nBo Li,\nBo Li,\n")
+    with pytest.raises(UsageError, match=r"line 2: Bo Li may be Bo Li \(2\) or Bo Li"):
+        fill(tmp_path / "list.csv", grades=grades, parts=["2A"])
+    grades = graded(tmp_path / "without the worksheet", {"Bo Li": "Bo Li_8_assignsubmission_file"})
     with pytest.raises(UsageError, match=r"line 3: Bo Li may be the same student as in .*line 2: remove the line"):
         fill(tmp_path / "list.csv", grades=grades, parts=["2A"])
 
@@ -186,6 +190,8 @@ def test_every_member_of_a_canvas_team_gets_its_points(tmp_path, teams):
     points, found = filled(tmp_path, book, files, teams)
     assert points == {"101": "20", "102": "20"}
     assert ["names Gone, but" in note for note in found.notes] == [True]
+    assert len(fill(tmp_path / "book.csv", grades=tmp_path / "g", parts=["2A"]).lines) == 3, "teams are given once"
+    shutil.rmtree(tmp_path / "g")
     points, found = filled(tmp_path, book, files)
     assert points == {"101": "20"}
     assert ["--teams FILE" in note for note in found.notes] == [True]
@@ -217,7 +223,9 @@ def test_a_moodle_worksheet_without_names_is_matched_by_number(tmp_path):
 
 def test_the_members_of_a_gradescope_team_are_found_by_their_ids(tmp_path):
     with Store(tmp_path / "g") as store:
-        store.add_ids({"s0": ("bo@x.edu", "s2"), "s1": ("ann@x.edu", ""), "s2": ("cid@x.edu", "s4")})
+        store.set_fact(
+            "ids", json.dumps({"s0": ("bo@x.edu", "s2"), "s1": ("ann@x.edu", ""), "s2": ("cid@x.edu", "s4")})
+        )
     book = "name,email,2A\nBo Li,other@x.edu,\nBo Li,BO@x.edu,\nAnn Married,ann@x.edu,\nCid,c@x.edu,"
     points, found = filled(tmp_path, book, {"Bo Li": "submission_1", "Ann Ames": "submission_1", "Cid": "submission_2"})
     assert points == {"BO@x.edu": "20", "ann@x.edu": "27", "c@x.edu": "30"}
@@ -229,6 +237,7 @@ def test_what_is_in_a_cell_is_kept_or_named(tmp_path):
     points, found = filled(tmp_path, book, dict.fromkeys(("ann", "bob", "cid", "dee"), ""))
     assert (points, found.notes) == ({"2": "27", "3": "30"}, ("bob: 27 replaces 12.00",))
     golden("\n".join([text.partition(",")[0] for text in found.left_out]))
+    shutil.rmtree(tmp_path / "g")
     locked = "Identifier,Full name,Grade,Grade can be changed,Last modified (grade)\nParticipant 1,ann,,No,-"
     assert "cannot be changed" in filled(tmp_path, locked, {"ann": ""})[1].left_out[0]
 

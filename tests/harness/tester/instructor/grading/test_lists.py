@@ -18,6 +18,8 @@ from tester.course.grade.one_for_each_student import Taken, one_for_each_student
 from tester.course.grade.submission_names import safe_name
 from tester.instructor.grading import lateness
 from tester.instructor.grading.students_in_list import read_names
+from tester.instructor.grading.term.facts import Facts
+from tests.harness.tester.instructor.grading.recorded import by_file, recorded
 from tests.harness.verdicts import golden
 
 DUE = "due = 2026-10-01T23:59:00+02:00\n"
@@ -35,7 +37,7 @@ def hand_ins(names: Sequence[str], folder: str = "") -> list[Taken]:
         )
         for name in names
     ]
-    return one_for_each_student(read, {})
+    return one_for_each_student(read)
 
 
 def late(
@@ -43,7 +45,7 @@ def late(
 ) -> dict[str, float]:
     """The days of everybody who is late by a list."""
     path.write_bytes(content if isinstance(content, bytes) else content.encode())
-    found, _ = lateness.by_file(path, course_from(tomllib.loads(rules), "", ["2A"]), hand_ins(names, folder))
+    found, _ = by_file(path, course_from(tomllib.loads(rules), "", ["2A"]), hand_ins(names, folder))
     return {
         each.original: each.result.days_late
         for each in found
@@ -151,21 +153,22 @@ def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
         late(tmp_path / "late.csv", "name,days_late\njdoe,1\nasmit,2\n")
     with pytest.raises(UsageError, match="there is no submission of Jörg"):
         late(tmp_path / "late.csv", "name,days_late\nJörg,1\n".encode("cp1252"))
-    with pytest.raises(UsageError, match="Zoe Muller may be Zoë Müller or Zoé Muller; write the name as it is there"):
+    with pytest.raises(UsageError, match="Zoe Muller may be Zoé Muller or Zoë Müller; write the name as it is there"):
         late(tmp_path / "late.csv", "name,days_late\nZoe Muller,1\n", ["Zoë Müller", "Zoé Muller"])
 
 
 def test_an_empty_cell_counts_as_on_time_with_a_warning(tmp_path):
     (tmp_path / "late.csv").write_text("name,days_late\njdoe,\nasmith,0\n")
-    _, said = lateness.by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe", "asmith"]))
+    _, said = by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe", "asmith"]))
     assert said == [f"{tmp_path / 'late.csv'} does not say when jdoe handed in, so that counts as on time"]
 
 
 @pytest.mark.parametrize(("days_before", "warnings"), [(2, 0), (0, 1)], ids=["same days", "other days"])
 def test_a_list_may_name_those_who_were_graded_before(tmp_path, days_before, warnings):
     (tmp_path / "late.csv").write_text("name,days_late\njdoe,1\nasmith.zip,2\n")
-    before = [Submission("asmith", "d", {}, days_late=days_before, parts=(part,)) for part in ("2A", "2B")]
-    found, said = lateness.by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe"]), before)
+    (tmp_path / "before.csv").write_text(f"name,days_late\nasmith,{days_before}\n")
+    by_file(tmp_path / "before.csv", course_from({}, ""), hand_ins(["asmith"]), before := Facts())
+    found, said = by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe"]), before)
     assert isinstance(found[0].result, Submission)
     assert found[0].result.days_late == 1
     assert ["asmith.zip" in text for text in said] == [True] * warnings
@@ -173,7 +176,7 @@ def test_a_list_may_name_those_who_were_graded_before(tmp_path, days_before, war
 
 def warnings_of(path: Path, content: str | bytes, names: Sequence[str], rules: str = DUE) -> list[str]:
     path.write_bytes(content if isinstance(content, bytes) else content.encode())
-    return lateness.by_file(path, course_from(tomllib.loads(rules), "", ["2A"]), hand_ins(names))[1]
+    return by_file(path, course_from(tomllib.loads(rules), "", ["2A"]), hand_ins(names))[1]
 
 
 @pytest.mark.parametrize(
@@ -259,7 +262,7 @@ def test_namesakes_are_told_apart_by_what_else_the_list_says(tmp_path):
     ]
     lines = "Name,SID,Email,Submission ID,Lateness (H:M:S)\nBo Li,,b1@x.edu,7,24:00:00\nBo Li,,b2@x.edu,8,00:00:00\n"
     (tmp_path / "list.csv").write_text(lines)
-    found, _ = lateness.by_file(tmp_path / "list.csv", course_from({}, ""), two)
+    found, _ = by_file(tmp_path / "list.csv", course_from({}, ""), two)
     assert [each.result.days_late for each in found if isinstance(each.result, Submission)] == [1.0, 0.0]
 
 
@@ -355,3 +358,10 @@ def test_a_list_gives_hand_ins_the_names_of_students(tmp_path):
     path.write_text("name\n")
     with pytest.raises(UsageError, match="its first line must name the columns: name,student"):
         read_names(path)
+
+
+def test_a_second_of_one_name_is_forgotten_with_the_next_grading():
+    facts = Facts()
+    for count in (3, 1):
+        recorded(course_from({}, ""), hand_ins(["ann"] * count), facts)
+        assert len(facts.work) == count
