@@ -58,17 +58,21 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
             team = _called(teams, [name], "" if student.is_named else work.handed_in)
             if team is None:
                 continue
+            if not student.is_listed and student.names == [name] and _author(facts, team) is None:
+                student.is_team, student.names, student.ids = True, [team.name], []  # it keeps its key
             author = author_of(facts, team, name)
+            _team(facts, part, team.name).author = author.key
+            if author is student:
+                continue
             facts.move(student, author, [part])
             if part in facts.shown.get(student.key, {}):
                 facts.shown.setdefault(author.key, {})[part] = facts.shown[student.key].pop(part)
             if part in facts.exceptions.get(student.key, {}):
                 facts.exceptions.setdefault(author.key, {})[part] = facts.exceptions[student.key].pop(part)
-            _team(facts, part, team.name).author = author.key
             student.names = [each for each in student.names if each != name]
         if student.key not in facts.work and not student.is_listed and student.name not in student.names:
             facts.roster.remove(student)
-        elif student.names and student.name not in student.names:
+        elif not student.is_team and student.names and student.name not in student.names:
             student.name, student.is_named = student.names[-1], False
 
 
@@ -143,10 +147,15 @@ def team_of_file(matcher: Matcher, part: str, names: Collection[str], file: str)
 
 def author_of(facts: Facts, team: Team, name: str) -> Student:
     """The entry that holds the work of the teams of this name, in all parts. A new one is called `name`."""
-    teams = (each for each in facts.roster.students.values() if each.is_team)
-    author = next((each for each in teams if team.is_called(each.names[0])), None) or facts.roster.enrol(name)
+    author = _author(facts, team) or facts.roster.enrol(name)
     author.is_team, author.names = True, [team.name]
     return author
+
+
+def _author(facts: Facts, team: Team) -> Student | None:
+    return next(
+        (each for each in facts.roster.students.values() if each.is_team and team.is_called(each.names[0])), None
+    )
 
 
 def _team(facts: Facts, part: str, name: str) -> Team:
