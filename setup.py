@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import io
+import lzma
 import shutil
 import tomllib
 import zipfile
@@ -19,7 +21,7 @@ RELEASE = Path("tester", "instructor", "release", "release.toml")
 """Lists what else there is outside a student's tree."""
 
 MUTANTS = Path("tests", "mutants")
-"""Its hundreds of small files take a quarter of the room if they are compressed together."""
+"""Its hundreds of small files take a fifth of the room if they are compressed together."""
 
 GITIGNORE = Path(".gitignore")
 
@@ -57,14 +59,17 @@ class BuildWithMaterial(build_py):
             shutil.rmtree(self.build_lib, ignore_errors=True)  # an earlier build left modules that may be gone by now
         super().run()
         if not self.editable_mode:
+            root, mutants = Path(self.build_lib, "tester", "material"), io.BytesIO()
             for file in material():
-                copy = Path(self.build_lib, "tester", "material", file)
+                copy = root / file
                 copy.parent.mkdir(parents=True, exist_ok=True)
                 if Path(file).parent == MUTANTS:
-                    with zipfile.ZipFile(copy.with_name("all.zip"), "a") as archive:
+                    with zipfile.ZipFile(mutants, "a") as archive:
                         archive.writestr(zipfile.ZipInfo(copy.name), Path(file).read_bytes())
                 else:
                     shutil.copyfile(file, copy)
+            if mutants.getvalue():
+                (root / MUTANTS / "all.zip.xz").write_bytes(lzma.compress(mutants.getvalue()))
 
     def get_source_files(self) -> list[str]:
         return [*super().get_source_files(), *material()]
