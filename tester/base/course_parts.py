@@ -25,8 +25,8 @@ from tester.base.stored_files import decoded
 from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, course_folder, part_of, set_course_parts
 
 __all__ = [
-    "FILE", "KEYS", "VARIABLE", "course_files", "files_of_tests", "use_course", "use_inherited_course",
-    "use_nearest_course",
+    "FILE", "KEYS", "VARIABLE", "course_files", "files_of_tests", "read_course", "use_course",
+    "use_inherited_course", "use_nearest_course",
 ]  # fmt: skip
 
 FILE = "course.toml"
@@ -49,7 +49,7 @@ def use_course(path: Path | None) -> dict[str, Any]:
     Raises:
         UsageError: the file cannot be read, a declaration is wrong, or a declared part has no tests.
     """
-    data = {} if path is None else _read(path)
+    data = {} if path is None else read_course(path)
     tables = data.get("part")
     own = [
         _declared(path, name, table)
@@ -131,7 +131,12 @@ def _check_tests(part: Part, where: str) -> None:
             )
 
 
-def _read(path: Path) -> dict[str, Any]:
+def read_course(path: Path) -> dict[str, Any]:
+    """The file's TOML.
+
+    Raises:
+        UsageError: the file cannot be read.
+    """
     try:
         text = "\n".join(re.split("\r\n?|\n", decoded(path.read_bytes())))
         return tomllib.loads(text.replace("\N{NO-BREAK SPACE}", " "))  # word processors and web pages have them

@@ -2,13 +2,13 @@
 
     course.toml --load--> Course: tests, numbers of runs, policies, points, late deductions
 
-Every key in the file is optional. An unknown key or an invalid value is an error that names the key.
+Every key in the file is optional. An unknown key or an invalid value is an error that names the key. The table
+[instructor] holds no rules, and is not read here.
 """
 
 from __future__ import annotations
 
 import datetime
-import difflib
 import itertools
 import math
 import zoneinfo
@@ -22,7 +22,7 @@ from typing import Any
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE, KEYS, course_files, use_course
 from tester.base.material import LABS
-from tester.course.grade.days_late import in_zone
+from tester.course.grade.course_table import INSTRUCTOR, CourseTable, suggestion
 from tester.course.grade.grading_options import graded_here
 from tester.engine.graded import graded_parts, withheld_tests
 from tester.parts import ELECTIVE, PARTS, part_of
@@ -263,7 +263,7 @@ def load_course(path: Path | None, *, parts: Sequence[str] = (), runs: int | Non
 
 def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), runs: int | None = None) -> Course:
     """The rules in the TOML `data`. Error messages begin with `where`."""
-    top = _Table(data, where)
+    top = CourseTable(data, where)
     name = top.text("name", "")
     by_part, by_test = top.tables("part"), top.tables("test")
     for key, table in by_part.items():
@@ -274,7 +274,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
     zone = top.zone("timezone")
     due = top.date("due", zone)
     late, slip_days = _late(top.table("late"))
-    top.done()
+    top.done(INSTRUCTOR)
     for part in parts:
         if part not in PARTS:
             hint = "" if where else "; a course's own part needs --course"
@@ -295,14 +295,14 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
     withheld: list[TestRule] = []
     used: set[str] = set()
     for part in PARTS:
-        table = by_part.get(part, _Table({}, where))
+        table = by_part.get(part, CourseTable({}, where))
         of_part = rules.with_those_of(table)
         date = table.date("due", zone) or due
         table.done(*KEYS)
         its_tests = [(test.name, test.points, test.is_secret) for test in tests.get(part, ())]
         its_tests += [(test, worth, True) for test, (its_part, worth) in absent.items() if its_part == part]
         for test_name, worth, is_secret in its_tests:
-            table = by_test.get(test_name, _Table({}, where))
+            table = by_test.get(test_name, CourseTable({}, where))
             of_test = of_part.with_those_of(table)
             points = table.number("points", worth, 0, _MOST_POINTS)
             table.done()
@@ -354,7 +354,7 @@ class _Rules:
     policy_at: str = ""
     threshold_at: str = ""
 
-    def with_those_of(self, table: _Table) -> _Rules:
+    def with_those_of(self, table: CourseTable) -> _Rules:
         policy = table.word("policy", self.policy, POLICIES)
         return _Rules(
             runs=table.whole("runs", self.runs, 1, _MOST_RUNS),
@@ -373,7 +373,7 @@ class _Rules:
         return self.threshold
 
 
-def _late(table: _Table) -> tuple[LateRule, int | None]:
+def _late(table: CourseTable) -> tuple[LateRule, int | None]:
     rule = LateRule(
         percent_per_day=table.number("percent_per_day", 0.0, 0, 100),
         most_percent=table.number("most_percent", 100.0, 0, 100),
@@ -384,115 +384,9 @@ def _late(table: _Table) -> tuple[LateRule, int | None]:
     return rule, slip_days if "slip_days" in table.data else None
 
 
-def _check_name(table: _Table, key: str, known: Mapping[str, object], what: str, hint: str = "") -> None:
+def _check_name(table: CourseTable, key: str, known: Mapping[str, object], what: str, hint: str = "") -> None:
     if key not in known:
-        raise UsageError(f"{table.where}{table.path[:-1]}: there is no {what} {key}{hint}{_meant(key, known)}")
-
-
-def _meant(key: str, known: Mapping[str, object] | Sequence[str]) -> str:
-    near = difflib.get_close_matches(key, list(known), 1)
-    return f"; did you mean {near[0]}?" if near else f"; there are {', '.join(known)}"
-
-
-class _Table:
-    """A table in the file, read key by key. Keys that nobody reads are errors; see `done`."""
-
-    def __init__(self, data: dict[str, Any], where: str, path: str = "") -> None:
-        self.data, self.where, self.path = data, where, path
-        self._asked: dict[str, None] = {}
-
-    def at(self, key: str) -> str:
-        return f"{self.where}{self.path}{key}"
-
-    def wrong(self, key: str, text: str) -> UsageError:
-        return UsageError(f"{self.at(key)} {text}")
-
-    def _get(self, key: str, default: Any) -> Any:
-        self._asked[key] = None
-        return self.data.get(key, default)
-
-    def text(self, key: str, default: str) -> str:
-        value = self._get(key, default)
-        if not isinstance(value, str) or not value.isprintable() or len(value) > 200:
-            raise self.wrong(key, f"is {value!r}, not a text on one line of at most 200 characters")
-        return value
-
-    def word(self, key: str, default: str, known: Sequence[str]) -> str:
-        value = self._get(key, default)
-        if value not in known:
-            raise self.wrong(key, f"is {value!r}, not one of {', '.join(known)}")
-        return str(value)
-
-    def names(self, key: str, known: Mapping[str, object], default: list[str]) -> list[str]:
-        value = self._get(key, default)
-        if not isinstance(value, list) or not value:
-            raise self.wrong(key, f"is {value!r}, not a list of some of {', '.join(known)}")
-        for each in value:
-            if not isinstance(each, str) or each not in known:
-                raise self.wrong(key, f"names {each!r}, not one of {', '.join(known)}")
-        return value
-
-    def whole(self, key: str, default: int, least: int, most: int) -> int:
-        value = self._get(key, default)
-        if not isinstance(value, int) or isinstance(value, bool) or not least <= value <= most:
-            raise self.wrong(key, f"is {value!r}, not a whole number in {least}..{most}")
-        return value
-
-    def number(self, key: str, default: Any, least: float, most: float, *, above: bool = False) -> Any:
-        """A number in `least`..`most`, without `least` itself if `above` is set. The default may be None."""
-        value = self._get(key, default)
-        if value is None:
-            return None
-        is_number = isinstance(value, int | float) and not isinstance(value, bool)
-        if not is_number or not least <= value <= most or (above and value == least):
-            how = f"above {least}, at most {most}" if above else f"in {least}..{most}"
-            raise self.wrong(key, f"is {value!r}, not a number {how}")
-        return value
-
-    def zone(self, key: str) -> zoneinfo.ZoneInfo | None:
-        name = self.text(key, "")
-        try:
-            return zoneinfo.ZoneInfo(name) if name else None
-        except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
-            known = sorted(zoneinfo.available_timezones())
-            if not known:
-                raise self.wrong(key, "needs the database of time zones: pip install tzdata") from None
-            near = "".join(f"; did you mean {each}?" for each in difflib.get_close_matches(name, known, 1))
-            raise self.wrong(key, f"is {name!r}, not a time zone such as America/New_York{near}") from None
-
-    def date(self, key: str, zone: zoneinfo.ZoneInfo | None) -> datetime.datetime | None:
-        """A time with an offset from UTC, which `zone` supplies if the file has none."""
-        value = self._get(key, None)
-        if value is None:
-            return None
-        if not isinstance(value, datetime.datetime) or (value.tzinfo is None and zone is None):
-            example = "2026-10-01T23:59:00+02:00"
-            raise self.wrong(key, f"is {value!s}, not a time with an offset from UTC, such as {example}")
-        if zone is None:
-            return value
-        if value.tzinfo is None:
-            return in_zone(value, zone, self.at(key))
-        if value.utcoffset() and value.utcoffset() != (local := value.astimezone(zone)).utcoffset():
-            raise self.wrong(key, f"is {value}, which is {local:%H:%M} in {zone}: leave out the offset, or correct it")
-        return value
-
-    def table(self, key: str) -> _Table:
-        value = self._get(key, {})
-        if not isinstance(value, dict):
-            other = f", or {key}s = … for a list" if isinstance(value, list) else ""
-            raise self.wrong(key, f"is {value!r}, not a table; write [{self.path}{key}]{other}")
-        return _Table(value, self.where, f"{self.path}{key}.")
-
-    def tables(self, key: str) -> dict[str, _Table]:
-        table = self.table(key)
-        return {name: table.table(name) for name in table.data}
-
-    def done(self, *read_elsewhere: str) -> None:
-        """Checks that every key in the table was read."""
-        self._asked |= dict.fromkeys(read_elsewhere)
-        for key in self.data:
-            if key not in self._asked:
-                raise self.wrong(key, f"is not a key of course.toml{_meant(key, list(self._asked))}")
+        raise UsageError(f"{table.where}{table.path[:-1]}: there is no {what} {key}{hint}{suggestion(key, known)}")
 
 
 def _exact(number: float) -> Fraction:

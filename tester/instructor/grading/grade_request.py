@@ -34,6 +34,9 @@ class GradeRequest:
     python3 -c 'import secrets; print(secrets.token_hex())' > secret
 
     tester grade hand-ins/ --parts 2A,2B --runs 20 --hidden-seed-file secret --out grades
+
+    course.toml can hold the options; see docs/guides/term.md.
+    Then, in its folder: tester grade --parts 2A
     """
 
     submissions: Annotated[

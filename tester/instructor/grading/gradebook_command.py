@@ -11,16 +11,20 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.course.grade.commands import names as split
 from tester.course.grade.commands import say, warn
+from tester.instructor.course_defaults import with_course_defaults
 
 __all__ = ["register"]
+
+_FROM_COURSE = ("gradebook", "feedback", "column", "of", "names", "missing_as_zero")
+"""Not the teams: the grading has stored them."""
 
 
 def register(app: typer.Typer) -> None:
     """Adds the command to `app`."""
     app.command(
         "gradebook",
-        epilog="Exit codes: 0 written; 1 written, but some students are missing; 2 a usage error; 3 a harness error.",
-    )(gradebook_command)
+        epilog="Exit codes: 0 written; 1 written, but some points are left out; 2 a usage error; 3 a harness error.",
+    )(with_course_defaults(gradebook_command, *_FROM_COURSE, grades="results", out="upload"))
 
 
 def gradebook_command(
@@ -68,6 +72,9 @@ def gradebook_command(
     For example, after tester grade … --parts 2A --out grades:
 
     tester gradebook worksheet.csv --grades grades --parts 2A --out upload.csv
+
+    course.toml can hold the options; see docs/guides/term.md.
+    Then, in its folder: tester gradebook --parts 2A
     """
     from tester.instructor.grading.gradebook import fill
 

@@ -11,6 +11,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.course.grade.commands import WORKERS, on_os_error, say, warn
 from tester.course.grade.commands import names as split
+from tester.instructor.course_defaults import with_course_defaults
 
 __all__ = ["register"]
 
@@ -19,7 +20,8 @@ _DEFAULT_CPUS = 0.5
 
 def register(app: typer.Typer) -> None:
     """Adds the command to `app`."""
-    app.command("gradescope", epilog="Exit codes: 0 written, 2 a usage error, 3 a harness error.")(gradescope_command)
+    epilog = "Exit codes: 0 written, 2 a usage error, 3 a harness error."
+    app.command("gradescope", epilog=epilog)(with_course_defaults(gradescope_command, "hidden_seed_file"))
 
 
 def gradescope_command(

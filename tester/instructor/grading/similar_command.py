@@ -9,7 +9,7 @@ import typer
 from rich.console import Console
 
 from tester.course.grade.commands import names, say, warn
-from tester.instructor.grading.term.facts import open_grading
+from tester.instructor.course_defaults import with_course_defaults
 
 __all__ = ["register"]
 
@@ -17,7 +17,7 @@ __all__ = ["register"]
 def register(app: typer.Typer) -> None:
     """Adds the command to `app`."""
     epilog = "Exit codes: 0 compared, with or without flags; 2 a usage error; 3 a harness error."
-    app.command("similar", epilog=epilog)(similar_command)
+    app.command("similar", epilog=epilog)(with_course_defaults(similar_command, "least", grades="results"))
 
 
 def similar_command(
@@ -28,10 +28,10 @@ def similar_command(
     ] = None,
     teams: Annotated[
         Path | None,
-        typer.Option(help="Who is in which team, if each member has a submission: name,team.", show_default=False),
+        typer.Option(help="Who is in which team, if the grading does not know: name,team.", show_default=False),
     ] = None,
     course: Annotated[
-        Path | None, typer.Option(help="The course's rules, if it has parts of its own.", show_default=False)
+        Path | None, typer.Option(help="The course's file, for its defaults and its own parts.", show_default=False)
     ] = None,
     export: Annotated[
         Path | None,
@@ -48,6 +48,7 @@ def similar_command(
     from tester.course.grade.course_rules import load_course
     from tester.instructor.grading import similar_export
     from tester.instructor.grading.similar_code import LEAST, comparisons, pairs_in
+    from tester.instructor.grading.term.facts import open_grading
 
     if course is not None:
         load_course(course)

@@ -8,6 +8,8 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
+from tester.instructor.course_defaults import with_course_defaults
+
 __all__ = ["register"]
 
 
@@ -16,7 +18,7 @@ def register(app: typer.Typer) -> None:
     app.command(
         "release",
         epilog="Exit codes: 0 released; 2 a usage error, or release.toml does not fit the project; 3 a harness error.",
-    )(release_command)
+    )(with_course_defaults(release_command, "git", "wheel", out="lab"))
 
 
 def release_command(
@@ -32,9 +34,7 @@ def release_command(
     force: Annotated[
         bool, typer.Option("--force", help="Replace an earlier release in OUT, if its files are unchanged.")
     ] = False,
-    git: Annotated[
-        bool, typer.Option("--git", help="Make OUT a git repository, and commit the release there.")
-    ] = False,
+    git: Annotated[bool, typer.Option(help="Make OUT a git repository, and commit the release there.")] = False,
     wheel: Annotated[
         Path | None,
         typer.Option(metavar="FOLDER", help="Also write the tree as a package for students.", show_default=False),
@@ -65,6 +65,9 @@ def release_command(
     solution.
 
     For example: tester release ../lab-2026 --git
+
+    course.toml can hold the options; see docs/guides/term.md.
+    Then, in its folder: tester release
 
     To correct it during the term: tester update ../lab-2026
     """

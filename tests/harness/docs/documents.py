@@ -24,6 +24,7 @@ test_docs_clusters.py handles these:
     <!-- checkout: … -->                 commands run beside the project's raft, kvraft and docs
     <!-- example: FILE, … -->            commands run in a copy of the project with these changes from docs/examples
     <!-- course: FOLDER -->              the blocks run in turn, in one copy of that folder of docs/examples
+    <!-- term -->                        the blocks run in turn, in a copy of docs/examples/term with a download
 """
 
 from __future__ import annotations

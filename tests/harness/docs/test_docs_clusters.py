@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import csv
 import io
 import json
 import os
@@ -12,7 +13,9 @@ import signal
 import subprocess
 import sys
 import time
+import tomllib
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 from types import ModuleType
 
@@ -204,6 +207,26 @@ def test_a_courses_own_part_is_followed_through_every_command(tmp_path):
     printed, _ = run(root, "bash source/run_autograder", added=places)
     tests = json.loads((root / "results" / "results.json").read_text())["tests"]
     assert [(test["score"], test["max_score"]) for test in tests] == [(0, 10), (20, 20)], printed
+
+
+def test_the_term_on_one_page_ends_with_the_right_upload(tmp_path):
+    course = Path(shutil.copytree(EXAMPLES / "term", tmp_path / "course"))
+    for name in ("Ann Ames_11", "Bo Li_12"):
+        folder = tmp_path / "download" / f"{name}_assignsubmission_file" / "raft"
+        shutil.copytree(ROOT / "raft", folder, ignore=shutil.ignore_patterns("__pycache__"))
+    shutil.make_archive(str(course / "2A" / "submissions"), "zip", tmp_path / "download")
+    for block in of_kind("console", "term"):
+        text = block.text.replace("$ tester grade ", "$ tester grade --allow-unsandboxed ")  # for any machine
+        check(ROOT, replace(block, text=text), folder=course)
+    rows = csv.DictReader((course / "2A" / "upload.csv").read_text().splitlines())
+    assert {row["Full name"]: row["Grade"] for row in rows} == {"Ann Ames": "100", "Bo Li": "100", "Cid Cole": "0"}
+    assert {*tomllib.loads((course / "lab" / "course.toml").read_text())} == {
+        "parts",
+        "runs",
+        "timezone",
+        "part",
+        "late",
+    }
 
 
 def test_every_example_is_in_a_page():

@@ -1,0 +1,99 @@
+"""Fills in the options that a command line leaves out, from [instructor] in course.toml.
+
+The file is that of --course. Without that option it is the one in the current folder, but only if the command line
+lacks something that the command needs. A course's own tests are trusted code, and the current folder may be a
+submission, so a complete command line never depends on it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+from collections.abc import Callable, Collection, Mapping
+from pathlib import Path
+from typing import Any
+
+import typer
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from tester.base.course_parts import FILE
+from tester.course.grade.commands import names, say, warn
+from tester.course.grade.course_table import INSTRUCTOR
+from tester.instructor.instructor_table import InstructorTable, alternatives_of, has_table
+
+__all__ = ["with_course_defaults"]
+
+_Options = dict[str, Any]
+
+
+def with_course_defaults(command: Callable[..., None], *same: str, **renamed: str) -> Callable[..., None]:
+    """Returns `command` for Typer, with defaults from the course. It needs a parameter `course`.
+
+    Args:
+        same: the parameters that have a key of their own name.
+        renamed: parameter -> key, for the others that have one.
+    """
+    keys = {**renamed, **{name: name for name in same}}
+    parameters = inspect.signature(command, eval_str=True).parameters
+    needed = [name for name, each in parameters.items() if each.default is each.empty and name in (*keys, "course")]
+
+    def filled(context: typer.Context, **options: Any) -> None:
+        err = Console(stderr=True, highlight=False)
+        spelled = {str(each.name): _as_in_help(each.opts[0]) for each in context.command.params}
+        sources = {name: context.get_parameter_source(name) for name in options if options[name] not in (None, [])}
+        given = {name for name, source in sources.items() if source and source.name == "COMMANDLINE"}
+        options["course"] = options["course"] or _course_here(err, options, needed)
+        if options["course"] is not None:
+            given |= {other for name in given for other in alternatives_of(name)}
+            wanted = {name: key for name, key in keys.items() if name not in given}
+            found = _defaults(options["course"], wanted, names(options.get("parts", "")), spelled)
+            if found:
+                shown = (keys[name] if value is True else f"{keys[name]} = {value}" for name, value in found.items())
+                say(err, f"from {options['course']}: {', '.join(shown)}")
+            options |= {name: [str(value)] if name == "submissions" else value for name, value in found.items()}
+        for name in (each for each in needed if not options[each]):
+            file = options["course"] or f"the {FILE} of this folder or of --course"
+            other = f', or write {keys[name]} = "…" under [{INSTRUCTOR}] in {file}' if name in keys else ""
+            raise UsageError(f"{spelled[name]} is missing; give it{other}")
+        command(**options)
+
+    first = inspect.Parameter("context", inspect.Parameter.KEYWORD_ONLY, annotation=typer.Context)
+    rest = (
+        it.replace(kind=first.kind, default=None if it.name in needed else it.default) for it in parameters.values()
+    )
+    filled.__doc__ = command.__doc__
+    filled.__signature__ = inspect.Signature([first, *rest])  # type: ignore[attr-defined]
+    return filled
+
+
+def _as_in_help(name: str) -> str:
+    return name if name.startswith("-") else name.upper()
+
+
+def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Path | None:
+    """The file in the current folder, if the command is to use it."""
+    path, is_grading = Path(FILE), "submissions" in options
+    lacks_seeds = is_grading and not any(map(options.get, ("dry_run", *alternatives_of("seeds"))))
+    if all(map(options.get, needed)) and not lacks_seeds:
+        with contextlib.suppress(UsageError):
+            if not is_grading and has_table(path):  # a grading warns of any file that it does not use
+                warn(err, f"[{INSTRUCTOR}] in this folder's {FILE} is not used; to use it, add --course {FILE}")
+        return None
+    if not has_table(path):
+        return None
+    for each in options.get("submissions") or ():
+        if any(Path.cwd().is_relative_to(Path(it).resolve()) for it in (each, each.rpartition("@")[0]) if it):
+            raise UsageError(f"this folder is being graded, so its {FILE} may be a student's; name yours with --course")
+    return path
+
+
+def _defaults(path: Path, keys: Mapping[str, str], parts: list[str], spelled: Mapping[str, str]) -> _Options:
+    """Parameter -> value, for those of `keys` that the file sets."""
+    from tester.course.grade.course_rules import load_course
+
+    table = InstructorTable(path)
+    if not parts and "submissions" in spelled and has_table(path):
+        parts = [*load_course(path).parts]
+    found = {name: table.value(key, parts, spelled[name]) for name, key in keys.items()}
+    return {name: value for name, value in found.items() if value is not None}

@@ -1,0 +1,137 @@
+"""The table [instructor] of course.toml: what the instructor's commands would otherwise be told each time.
+
+    an option  >  [instructor.2A]  >  [instructor]  >  the option's own default
+
+Paths are relative to the file. No copy of the file that a command hands out has this table.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import tomli_w
+
+from labrpc.errors import UsageError
+from tester.base.course_parts import read_course, use_course
+from tester.course.grade.course_table import INSTRUCTOR, CourseTable
+from tester.parts import PARTS
+
+__all__ = ["KEYS", "InstructorTable", "alternatives_of", "has_table", "without_table"]
+
+_PART = "{part}"
+_PATHS = (
+    "lab", "wheel", "results", "hidden_seed_file", "seeds", "class_list", "names", "submissions", "submitted", "teams",
+    "gradebook", "upload", "feedback",
+)  # fmt: skip
+_FLAGS = ("git", "late_by_commit", "at_deadline", "all_runs", "missing_as_zero")
+_TEXTS = ("column", "scheduler")
+_MOST = 1_000_000
+KEYS = (*_PATHS, *_FLAGS, *_TEXTS, "of", "wall_limit", "workers", "least")
+
+_OF_TERM = ("lab", "wheel", "git", "results", "hidden_seed_file", "seeds", "class_list", "names", "least")
+"""These are the same for all parts."""
+_OF_PART = ("submissions", "submitted", "teams", "column")
+"""These are never shared by default: a regrade of 2A would use the file that has since been replaced for 2B."""
+_ALTERNATIVES = (("hidden_seed_file", "seeds", "hidden_seed"), ("submitted", "late_by_commit", "at_deadline"))
+
+
+def alternatives_of(key: str) -> tuple[str, ...]:
+    """The keys that answer the same question, including `key`. Setting one overrides them all."""
+    return next((each for each in _ALTERNATIVES if key in each), (key,))
+
+
+def has_table(path: Path) -> bool:
+    """Whether there is a course's file at `path`, with this table.
+
+    Raises:
+        UsageError: the file cannot be read.
+    """
+    return path.is_file() and INSTRUCTOR in read_course(path)
+
+
+def without_table(path: Path) -> bytes:
+    """The course's file as others get it. If it has the table, comments go too, since they may be about it."""
+    data = read_course(path)
+    return path.read_bytes() if data.pop(INSTRUCTOR, None) is None else tomli_w.dumps(data).encode()
+
+
+class InstructorTable:
+    """The table in the file at `path`; empty if the file has none.
+
+    Raises:
+        UsageError: the file cannot be read, or the table is invalid.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self._path, top = path, CourseTable(use_course(path), f"{path}: ")
+        for name, other in {"": top, **{f".{part}": its for part, its in top.tables("part").items()}}.items():
+            for key in filter(other.data.__contains__, KEYS):
+                raise other.wrong(key, f"belongs under [{INSTRUCTOR}{name}]; move it there")
+        table = top.table(INSTRUCTOR)
+        self._of_part = {part: _values(table.table(part)) for part in PARTS}
+        self._common = _values(table)
+        for key in _OF_PART:
+            if self._common.get(key) and _PART not in self._common[key]:
+                how = f"write {_PART} for the part's name in it, or move it to a table such as [{INSTRUCTOR}.2A]"
+                raise table.wrong(key, f"would be the same for all parts; {how}")
+        for key in _OF_TERM:
+            if _PART in str(self._common.get(key)) or any(key in its for its in self._of_part.values()):
+                raise UsageError(f"{path}: {key} is for the whole term; write it under [{INSTRUCTOR}], without {_PART}")
+        self._check_lab()
+
+    def value(self, key: str, parts: Sequence[str], option: str) -> Any:
+        """What the table says for `parts`; None if it says nothing.
+
+        Raises:
+            UsageError: it differs between the parts. The message suggests `option`.
+        """
+        found = {self._value(key, part) for part in parts or [""]}
+        if len(found) > 1:
+            how = f"name one part with --parts, or give {option}"
+            raise UsageError(f"{self._path}: the key {key} differs between {', '.join(parts)}; {how}")
+        return found.pop()
+
+    def _value(self, key: str, part: str) -> Any:
+        own = self._of_part.get(part, {})
+        is_own = key in own or any(map(own.get, alternatives_of(key)))
+        value = (own if is_own else self._common).get(key) or None
+        if isinstance(value, str):
+            value = value.replace(_PART, part)
+        return self._path.parent / os.path.expanduser(value) if value and key in _PATHS else value
+
+    def _check_lab(self) -> None:
+        lab = self._value("lab", "")
+        for key in (each for each in _PATHS if lab and each not in ("lab", "wheel", "seeds")):
+            for path in filter(None, (self._value(key, part) for part in PARTS)):
+                if path.resolve().is_relative_to(lab.resolve()):
+                    raise UsageError(f"{self._path}: {key} is in {lab}, which students get; move {path} out of it")
+
+
+def _values(table: CourseTable) -> dict[str, Any]:
+    """The keys that one table sets. `false` leaves any key without a value."""
+    if "hidden_seed" in table.data:
+        raise table.wrong("hidden_seed", "must not be in this file; put the secret into a hidden_seed_file")
+    found = {key: table.data[key] is not False and _checked(table, key) for key in KEYS if key in table.data}
+    table.done(*KEYS)
+    for keys in _ALTERNATIVES:
+        if len(both := [key for key in keys if found.get(key)]) > 1:
+            raise table.wrong(both[0], f"and {both[1]} exclude each other; keep only one of them")
+    return found
+
+
+def _checked(table: CourseTable, key: str) -> object:
+    if key in _FLAGS:
+        if table.data[key] is not True:
+            raise table.wrong(key, f"is {table.data[key]!r}, not true or false")
+        return True
+    if key in ("workers", "least"):
+        return table.whole(key, 1, 1, 100 if key == "least" else _MOST)
+    if key in ("of", "wall_limit"):
+        return table.number(key, None, 0, _MOST, above=True) if key == "of" else table.number(key, None, 1, _MOST)
+    text = table.text(key, "")
+    if key in _PATHS and "{" in text.replace(_PART, ""):
+        raise table.wrong(key, f"is {text!r}, but only {_PART} can stand in braces")
+    return text

@@ -1,0 +1,149 @@
+"""A short command line with [instructor] does what the long one does without it."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import tomllib
+import zipfile
+from pathlib import Path
+
+import pytest
+from typer.testing import CliRunner
+
+from labrpc.errors import UsageError
+from tester.cli import app
+from tester.course.grade.course_rules import load_course
+from tester.instructor.grading import grade, gradebook
+from tester.instructor.instructor_table import KEYS, without_table
+from tester.instructor.release import write_release
+from tests.harness.conftest import ROOT
+
+EXAMPLE = re.sub(
+    r"^# (?=\[instr|\w+ = )", "", (ROOT / "docs/course.toml").read_text().split("another.\n")[1], flags=re.M
+)
+SHORT = '[instructor]\nresults = "grades"\nseeds = "seeds"\nsubmitted = "{part}.csv"\n'
+COMMON = "--out c/grades --class-list c/class.csv --names c/names.csv -n 8 --all-runs"
+
+
+class Called(Exception):
+    """Ends a command where its work would begin, with the arguments."""
+
+
+@pytest.fixture(autouse=True)
+def stand_ins(tmp_path, monkeypatch):
+    def stop(*arguments, **options):
+        raise Called([each for each in arguments if not hasattr(each, "print")], options)
+
+    monkeypatch.chdir(tmp_path)
+    for module, name in ((grade, "grade"), (gradebook, "fill"), (write_release, "write_release")):
+        monkeypatch.setattr(module, name, stop)
+
+
+def run(line: str, course: str, path: str = "course.toml"):
+    Path(path).parent.mkdir(exist_ok=True)
+    Path(path).write_text(course)
+    return CliRunner().invoke(app, shlex.split(line))
+
+
+def meaning(line: str, course: str, path: str = "course.toml") -> tuple:
+    result = run(line, course, path)
+    assert isinstance(result.exception, Called), result.output
+    return result.exception.args
+
+
+@pytest.mark.parametrize(
+    ("short", "rest"),
+    [
+        ("release", "c/lab --git --wheel c/wheels"),
+        ("release other --no-git", "--wheel c/wheels"),
+        ("grade --parts 2A", f"c/2A.zip --hidden-seed-file c/secret --submitted c/late-2A.csv {COMMON}"),
+        ("grade bo --parts 2B --seeds s --at-deadline", f"--teams c/teams.csv {COMMON}"),
+        ("grade bo --parts 2A,2C --hidden-seed s --submitted l", COMMON),
+        ("gradebook --parts 2A", "c/gradebook.csv --grades c/grades --out u --feedback f.zip --of 100 "
+         "--names c/names.csv --missing-as-zero"),
+        ("gradebook l --parts 2B --of 0 --missing-as-zero --names n",
+         "--grades c/grades --out u --feedback f.zip --column 'Log replication (4712)'"),
+    ],
+)  # fmt: skip
+def test_keys_mean_what_their_options_mean(short, rest):
+    line = f"{short} --course c/course.toml"
+    assert meaning(line, EXAMPLE, "c/course.toml") == meaning(f"{line} {rest}", "", "c/course.toml")
+
+
+@pytest.mark.parametrize(
+    ("own", "options"),
+    [
+        ("submitted = false", ""),
+        ("late_by_commit = true", "--late-by-commit"),
+        ("late_by_commit = false", "--submitted 2A.csv"),
+        ('submitted = "/late.csv"\nwall_limit = 5', "--submitted /late.csv"),
+    ],
+)
+def test_a_parts_table_overrides_the_common_one(own, options):
+    line = "grade bo --wall-limit 600"  # it counts even though it is the option's default
+    long = meaning(f"{line} --course course.toml --out grades --seeds seeds {options}", "")
+    assert meaning(line, f'parts = ["2A"]\n{SHORT}[instructor.2A]\n{own}') == long
+
+
+@pytest.mark.parametrize("course", ["runs = 3", EXAMPLE, "not TOML"], ids=["rules", "table", "broken"])
+@pytest.mark.parametrize(
+    "line",
+    [
+        "release o",
+        "grade . --out o --seeds s",
+        "grade . --out o --dry-run",
+        "gradebook l --grades g --parts 2A --out o",
+    ],
+)
+def test_a_complete_command_line_does_not_depend_on_the_folder(line, course):
+    assert meaning(line, "", "other.toml") == meaning(line, course)
+
+
+@pytest.mark.parametrize(
+    ("line", "course", "said"),
+    [
+        ("grade bo", "runs = 3", "--out is missing"),
+        ("grade --parts 2A", SHORT, "SUBMISSIONS is missing"),
+        ("grade . --parts 2A", SHORT, "may be a student's"),
+        ("grade ..@v1 --parts 2A", SHORT, "may be a student's"),
+        ("grade bo --parts 2A,2B", SHORT, "submitted differs between 2A, 2B"),
+        ("release", SHORT + 'lab = "."', "which students get"),
+        ("release", SHORT + 'hidden_seed = "0123"', "must not be in this file"),
+        ("similar", SHORT + "at_deadline = true", "exclude each other"),
+        ("similar", SHORT + 'teams = "teams.csv"', "the same for all parts"),
+        ("similar", SHORT + 'uplod = "u"', "did you mean upload?"),
+        ("similar", SHORT + 'upload = "{parts}"', "only {part}"),
+        ("similar", SHORT + 'git = "no"', "not true or false"),
+        ("similar", SHORT + "of = 0", "above 0"),
+        ("similar", SHORT + "[instructor.2a]", "instructor.2a is not a key"),
+        ("similar", SHORT + '[instructor.2A]\nresults = "g"', "for the whole term"),
+        ("similar", SHORT + "[part.2A]\nof = 10", "belongs under [instructor.2A]"),
+    ],
+    ids=lambda text: text.removeprefix(SHORT),
+)
+def test_a_mistake_is_named(line, course, said):
+    result = run(line, course)
+    assert isinstance(result.exception, UsageError)
+    assert said in str(result.exception)
+
+
+def test_others_get_the_same_rules_without_the_table():
+    rules, path = ROOT / "docs" / "course.toml", Path("course.toml")
+    assert without_table(rules) == rules.read_bytes()
+    path.write_text(rules.read_text() + EXAMPLE)
+    assert load_course(path) == load_course(rules)
+    assert tomllib.loads(without_table(path).decode()) == tomllib.loads(rules.read_text())
+    assert b"secret" not in without_table(path)
+
+
+@pytest.mark.slow
+def test_gradescope_gets_the_secret_but_not_the_table():
+    Path("secret").write_text("0123456789abcdef")
+    assert run("gradescope --parts 2A", f"runs = 1\n{EXAMPLE}").exit_code == 0
+    with zipfile.ZipFile("autograder.zip") as archive:
+        assert (archive.read("course.toml"), archive.read("secret")) == (b"runs = 1\n", b"0123456789abcdef")
+
+
+def test_the_example_shows_every_key():
+    assert [key for key in KEYS if not re.search(rf"\b{key} = ", EXAMPLE)] == []
