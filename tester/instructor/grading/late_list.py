@@ -22,7 +22,7 @@ from tester.course.grade.days_late import DAY_S, days_between, days_in, depends_
 from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, name_in
 
-__all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "read_late_lists"]
+__all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "has_no_submission", "read_late_lists"]
 
 _MOST_DAYS = 10_000
 
@@ -100,6 +100,11 @@ def extension_in(
     if days < 0:
         raise UsageError(f"{row.where}: the extension {text[:40]!r} ends before the due date; correct or remove it")
     return days, until
+
+
+def has_no_submission(row: SheetRow) -> bool:
+    """Whether Moodle, Gradescope or Canvas says in this line that nothing was handed in."""
+    return row.cells.get(_STATUS, "").startswith(("No submission", "Missing")) or row.cells.get(_SECONDS) == ""
 
 
 def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:

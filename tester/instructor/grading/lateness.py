@@ -18,10 +18,11 @@ from tester.course.grade.course_rules import Course
 from tester.course.grade.days_late import depends_on_zone
 from tester.course.grade.jobs_and_outcomes import Submission
 from tester.course.grade.one_for_each_student import Taken
-from tester.instructor.grading.late_list import LateList, due_of
+from tester.instructor.grading.late_list import LateList, due_of, has_no_submission
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow
 from tester.instructor.grading.students_in_list import TEAM, identity_in, name_in
+from tester.instructor.grading.term.facts import Work
 from tester.instructor.grading.term.matching import Matcher, near
 from tester.instructor.grading.term.roster import Team
 
@@ -44,6 +45,7 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
     times: Times = {}
     late: dict[str, float] = {}
     lost, unknown, unchanged = [], [], []
+    is_newer: dict[str, bool] = {}
     for (row, arrival, listed), student in zip(late_list.lines, students, strict=True):
         days, own = arrival.days_late(listed, *when), student.key if student else ""
         of_team = teams[own].author if own in teams else ""
@@ -57,6 +59,9 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             elif not key and not late_list.is_whole_class:
                 unknown.append(row)
             continue
+        is_newer[key] = is_newer.get(key, True) and _is_newer(
+            download[key], row, arrival, facts.work.get(key, {}).get(part)
+        )
         if late.setdefault(key, days) != days:
             both = f"{late[key]:g} and {days:g} days late"
             if key == own:
@@ -84,6 +89,9 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
         said.append(
             f"{path} names {some([name_in(row) for row in (*lost, *unknown)])}, but there is no such submission"
         )
+    if late_list.is_whole_class and (newer := [plain(download[key].original) for key in is_newer if is_newer[key]]):
+        text = f"{path} seems older than the work of {some(newer)}, whose lateness may therefore be wrong"
+        said.append(f"{text}; download it again, or give another list with --submitted")
     if unchanged:
         said.append(f"{path} gives {some(unchanged)} other days than before; to apply them, grade their work again")
     if unnamed:
@@ -93,6 +101,15 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
         course, [each for key, each in download.items() if key not in times and isinstance(each.result, Submission)]
     )
     return dict.fromkeys(download, (Arrival(), 0.0)) | times
+
+
+def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None) -> bool:
+    """Whether a course system's line knows no submission, or has the time of one with other files."""
+    if not isinstance(taken.result, Submission):
+        return False
+    if arrival.at is None:
+        return has_no_submission(row)
+    return isinstance(before, Submission) and before.arrival.at == arrival.at and before.digest != taken.result.digest
 
 
 def _team_in(row: SheetRow, matcher: Matcher, download: Mapping[str, Taken], *, is_unknown: bool) -> str:

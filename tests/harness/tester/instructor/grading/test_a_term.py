@@ -165,3 +165,17 @@ def test_the_work_of_a_team_counts_for_each_member_in_a_term_with_work_alone():
     assert [row["Grade"] for row in csv.DictReader(Path("upload.csv").read_text().splitlines())] == ["45", "47"]
     assert result.exit_code == 1
     assert not zipfile.ZipFile("feedback.zip").namelist(), "a member's report must not reach the team"
+
+
+@pytest.mark.slow
+def test_work_that_is_newer_than_the_worksheet_is_named():
+    code, worksheet = raft_in(ROOT), ROOT / "docs/examples/term/2A/worksheet.csv"
+    for name in ("Ann Ames", "Bo Li"):
+        make_zip(Path(f"{name}.zip"), code)
+    table = f"[instructor]\nresults = 'grades'\nhidden_seed_file = 'secret'\n2A.submitted = '{worksheet}'"
+    Path("course.toml").write_text(f"{COURSE}\n{table}")
+    command = "grade", "--parts", "2A", "-n", "1", "Ann Ames.zip", "Bo Li.zip"
+    assert "seems older" not in succeeds(*command)
+    for name in ("Ann Ames", "Cid Cole"):
+        make_zip(Path(f"{name}.zip"), {**code, "raft/raft.py": code["raft/raft.py"] + b"VERSION = 2\n"})
+    assert "older than the work of Ann Ames, Cid Cole," in succeeds(*command, "Cid Cole.zip", "--dry-run")
