@@ -20,6 +20,7 @@ class DaskCluster:
         self._processes: list[subprocess.Popen[bytes]] = []
         self.workers: list[subprocess.Popen[bytes]] = []
         self._start("scheduler", "--host", "127.0.0.1", "--port", "0", "--no-dashboard")
+        self.scheduler = self._processes[0]
         self.address = self._said(0, rb"Scheduler at: +(tcp://[0-9.:]+)")
 
     def start_worker(self) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import signal
 import threading
 from collections.abc import Iterator
@@ -86,6 +87,29 @@ def test_a_cluster_finds_what_this_machine_finds_also_when_a_worker_is_killed(cl
     assert there == here, "byte for byte, artefacts included"
 
 
+@pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "silent"])
+def test_a_lost_scheduler_is_one_error_and_the_grading_goes_on(
+    cluster, submissions, tmp_path, monkeypatch, caplog, how
+):
+    cluster.start_worker()
+    ended: list[Outcome] = []
+
+    def lose(outcome: Outcome) -> None:
+        ended.append(outcome)
+        monkeypatch.setattr(dask_pool, "_PATIENCE_S", 1)
+        cluster.scheduler.send_signal(how)
+
+    with contextlib.closing(DaskPool(cluster.address, allow_unsandboxed=True)) as pool:
+        with pytest.raises(UsageError, match="was lost"):
+            graded(tmp_path / "out", submissions[:1], pool, lose)
+        with pytest.raises(UsageError, match="was lost"):
+            _ = pool.size
+    assert (len(ended), caplog.text) == (1, "")
+    with LocalPool(1, tmp_path / "work") as local:
+        graded(tmp_path / "out", submissions[:1], local, ended.append)
+    assert len({each.job for each in ended}) == len(ended) == len(short_parts.TWO)
+
+
 def test_a_worker_with_another_judge_is_refused(cluster, submissions, tmp_path, monkeypatch):
     cluster.start_worker()
     pool = DaskPool(cluster.address, allow_unsandboxed=True)
@@ -96,9 +120,11 @@ def test_a_worker_with_another_judge_is_refused(cluster, submissions, tmp_path, 
 
 
 def test_no_scheduler_and_no_workers_are_told(cluster, monkeypatch):
-    monkeypatch.setattr(dask_pool, "_PATIENCE", "1s")
-    with pytest.raises(UsageError, match=r"there is no Dask scheduler at tcp://127.0.0.1:1"):
-        DaskPool("tcp://127.0.0.1:1")
+    monkeypatch.setattr(dask_pool, "_PATIENCE_S", 1)
     with pytest.raises(UsageError, match="has no workers"):
         DaskPool(cluster.address)
+    for how in (signal.SIGSTOP, signal.SIGKILL):
+        cluster.scheduler.send_signal(how)
+        with pytest.raises(UsageError, match=f"there is no Dask scheduler at {cluster.address}"):
+            DaskPool(cluster.address)
     assert threading.active_count() < 50
