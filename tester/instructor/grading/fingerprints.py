@@ -1,9 +1,9 @@
-"""Reduces Python code to a set of fingerprints, which a copy keeps however it is renamed, commented or laid out.
+"""Reduces Python code to fingerprints, which a copy keeps however it is renamed, laid out or padded with statements.
 
-    source --ast--> the kinds of the nodes in each function's body --> a hash of every 16 in a row
+    source --ast--> the shape of each statement of each function --> fingerprints: a few shapes in a row
 
-Names, constants, annotations, docstrings, imports and the order of functions have no effect. This is the k-gram method
-of Schleimer, Wilkerson and Aiken ("Winnowing", 2003), but it keeps every hash: a lab is small enough. No code is run.
+Code contains a fingerprint if one of its functions has these shapes in this order, with anything between them. Names,
+constants, annotations, docstrings, imports, log lines and the order of functions have no effect. No code is run.
 """
 
 from __future__ import annotations
@@ -11,41 +11,82 @@ from __future__ import annotations
 import ast
 import functools
 import warnings
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
-__all__ = ["fingerprints"]
+__all__ = ["Function", "Index", "functions_in"]
 
-_IN_A_ROW = 16
-"""About two short statements."""
+Function = tuple[tuple[int, int], ...]
+"""The shape of each statement: a hash of the kinds of its nodes, and their number."""
+
+_NODES = 16
+"""A fingerprint is the shortest run of statements that has this many nodes: two or three statements."""
 _IGNORED = (ast.Import, ast.ImportFrom, ast.Pass, ast.expr_context)
 
 
+class Index:
+    """Gives each fingerprint a number, and finds them in other code."""
+
+    def __init__(self) -> None:
+        self._trie: dict[tuple[int, int], int] = {}
+        """A run's number and the next shape -> the number of the longer run. The empty run is 0."""
+
+    def add(self, functions: Iterable[Function]) -> set[int]:
+        """Adds the fingerprints of some code, and returns them."""
+        found = set()
+        for function in functions:
+            for start in range(len(function)):
+                run = nodes = 0
+                for shape, size in function[start : start + _NODES]:
+                    run, nodes = self._trie.setdefault((run, shape), len(self._trie) + 1), nodes + size
+                    if nodes >= _NODES:
+                        found.add(run)
+                        break
+        return found
+
+    def contained_in(self, functions: Iterable[Function]) -> set[int]:
+        """The added fingerprints, and their beginnings, that some code contains."""
+        found: set[int] = set()
+        for function in functions:
+            runs = {0}
+            for shape, _ in function:
+                runs |= {self._trie.get((run, shape), 0) for run in runs}
+            found |= runs
+        return found
+
+
 @functools.lru_cache(maxsize=256)
-def fingerprints(source: bytes) -> frozenset[int] | None:
-    """The fingerprints of a file, valid within this process; None if it is not Python."""
+def functions_in(source: bytes) -> tuple[Function, ...] | None:
+    """The functions of a file, valid within this process; None if it is not Python."""
     try:
         with warnings.catch_warnings(action="ignore"):
             tree = ast.parse(source)
     except (SyntaxError, ValueError, RecursionError, MemoryError):  # the last two: it is nested too deeply
         return None
-    found: set[int] = set()
-    for node in ast.walk(tree):
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-            kinds = tuple(_kinds(node.body))
-            found.update(hash(kinds[at : at + _IN_A_ROW]) for at in range(len(kinds) - _IN_A_ROW + 1))
-    return frozenset(found)
+    bodies = (node.body for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
+    return tuple(tuple(_shapes(body)) for body in bodies)
 
 
-def _kinds(body: Sequence[ast.AST]) -> Iterator[str]:
-    """The kinds of the nodes, depth first. A long sum is too deep a tree for recursion."""
-    waiting = list(reversed(body))
+def _shapes(body: Sequence[ast.AST]) -> Iterator[tuple[int, int]]:
+    """The shapes in source order; that of an `if` leaves out its body. A long sum is too deep a tree for recursion."""
+    statements: list[list[str]] = []
+    waiting = [(node, list[str]()) for node in reversed(body)]
     while waiting:
-        node = waiting.pop()
-        if isinstance(node, _IGNORED) or (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)):
+        node, kinds = waiting.pop()
+        if isinstance(node, _IGNORED) or (isinstance(node, ast.Expr) and _is_remark(node.value)):
             continue
         if isinstance(node, ast.AnnAssign):
-            waiting += [ast.Assign([node.target], node.value)] if node.value else []
+            waiting += [(ast.Assign([node.target], node.value), kinds)] if node.value else []
             continue
-        yield type(node).__name__
+        if isinstance(node, ast.stmt | ast.ExceptHandler | ast.match_case):
+            statements.append(kinds := [])
+        kinds.append(type(node).__name__)
         annotations = getattr(node, "annotation", None), getattr(node, "returns", None)
-        waiting += reversed([child for child in ast.iter_child_nodes(node) if child not in annotations])
+        waiting += reversed([(child, kinds) for child in ast.iter_child_nodes(node) if child not in annotations])
+    return ((hash(tuple(kinds)), len(kinds)) for kinds in statements)
+
+
+def _is_remark(node: ast.expr) -> bool:
+    """Whether this is a docstring, or looks like a log line: a call whose first argument is a string."""
+    if isinstance(node, ast.Call) and node.args:
+        return isinstance(node.args[0], ast.JoinedStr) or isinstance(getattr(node.args[0], "value", None), str)
+    return isinstance(node, ast.Constant)

@@ -24,7 +24,7 @@ from tester.course.grade.grades_database import Store
 from tester.course.grade.imported_modules import imported_modules, module_of
 from tester.course.grade.jobs_and_outcomes import Submission
 from tester.course.grade.submission_names import safe_name
-from tester.instructor.grading.fingerprints import fingerprints
+from tester.instructor.grading.fingerprints import Function, Index, functions_in
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.students_in_list import identity_in
 from tester.instructor.grading.term.facts import Facts, stored_course
@@ -38,11 +38,11 @@ from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, packages_of
 __all__ = ["LEAST", "REFERENCE", "Comparison", "Pair", "Work", "comparisons", "pairs_in", "similar_line"]
 
 LEAST = 60
-"""A pair is flagged if this percentage of the shorter one's fingerprints is in the other."""
+"""A pair is flagged if this percentage of either one's fingerprints is in the other."""
 REFERENCE = "the reference"
 
-_FEWEST = 60
-"""Code with fewer fingerprints of its own, about 15 lines, may be the same by chance."""
+_FEWEST = 8
+"""Fewer shared fingerprints, about 15 lines, may be chance."""
 
 Files = Mapping[str, bytes]
 
@@ -80,7 +80,7 @@ class Pair:
 
     Attributes:
         first, second: their students; `second` may be `REFERENCE`.
-        percent: how much of the shorter one is in the other, rounded down.
+        percent: how much of one is in the other: the larger of the two shares, rounded down.
         is_equal: whether neither has a fingerprint that the other lacks.
     """
 
@@ -134,17 +134,18 @@ def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -
 
 def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], list[str]]:
     """The pairs that share `least` percent or more, the most similar first; and warnings."""
-    given, _ = _fingerprints_of(comparison.skeleton)
-    own = []
-    notes = []
+    given, _ = _functions_of(comparison.skeleton)
+    index, read, notes = Index(), [], []
     for work in (*comparison.works, Work("", REFERENCE, ("reference", ""), comparison.reference)):
-        found, unread = _fingerprints_of(work.files)
+        functions, unread = _functions_of(work.files)
         notes += [f"{work.students}: {path} is not compared, since it is not valid Python" for path in unread]
-        if len(found := found - given) >= _FEWEST:
-            own.append((work, found))
+        read.append((work, functions, index.add(functions)))
+    in_skeleton = index.contained_in(given)
+    own = [(work, found - in_skeleton, index.contained_in(functions)) for work, functions, found in read]
     pairs = []
-    for (first, its), (second, others) in itertools.combinations(own, 2):
-        percent = 100 * len(its & others) // min(len(its), len(others))
+    for (first, its, in_first), (second, others, in_second) in itertools.combinations(own, 2):
+        shares = (len(its & in_second), len(its)), (len(others & in_first), len(others))
+        percent = max(100 * shared // total if shared >= _FEWEST else 0 for shared, total in shares)
         if percent >= least and first.team != second.team:
             pairs.append(Pair(first.students, second.students, percent, its == others))
     return sorted(pairs, key=lambda pair: (-pair.percent, not pair.is_equal)), notes
@@ -162,10 +163,10 @@ def similar_line(store: Store, parts: Sequence[str]) -> str:
     return f"{pairs} largely the same code, which changes no points; see: {command_line(words)}" if count else ""
 
 
-def _fingerprints_of(files: Files) -> tuple[frozenset[int], list[str]]:
-    """The fingerprints of all files, and the paths of those that are not Python."""
-    each = {path: fingerprints(source) for path, source in files.items()}
-    return frozenset[int]().union(*filter(None, each.values())), [path for path in each if each[path] is None]
+def _functions_of(files: Files) -> tuple[list[Function], list[str]]:
+    """The functions of all files, and the paths of those that are not Python."""
+    each = {path: functions_in(source) for path, source in files.items()}
+    return [it for functions in each.values() for it in functions or ()], [path for path in each if each[path] is None]
 
 
 def _works(submissions: Iterable[Submission], package: str, listed: Mapping[int, str]) -> tuple[Work, ...]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import csv
 import hashlib
+import itertools
 import json
 import zipfile
 from collections.abc import Mapping
@@ -19,7 +20,7 @@ from tester.cli import app
 from tester.course.grade.course_rules import Course
 from tester.course.grade.grades_database import Store
 from tester.course.grade.jobs_and_outcomes import Submission
-from tester.instructor.grading.fingerprints import fingerprints
+from tester.instructor.grading.fingerprints import Index, functions_in
 from tester.instructor.grading.similar_code import REFERENCE, Comparison, comparisons, pairs_in, similar_line
 from tester.instructor.grading.similar_export import export
 from tests.harness.conftest import ROOT
@@ -30,6 +31,11 @@ CORRECT = ROOT / "tests" / "correct"
 
 def code_in(folder: Path, package: str = "raft") -> dict[str, bytes]:
     return {f"{package}/{file.name}": file.read_bytes() for file in (folder / package).glob("*.py")}
+
+
+def designs_of(package: str) -> list[Path]:
+    """Without `lease`, whose files are links to the reference and to another design."""
+    return [each.parent for each in sorted(CORRECT.glob(f"*/{package}")) if each.parent.name != "lease"]
 
 
 OWN, OTHER = code_in(CORRECT / "plain-repair"), code_in(CORRECT / "one-thread")
@@ -76,7 +82,7 @@ def disguised(source: bytes) -> bytes:
     ("part", "package"), [("1A", "mapreduce"), ("2A", "raft"), ("4A", "kvraft"), ("5A", "shardkv")]
 )
 def test_independent_solutions_are_not_flagged_but_the_reference_is(tmp_path, part, package):
-    students = {each.parent.name: code_in(each.parent, package) for each in sorted(CORRECT.glob(f"*/{package}"))}
+    students = {each.name: code_in(each, package) for each in designs_of(package)}
     found = compared(tmp_path, {**students, "copy": code_in(ROOT, package)}, [part])
     # These two are not independent: their raft.py differs in about ten lines.
     related = {("a-thread-a-call", "poll-and-broadcast")} if package == "raft" else set()
@@ -86,8 +92,7 @@ def test_independent_solutions_are_not_flagged_but_the_reference_is(tmp_path, pa
 
 def test_independent_solutions_of_a_short_part_are_not_flagged(tmp_path):
     paths = "kvraft/server.py", "kvraft/clerk.py", "kvraft/lock.py"
-    designs = [each.parent for each in sorted(CORRECT.glob("*/kvraft"))]
-    students = {each.name: {path: (each / path).read_bytes() for path in paths} for each in designs}
+    students = {each.name: {path: (each / path).read_bytes() for path in paths} for each in designs_of("kvraft")}
     found = compared(tmp_path, {**students, "twin": students["store"]}, ["3A"])
     assert flagged(found) == [("store", "twin", True)]
 
@@ -104,9 +109,31 @@ def test_added_code_does_not_hide_a_copy(tmp_path):
     assert flagged(compared(tmp_path, {"ann": OWN, "bob": padded})) == [("ann", "bob", False)]
 
 
+def with_insertions(files: Mapping[str, bytes], *statements: str) -> dict[str, bytes]:
+    """With `statements` in turn, one between every two statements of a block."""
+    trees, turns = {path: ast.parse(source) for path, source in files.items()}, itertools.cycle(statements)
+    for node in [node for tree in trees.values() for node in ast.walk(tree)]:
+        for field in ("body", "orelse", "finalbody"):
+            if isinstance(block := getattr(node, field, None), list):
+                block[1:] = [it for each in block[1:] for it in (*ast.parse(next(turns)).body, each)]
+    return {path: ast.unparse(tree).encode() for path, tree in trees.items()}
+
+
+def test_inserted_statements_neither_hide_a_copy_nor_make_one(tmp_path):
+    junk = "x = 0", "self.n += 1", "assert self.me >= 0", "if DEBUG:\n self.dump()", "for _ in (): break", "def f(): 1"
+    students = {"ann": OWN, "bob": with_insertions(OWN, *junk), "cid": with_insertions(OTHER, *junk)}
+    [pair], _ = pairs_in(compared(tmp_path, students))
+    assert (pair.first, pair.second, pair.percent, pair.is_equal) == ("ann", "bob", 100, False)
+
+
+def test_two_copies_with_different_log_lines_are_equal(tmp_path):
+    students = {"ann": with_insertions(OWN, "print(f'{self.me}')"), "bob": with_insertions(OWN, "log.info('%s', x)")}
+    assert flagged(compared(tmp_path, students)) == [("ann", "bob", True)]
+
+
 def test_the_skeleton_with_a_few_lines_is_not_flagged(tmp_path):
     begun = {**compared(tmp_path, {}).skeleton, "raft/x.py": b"def f(s):\n    return s.a + s.b, s.c == s.d, s.e[s.f]"}
-    assert fingerprints(begun["raft/x.py"])
+    assert Index().add(functions_in(begun["raft/x.py"]))
     assert flagged(compared(tmp_path, {"ann": begun, "bob": begun})) == []
 
 
