@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import io
 import re
 import zipfile
@@ -13,7 +12,7 @@ from tester.course.grade.course_rules import TestRule
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.scores import SubmissionScore, TestScore, shown
 from tester.instructor.grading.results_json import submission_json
-from tester.instructor.grading.safe_text import cell, is_formula, plain
+from tester.instructor.grading.safe_text import cell, csv_text, is_formula, plain
 
 __all__ = ["class_csv", "class_json", "class_workbook"]
 
@@ -62,13 +61,9 @@ def class_csv(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], ru
     It begins with a byte-order mark, without which Excel misreads accents. An apostrophe precedes text that a
     spreadsheet would treat as a formula.
     """
-    out = io.StringIO()
     head, *others = _table(scores, refusals, rules)
-    writer = csv.writer(out, lineterminator="\n")
-    writer.writerow(head)
-    for line in others:
-        writer.writerow(cell(text) if column in _TEXTS else text for column, text in zip(head, line, strict=True))
-    return out.getvalue().encode("utf-8-sig")
+    lines = [[cell(text) if column in _TEXTS else text for column, text in zip(head, it, strict=True)] for it in others]
+    return csv_text([head, *lines]).encode("utf-8-sig")
 
 
 def class_workbook(
@@ -95,7 +90,7 @@ def class_workbook(
             written = sheet.cell(number, place, float(text) if is_number else plain(text))
             if not is_number:
                 written.data_type = "s"  # also for =…, which would be a formula
-                written.quotePrefix = is_formula(text)
+                written.quotePrefix = is_formula(plain(text))
     for place, column in enumerate(head, 1):
         sheet.column_dimensions[openpyxl.utils.get_column_letter(place)].width = _WIDTH if column in _TEXTS else 10
     sheet.freeze_panes = "B2"

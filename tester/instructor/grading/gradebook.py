@@ -6,8 +6,6 @@ worksheet.csv, grades.sqlite --fill--> Filled --write--> upload.csv: the columns
 
 from __future__ import annotations
 
-import csv
-import io
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -20,7 +18,7 @@ from tester.course.grade.scores import SubmissionScore, shown
 from tester.instructor.grading.archives import zipped
 from tester.instructor.grading.feedback import Reports, name_for_canvas, name_for_moodle, with_summary
 from tester.instructor.grading.results_folder import is_edited, keep_copy
-from tester.instructor.grading.safe_text import plain
+from tester.instructor.grading.safe_text import csv_text, plain
 from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.grading.students_in_list import (
     WHO,
@@ -76,9 +74,7 @@ class Filled:
         Raises:
             UsageError: the file cannot be written.
         """
-        text = io.StringIO()
-        csv.writer(text, lineterminator="\n").writerows(self.lines)
-        return _write(path, text.getvalue().encode(), "--out")
+        return _write(path, csv_text(self.lines).encode(), "--out")
 
     def write_reports(self, path: Path) -> Path | None:
         """Writes the reports as a zip; otherwise like `write`."""

@@ -10,15 +10,19 @@ from __future__ import annotations
 import csv
 import io
 import re
+import warnings
+from collections import UserDict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 
 from labrpc.errors import UsageError
 from tester.base.stored_files import decoded
 from tester.course.grade.commands import on_os_error
 from tester.course.grade.submission_names import alike
-from tester.instructor.grading.safe_text import plain
+from tester.instructor.grading.number_formats import formatted
+from tester.instructor.grading.safe_text import plain, unescaped
 
 __all__ = ["SheetRow", "Table", "read_tables"]
 
@@ -31,6 +35,23 @@ _CODE_PAGES = (
     "cp949",
 )  # fmt: skip
 """What Excel writes where CSV is not UTF-8, by the country. Nothing in the file says which one it is."""
+_NOT_CALCULATED = "#UNCALCULATED!"
+_ERROR = re.compile(r"#(N/A|NAME\?|(DIV/0|NULL|NUM|REF|VALUE|SPILL|CALC|ERROR|UNCALCULATED)!)|Err:\d{3}")
+
+
+class _Cells(UserDict[str, str]):
+    """Raises `UsageError` when a cell with an error is read. Otherwise all whose team is #N/A would be one team."""
+
+    where = ""
+
+    def __getitem__(self, column: str) -> str:
+        text = self.data[column]
+        if _ERROR.fullmatch(text):
+            what = "a formula without a result" if text == _NOT_CALCULATED else f"the error {text}"
+            raise UsageError(
+                f"{self.where}: {column} is {what}; open the list in a spreadsheet, correct it and save it"
+            )
+        return text
 
 
 @dataclass(frozen=True)
@@ -127,7 +148,7 @@ def _from_csv(text: str) -> Iterator[list[list[str]]]:
 
 
 def _from_workbook(path: Path, data: bytes) -> tuple[list[list[str]], tuple[str, ...]]:
-    """The lines of the first sheet, and the names of other sheets that are not empty."""
+    """The lines of the first visible sheet, and the names of other sheets that are not empty."""
     how = "save it as CSV UTF-8"
     if not data.startswith(b"PK"):
         raise UsageError(f"{path} is a workbook of an old Excel; {how}")
@@ -138,12 +159,28 @@ def _from_workbook(path: Path, data: bytes) -> tuple[list[list[str]], tuple[str,
             f"{path} is an Excel workbook; {how}, or install what reads it: pip install openpyxl"
         ) from None
     try:
-        book = openpyxl.load_workbook(io.BytesIO(data), read_only=True, data_only=True)
-        first, *others = book.worksheets
-        lines = [["" if cell is None else str(cell) for cell in line] for line in first.values]
-        return lines, tuple(sheet.title for sheet in others if any(map(any, sheet.values)))
+        with warnings.catch_warnings(action="ignore"):  # about features that openpyxl could not save again
+            book, formulas = (openpyxl.load_workbook(io.BytesIO(data), data_only=only) for only in (True, False))
+        first, *others = sorted(book.worksheets, key=lambda sheet: sheet.sheet_state != "visible")
+        return _lines(first, formulas[first.title]), tuple(it.title for it in others if _lines(it, formulas[it.title]))
     except Exception as error:  # whatever the library raises over a file that is no workbook
         raise UsageError(f"{path} cannot be read as an Excel workbook ({str(error)[:100]}); {how}") from None
+
+
+def _lines(sheet: Any, formulas: Any) -> list[list[str]]:
+    """What a sheet shows. A merged cell belongs to each of its rows."""
+    rows: dict[int, dict[int, str]] = {}
+    for (row, column), cell in sheet._cells.items():  # `iter_rows` would make every cell up to the last coloured one
+        if cell.value is not None:
+            text = cell.value if cell.data_type == "e" else formatted(cell.value, cell.number_format)
+            rows.setdefault(row, {})[column] = text
+        elif cell.data_type != "str" and formulas.cell(row, column).data_type == "f":  # "str": the result is ""
+            rows.setdefault(row, {})[column] = _NOT_CALCULATED
+    for merged in sheet.merged_cells.ranges:
+        for row in rows.keys() & range(merged.min_row, merged.max_row + 1):
+            rows[row][merged.min_col] = rows.get(merged.min_row, {}).get(merged.min_col, "")
+    columns = range(1, max(map(max, rows.values()), default=0) + 1)
+    return [[rows.get(row + 1, {}).get(column, "") for column in columns] for row in range(max(rows, default=0))]
 
 
 def _table(
@@ -168,4 +205,6 @@ def _rows(path: Path, columns: Sequence[str], lines: Sequence[Sequence[str]], st
             hint = "a comma in a number or a name needs quotes around both"
             raise UsageError(f"{where}: there are {len(line)} cells, but {len(columns)} columns; {hint}")
         written = (*line[: len(columns)], *[""] * (len(columns) - len(line)))
-        yield SheetRow(where, {column: cell for column, cell in zip(columns, cells, strict=False) if column}, written)
+        named = _Cells({column: unescaped(cell) for column, cell in zip(columns, cells, strict=False) if column})
+        named.where = where
+        yield SheetRow(where, named, written)

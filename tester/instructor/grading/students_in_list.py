@@ -56,7 +56,7 @@ def name_in(row: SheetRow) -> str:
 
 def identity_in(row: SheetRow) -> Identity:
     """What a line says of its student. The name is "" if it names only a team."""
-    alone = replace(row, cells={column: text for column, text in row.cells.items() if column not in TEAM})
+    alone = replace(row, cells={column: row.cells[column] for column in WHO.difference(TEAM) & row.cells.keys()})
     cells, numbers = alone.cells, numbers_in(row)
     names = [cells.get(column, "") for column in _NAMES]
     if row.first(_FIRST) and row.first(_LAST):
