@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+from collections.abc import Iterable
 
 import msgspec
 
@@ -29,6 +30,12 @@ class Arrival(msgspec.Struct, frozen=True, omit_defaults=True):
     due_then: float | None = None
     extension: float = 0.0
     until: float | None = None
+
+    def stored_under(self, due: float | None, former: Iterable[float]) -> Arrival:
+        """With `due_then`. A course system may still count from one of the part's `former` due dates, before `due`."""
+        if due is not None and self.own_due is not None:
+            due = min((it for it in former if it < due and abs(it - self.own_due) <= _ROUNDING_S), default=due)
+        return msgspec.structs.replace(self, due_then=due)
 
     def deadline(self, due: float | None) -> float | None:
         """The time from which its lateness counts, if the part is now due at `due`."""

@@ -51,6 +51,7 @@ CREATE TABLE IF NOT EXISTS submissions (
     left_out TEXT NOT NULL, days_late REAL NOT NULL, handed_in TEXT NOT NULL DEFAULT '',
     arrival TEXT NOT NULL DEFAULT '',
     PRIMARY KEY (name, part)) WITHOUT ROWID;
+CREATE INDEX IF NOT EXISTS submissions_of_code ON submissions (digest, part);
 CREATE TABLE IF NOT EXISTS trees (digest TEXT PRIMARY KEY, files BLOB NOT NULL);
 CREATE TABLE IF NOT EXISTS plan (
     place INTEGER PRIMARY KEY, digest TEXT NOT NULL, suite TEXT NOT NULL, part TEXT NOT NULL, test TEXT NOT NULL,
@@ -157,8 +158,9 @@ class Store:
         That one does not count if somebody else has handed in the same code: the seeds may be theirs.
         """
         rows = self._db.execute(
-            "SELECT test, run, seed FROM plan WHERE part = ?1 AND digest IN (?2, (SELECT digest FROM submissions "
-            "WHERE part = ?1 GROUP BY digest HAVING count(*) = 1 AND name = ?3)) ORDER BY digest = ?2",
+            "SELECT test, run, seed FROM plan WHERE part = ?1 AND digest IN (?2, (SELECT digest FROM submissions AS own "
+            "WHERE part = ?1 AND name = ?3 AND NOT EXISTS (SELECT 1 FROM submissions "
+            "WHERE digest = own.digest AND part = ?1 AND name != ?3))) ORDER BY digest = ?2",
             (part, submission.digest, submission.name),
         )
         return {(test, run): seed for test, run, seed in rows}
@@ -206,9 +208,9 @@ class Store:
                     self._db.execute("INSERT OR IGNORE INTO trees VALUES (?, ?)", (each.digest, files))
                     planned = [(each.digest, part) for part in parts]
                     self._db.executemany("DELETE FROM plan WHERE digest = ? AND part = ?", planned)
-            graded = "SELECT digest, part FROM submissions WHERE digest IS NOT NULL"
-            self._db.execute(f"DELETE FROM plan WHERE (digest, part) NOT IN ({graded})")
-            self._db.execute(f"DELETE FROM trees WHERE digest NOT IN (SELECT digest FROM ({graded}))")
+            unused = "NOT EXISTS (SELECT 1 FROM submissions WHERE"
+            self._db.execute(f"DELETE FROM plan WHERE {unused} digest = plan.digest AND part = plan.part)")
+            self._db.execute(f"DELETE FROM trees WHERE {unused} digest = trees.digest)")
             [(last,)] = self._db.execute("SELECT coalesce(max(place), 0) FROM plan")
             self.set_fact("after", str(last))
             jobs = ((job.digest, suite, job.part, job.test, job.run, job.seed) for job in plan)

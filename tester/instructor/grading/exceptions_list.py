@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import functools
 import re
+from collections import defaultdict
 from collections.abc import Sequence
 from decimal import Decimal
 from pathlib import Path
@@ -25,7 +26,7 @@ from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.grading.students_in_list import TEAM, WHO, identity_in, name_in
 from tester.instructor.grading.term.facts import Exceptions, Facts
-from tester.instructor.grading.term.identity import Identity, owner_of
+from tester.instructor.grading.term.identity import Identity, owner_of, team_spelling
 from tester.instructor.grading.term.matching import Matcher, near
 from tester.parts import PARTS
 
@@ -78,7 +79,7 @@ def read_exceptions(path: Path, course: Course, facts: Facts) -> tuple[Exception
 def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
     table.check_once(path, _COLUMNS)
     said = table.ignored(path, _COLUMNS.__contains__)
-    matcher_of = functools.cache(lambda part: Matcher(facts, [part]))
+    names_in = functools.cache(lambda part: _Names(facts, part))
     counted, titles, teams_in = facts.counted(), facts.roster.titles(), functools.cache(facts.roster.teams_in)
     found: Exceptions = {}
     for row in table.rows:
@@ -86,14 +87,14 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
             said.append(f"{row.where} has no effect: it has no extension, points or adjustment")
             continue
         for part in filter(course.parts.__contains__, _parts_in(row, course)):
-            meant = _meant_by(row, part, matcher_of(part))
+            meant = names_in(part).meant_by(row)
             if not meant:
                 name = name_in(row)
                 said.append(f"{row.where} has no effect: no download or list has {name}{near(name, titles.values())}")
             for key in meant:
                 if part not in counted.get(key, {}):
                     team, who = teams_in(part).get(key), plain(titles[key])
-                    if team is not None and team.author and not row.cells.get("points"):
+                    if team is not None and part in facts.work.get(team.author, {}) and not row.cells.get("points"):
                         said.append(
                             f"{row.where} has no effect: in {part}, {who} has the points of {plain(team.name)}; name "
                             "the team, or grade it with --teams"
@@ -113,33 +114,45 @@ def _parts_in(row: SheetRow, course: Course) -> list[str]:
     return list(dict.fromkeys(parts))
 
 
-def _meant_by(row: SheetRow, part: str, matcher: Matcher) -> list[str]:
-    """The keys that a line is about in this part. A team's name, or that of its file, means its members in it."""
-    facts, name, identity = matcher.facts, name_in(row), identity_in(row)
-    files = {key: its[part] for key, its in facts.work.items() if part in its and its[part].handed_in}
+class _Names:
+    """What a line may call a student or a team in one part."""
 
-    def of_team(name: str) -> list[str]:
+    def __init__(self, facts: Facts, part: str) -> None:
+        self._matcher = Matcher(facts, [part])
+        self._keys: dict[tuple[str, str], list[str]] = defaultdict(list)
+        """(the kind of name, its text) -> keys."""
+        keys, students = self._keys, facts.roster.students
+        files = {key: its[part].handed_in for key, its in facts.work.items() if part in its and its[part].handed_in}
         for team in facts.roster.teams.get(part, ()):
-            file = next((files[key].handed_in for key in (team.author, *team.members) if key in files), "")
-            if team.is_called(name, file) or (team.author and name in (file, facts.roster.students[team.author].name)):
-                return team.members if team.is_shared or not team.author else [team.author]
-        return []
+            file = next((files[key] for key in (team.author, *team.members) if key in files), "")
+            names = [("team", team_spelling(team.name))]
+            names += [("Canvas's team", team_spelling(team.name, is_canvas=True))] * (owner_of(file).system == "Canvas")
+            names += [("team's work", file), ("team's work", students[team.author].name)] if team.author else []
+            for each in names:
+                keys.setdefault(each, team.members if team.is_shared or not team.author else [team.author])
+        for key, file in files.items():
+            owner = alike(owner_of(file).student)
+            keys["file", file].append(key)
+            keys["owner", owner].append(key)
+            # Older Moodles have a folder for each member of a team: `Team Red-Bo Li`.
+            for dash in re.finditer("-", owner) if owner_of(file).system == "Moodle" else ():
+                keys["before a dash", owner[: dash.start()]].append(key)
+                keys["after a dash", owner[dash.end() :]].append(key)
+        for key, each in students.items():
+            if each.is_team and key in facts.shown:  # it has a row of its own, and perhaps no work in this part
+                keys["row", alike(each.name)].append(key)
 
-    team = [] if identity.marks else of_team(name)
-    if holders := team or [key for key, work in files.items() if work.handed_in == name]:
-        return holders
-    [student] = matcher.find([identity if identity.name else Identity(name, row.where, (name,))])
-    if student is not None:
-        return [student.key]
-    owners = {key: alike(owner_of(work.handed_in).student) for key, work in files.items()}
-    of_moodle = [key for key, work in files.items() if owner_of(work.handed_in).system == "Moodle"]
-    # Older Moodles have a folder for each member of a team: `Team Red-Bo Li`.
-    members = [key for key in of_moodle if owners[key].startswith(f"{alike(name)}-")]
-    alone = [key for key, owner in owners.items() if owner == alike(name)]
-    alone = alone or [key for key in of_moodle if owners[key].endswith(f"-{alike(name)}")]
-    teams = [key for key, each in facts.roster.students.items() if each.is_team and alike(each.name) == alike(name)]
-    rows = [key for key in teams if key in facts.shown]  # a team with a row of its own, and no work in this part
-    return members or (alone if len(alone) == 1 else rows)
+    def meant_by(self, row: SheetRow) -> list[str]:
+        """The keys that a line is about. A team's name, or that of its file, means its members in this part."""
+        keys, name, identity = self._keys, name_in(row), identity_in(row)
+        team = keys["team", team_spelling(name)] or keys["Canvas's team", team_spelling(name, is_canvas=True)]
+        if holders := ([] if identity.marks else team or keys["team's work", name]) or keys["file", name]:
+            return holders
+        [student] = self._matcher.find([identity if identity.name else Identity(name, row.where, (name,))])
+        if student is not None:
+            return [student.key]
+        alone = keys["owner", alike(name)] or keys["after a dash", alike(name)]
+        return keys["before a dash", alike(name)] or (alone if len(alone) == 1 else keys["row", alike(name)])
 
 
 def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stored: Allowance) -> Allowance:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import itertools
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
@@ -23,11 +23,13 @@ from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow
 from tester.instructor.grading.students_in_list import TEAM, identity_in, name_in
 from tester.instructor.grading.term.facts import Work
+from tester.instructor.grading.term.identity import owner_of, team_spelling
 from tester.instructor.grading.term.matching import Matcher, near
-from tester.instructor.grading.term.roster import Team
 
 __all__ = ["Times", "by_commit", "by_file", "by_system"]
 
+_MOST_HINTS = 10
+"""Each search for a similar name goes through the whole class."""
 
 Times = dict[str, tuple[Arrival, float]]
 """An author's key -> the arrival, and the days if it has no time."""
@@ -43,13 +45,15 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
     teams, when = facts.roster.teams_in(part), (course.due_at(part), course.timezone)
     students = matcher.record([identity_in(row) for row, *_ in late_list.lines], enrols=False, among=download)
     times: Times = {}
+    author_of = _authors(matcher, download)
     late: dict[str, float] = {}
     lost, unknown, unchanged = [], [], []
     is_newer: dict[str, bool] = {}
     for (row, arrival, listed), student in zip(late_list.lines, students, strict=True):
         days, own = arrival.days_late(listed, *when), student.key if student else ""
         of_team = teams[own].author if own in teams else ""
-        key = own if own in download else of_team or _team_in(row, matcher, download, is_unknown=not own) or own
+        team = row.first(TEAM) or ("" if own else name_in(row))  # an unknown name may be that of a team or its file
+        key = own if own in download else of_team or (team and author_of(team)) or own
         if key not in download:
             before = facts.work.get(key, {}).get(part)
             if isinstance(before, Submission) and before.arrival.days_late(before.days_late, *when) != days:
@@ -75,7 +79,9 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
     unnamed = [it.original for key, it in download.items() if key not in times and isinstance(it.result, Submission)]
     if lost and (unnamed or not late_list.is_whole_class):
         others = unnamed or [each.original for each in download.values()]
-        names = some([name_in(row) + near(name_in(row), others) for row in lost])
+        names = some(
+            [name_in(row) + near(name_in(row), others if at < _MOST_HINTS else ()) for at, row in enumerate(lost)]
+        )
         raise UsageError(
             f"{lost[0].where}: there is no submission of {names}, so nobody knows who is late: write the names as the "
             "submissions have them, or remove these lines"
@@ -112,16 +118,22 @@ def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None
     return isinstance(before, Submission) and before.arrival.at == arrival.at and before.digest != taken.result.digest
 
 
-def _team_in(row: SheetRow, matcher: Matcher, download: Mapping[str, Taken], *, is_unknown: bool) -> str:
-    """The key of the work that has the name of the line's team. An unknown name may be that of a team or its file."""
-    name = row.first(TEAM) or (name_in(row) if is_unknown else "")
-    if not name:
-        return ""
-    stored = ((key, each) for key, its in matcher.facts.work.items() for each in its.values())
-    for key, work in itertools.chain(((key, each.result) for key, each in download.items()), stored):
-        if name == work.handed_in or Team(name).is_called(work.original or key, work.handed_in):
-            return key
-    return next((it.author for it in matcher.facts.roster.teams.get(matcher.parts[0], ()) if it.is_called(name)), "")
+def _authors(matcher: Matcher, download: Mapping[str, Taken]) -> Callable[[str], str]:
+    """Returns a function from the name of a team or a file to the key of its work, or "". The download comes first."""
+    new: dict[tuple[bool | None, str], str] = {}
+    old: dict[tuple[bool | None, str], str] = {
+        (False, team_spelling(it.name)): it.author for it in matcher.facts.roster.teams.get(matcher.parts[0], ())
+    }
+    stored = ((old, key, each) for key, its in matcher.facts.work.items() for each in its.values())
+    for keys, key, work in itertools.chain(((new, key, each.result) for key, each in download.items()), stored):
+        is_canvas = owner_of(work.handed_in).system == "Canvas"
+        keys[None, work.handed_in] = keys[is_canvas, team_spelling(work.original or key, is_canvas=is_canvas)] = key
+
+    def author_of(name: str) -> str:
+        sought = [(None, name), *((each, team_spelling(name, is_canvas=each)) for each in (False, True))]
+        return next((keys[each] for keys in (new, old) for each in sought if keys.get(each)), "")
+
+    return author_of
 
 
 def by_commit(course: Course, download: Mapping[str, Taken], said: list[str]) -> Times:

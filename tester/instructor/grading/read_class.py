@@ -152,10 +152,12 @@ def _record_work(
 ) -> list[str]:
     """Returns a warning for each submission that replaces another: it may be an older version."""
     before, titles = facts.counted(), facts.roster.titles()
+    needed = {key for key, each in facts.roster.students.items() if each.is_listed or each.is_team}
+    needed |= {key for part in facts.roster.teams for key in facts.roster.teams_in(part)}
     for key in [key for key in facts.work if key not in download]:
         if request.only or key.partition(SECOND)[0] in download:
             facts.drop(key, course.parts)
-            if key in titles and key not in facts.work and not _is_needed(facts, key):
+            if key in titles and key not in facts.work and key not in needed:
                 facts.roster.remove(facts.roster.students[key])
     for part in course.parts:
         teams = [team for team in facts.roster.teams.get(part, ()) if team.author in download]
@@ -163,8 +165,13 @@ def _record_work(
         copies = [key for key, its in facts.work.items() if part in its and its[part].handed_in in files]
         for key in {*copies, *(key for team in teams if team.is_shared for key in team.members)} - download.keys():
             facts.drop(key, [part])
+        due, dates = course.due_at(part), facts.dates.setdefault(part, [])
+        if due is not None and due not in dates:
+            dates.append(due)
         for key, taken in download.items():
-            facts.put(key, _timed(taken.result, times.get(key), _same(facts, key, part, taken), course, part), [part])
+            facts.put(key, _timed(taken.result, times.get(key), _same(facts, key, part, taken), due, dates), [part])
+            facts.contested.pop((key, part), None)
+    facts.check_uncontested()
     replaced: dict[tuple[str, str, str], list[str]] = {}
     for key, its in facts.counted().items():
         for part in its.keys() & before.get(key, {}).keys() & {*course.parts}:
@@ -175,19 +182,16 @@ def _record_work(
     return [f"{name}, {', '.join(sorted(parts))}: {new} {verb} {old}" for (name, new, old), parts in replaced.items()]
 
 
-def _is_needed(facts: Facts, key: str) -> bool:
-    student, roster = facts.roster.students[key], facts.roster
-    return student.is_listed or student.is_team or any(key in roster.teams_in(part) for part in roster.teams)
-
-
-def _timed(work: Work, time: tuple[Arrival, float] | None, same: Submission | None, course: Course, part: str) -> Work:
+def _timed(
+    work: Work, time: tuple[Arrival, float] | None, same: Submission | None, due: float | None, former: Sequence[float]
+) -> Work:
     """`work` with its time. What is known of the same files stays, unless the command says something new."""
     if isinstance(work, Refusal):
         return work
     arrival, days = time or (Arrival(), 0.0)
     if same is not None and time in (None, (structs.replace(same.arrival, due_then=None), same.days_late)):
         return replace(work, arrival=same.arrival, days_late=same.days_late)
-    return replace(work, arrival=structs.replace(arrival, due_then=course.due_at(part)), days_late=days)
+    return replace(work, arrival=arrival.stored_under(due, former), days_late=days)
 
 
 def _version(work: Work, course: Course) -> str:

@@ -83,6 +83,12 @@ class ResultsWriter:
         except OSError as error:
             raise self._refused(error) from error
 
+    def keep_others(self) -> None:
+        """Keeps the files of earlier writings that this one has not written."""
+        for path in self._before.keys() - self._now.keys():
+            digests = sorted(self._before[path])
+            self._now[path] = next((it for it in digests[1:] if not _is_edited(self._out / path, [it])), digests[0])
+
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
         if kind is not None:
             return

@@ -28,9 +28,10 @@ from tester.instructor.grading.term.facts import Facts
 from tester.instructor.grading.term.points import Points, derive
 from tester.instructor.grading.term.roster_table import roster_csv
 
-__all__ = ["check_place", "write"]
+__all__ = ["check_place", "write", "write_roster"]
 
 _WRITTEN = ("class.csv", "class.xlsx", "class.json", "index.html", "submissions")
+_ROSTER = "students.csv"
 _ARTEFACT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 
 
@@ -75,8 +76,15 @@ def write(
             tree.write("class.xlsx", workbook)
         tree.write("class.json", as_bytes(class_json(scores, refusals, course.name, course.tests)))
         tree.write("index.html", class_page(scores, refusals, course.name))
-        tree.write("students.csv", roster_csv(facts, course.parts))
+        tree.write(_ROSTER, roster_csv(facts, course.parts))
     return points
+
+
+def write_roster(facts: Facts, course: Course, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
+    """As `write`, but only the table of the roster."""
+    with ResultsWriter(out, on_kept) as tree:
+        tree.write(_ROSTER, roster_csv(facts, course.parts))
+        tree.keep_others()
 
 
 def _write_submission(tree: ResultsWriter, score: SubmissionScore, store: Store, course: str) -> None:

@@ -14,7 +14,7 @@ from tester.instructor.grading.term.facts import SECOND
 from tester.instructor.grading.term.identity import CANVAS, Identity, identity_of
 from tester.instructor.grading.term.matching import Matcher
 from tester.instructor.grading.term.roster import Student
-from tester.instructor.grading.term.teams import author_of, team_of_file
+from tester.instructor.grading.term.team_index import TeamIndex
 
 __all__ = ["by_author"]
 
@@ -27,7 +27,8 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
     """
     students, identities = matcher.facts.roster.students, [identity_of(each) for each in download]
     known = {alike(name): each for each in students.values() if each.key in matcher.facts.work for name in each.names}
-    teams = [_team(matcher, each) for each in identities]
+    index = TeamIndex(matcher.facts.roster)
+    teams = [_team(matcher, index, each) for each in identities]
     alone = [each for each, team in zip(identities, teams, strict=True) if team is None]
     before = {*students}
     found = iter(matcher.record(alone, enrols=True))
@@ -55,15 +56,17 @@ def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
     return {key: each for author, its in groups.items() for key, each in _one_counts(students[author], its).items()}
 
 
-def _team(matcher: Matcher, identity: Identity) -> Student | None:
+def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | None:
     """The author of a team's file; None if it is a student's."""
     given = [matcher.names[each] for each in (*identity.aliases, alike(identity.name)) if each in matcher.names][:1]
     roster, author = matcher.facts.roster, None
     for part in matcher.parts:
-        if (team := team_of_file(matcher, part, [*given, identity.name], identity.where)) is None:
+        if (team := index.of_file(part, [*given, identity.name], identity.where, matcher.notes)) is None:
             continue
-        author = author_of(matcher.facts, team, identity.name)
+        author = index.author_of(team, identity.name)
         team.author, author.name = author.key, [*given, author.name][0]
+        if team.is_shared and not team.members:
+            matcher.notes.append(plain(f"{identity.where} counts for nobody: {team.name} has no members in {part}"))
         ids = [[each for each in roster.students[key].ids if each[0] == CANVAS] for key in team.members]
         if identity.ids and ids and all(its and identity.ids[0] not in its for its in ids):
             matcher.notes.append(plain(f"{identity.where} has the ID of no member of {team.name}: check the team"))

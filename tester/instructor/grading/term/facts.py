@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from pathlib import Path
@@ -43,12 +43,19 @@ class Shown(msgspec.Struct, frozen=True):
 
 @dataclass
 class Facts:
-    """`work`, `exceptions` and `shown` each map a key to parts."""
+    """`work`, `exceptions` and `shown` each map a key to parts.
+
+    Attributes:
+        dates: part -> the due dates under which it has been graded.
+        contested: (key, part) -> a sentence, where this command has given a student two submissions. It is not stored.
+    """
 
     roster: Roster = field(default_factory=Roster)
     work: dict[str, dict[str, Work]] = field(default_factory=dict)
     exceptions: Exceptions = field(default_factory=dict)
     shown: dict[str, dict[str, Shown]] = field(default_factory=dict)
+    dates: dict[str, list[float]] = field(default_factory=dict)
+    contested: dict[tuple[str, str], str] = field(default_factory=dict)
 
     @classmethod
     def load(cls, store: Store) -> Facts:
@@ -56,6 +63,7 @@ class Facts:
             roster=msgspec.json.decode(store.fact("roster", "{}"), type=Roster),
             exceptions=msgspec.json.decode(store.fact("exceptions", "{}"), type=Exceptions),
             shown=msgspec.json.decode(store.fact("shown", "{}"), type=dict[str, dict[str, Shown]]),
+            dates=json.loads(store.fact("dates", "{}")),
         )
         for each in store.handed_in():
             facts.put(each.name, each, each.parts)
@@ -66,7 +74,7 @@ class Facts:
     def save(self, store: Store) -> None:
         with store.transaction():
             store.replace_all(each for its in self.work.values() for each in its.values())
-            for name in ("roster", "exceptions", "shown"):
+            for name in ("roster", "exceptions", "shown", "dates"):
                 store.set_fact(name, msgspec.json.encode(getattr(self, name)).decode())
 
     def put(self, key: str, work: Work, parts: Iterable[str]) -> None:
@@ -90,19 +98,22 @@ class Facts:
                 source.files.remove(work.handed_in)
                 target.files.append(work.handed_in)
 
-    def merge(self, source: Student, target: Student, graded: Collection[str]) -> None:
-        """Makes two entries one student.
+    def check_uncontested(self) -> None:
+        """Call it before the facts are stored.
 
         Raises:
-            UsageError: they have different work for a part that is not among those being `graded`.
+            UsageError: a student has two submissions for a part, and this command has replaced neither.
         """
+        for (_, part), both in sorted(self.contested.items()):
+            raise UsageError(f"{both}; grade the right one of the two for {part} first, with the same --names")
+
+    def merge(self, source: Student, target: Student) -> None:
+        """Makes two entries one student. Parts for which they have different work become `contested`."""
         own, others = self.work.get(source.key, {}), self.work.get(target.key, {})
-        for part in sorted(own.keys() & others.keys() - {*graded}):
+        for part in own.keys() & others.keys():
             if getattr(own[part], "digest", "") != getattr(others[part], "digest", ""):
-                both = plain(
-                    f"{source.name} and {target.name} are one student by --names, but each has work for {part}"
-                )
-                raise UsageError(f"{both}; grade the right one of the two for {part} first, with the same --names")
+                both = f"{source.name} and {target.name} are one student by --names, but each has work for {part}"
+                self.contested[target.key, part] = plain(both)
         self.move(source, target, own.keys() - others.keys())
         self.work.pop(source.key, None)
         target.learn(Identity("", "", tuple(source.names), tuple(source.ids), tuple(source.files)), ())
@@ -113,11 +124,10 @@ class Facts:
             self.exceptions[target.key] = self.exceptions.pop(source.key) | self.exceptions.get(target.key, {})
         for part in self.shown.get(source.key, {}).keys() - self.shown.get(target.key, {}).keys():
             self.shown.setdefault(target.key, {})[part] = self.shown[source.key].pop(part)
-        for part in self.roster.teams:
-            teams = self.roster.teams_in(part)
-            if source.key in teams:
-                teams[source.key].members.remove(source.key)
-                teams[source.key].members += [target.key] * (target.key not in teams)
+        for teams in self.roster.teams.values():
+            for team in [each for each in teams if source.key in each.members]:
+                team.members.remove(source.key)
+                team.members += [target.key] * all(target.key not in each.members for each in teams)
         self.roster.remove(source)
 
     def counted(self) -> dict[str, dict[str, Work]]:
@@ -134,6 +144,7 @@ class Facts:
         """Makes the roster of a grading of format 2. Each name in it is one student, so all points stay."""
         holders = Counter((part, each.handed_in) for its in self.work.values() for part, each in its.items())
         teams: dict[tuple[str, str], Team] = {}
+        self.dates = {part: [due.timestamp()] for part, due in course.due.items()}
         for key in keys:
             for part, each in self.work[key].items():
                 name, file = each.original or key, each.handed_in

@@ -132,7 +132,7 @@ class Matcher:
         student = self.called(name) or (holders[0] if holders else self.facts.roster.enrol(name))
         for holder in holders:
             if holder is not student and holder.name not in self.names.values():
-                self.facts.merge(holder, student, self.parts)
+                self.facts.merge(holder, student)
         return self.rename(student, name)
 
     def _surely(self, identity: Identity) -> Student | None:
@@ -145,7 +145,7 @@ class Matcher:
             first, *others = sorted(holders, key=lambda each: each.key not in self.facts.work)
             if not any(_conflict(self._marks_of(first), self._marks_of(each)) for each in others):
                 for each in others:  # two lists have known one student by different ids
-                    self.facts.merge(each, first, ())
+                    self.facts.merge(each, first)
                 holders = [first]
         if len(holders) > 1 and set.intersection(*({*each.ids} for each in holders)):  # in a grading of format 2
             holders = [each for each in holders if self.facts.work.get(each.key, {}).keys() & {*self.parts}] or holders
@@ -203,7 +203,7 @@ class Matcher:
         others = {each for step in STEPS for each in self._fitting(by_ids, step)} - taken.keys()
         if len(others) == 1 and not (other := others.pop()).is_listed and not other.ids:
             student.name, student.is_named = other.name, other.is_named
-            self.facts.merge(other, student, ())
+            self.facts.merge(other, student)
 
     def _learn(self, student: Student, identity: Identity) -> None:
         is_sure = student in self._holders(identity) or not self.names.keys().isdisjoint(identity.aliases)
@@ -219,6 +219,8 @@ class Matcher:
                 self.notes.append(plain(f"{identity.where} counts for {self._title(student)}, who was graded before"))
             if is_first or (is_new and is_sure):
                 student.name = readable(identity.name)
+        if identity.names and not student.names and student.name.isdigit():  # only an id was known
+            student.name = readable(identity.name)
         own = (each for each in identity.ids if self._is_free(each, student))
         student.learn(replace(identity, ids=tuple(own)), self.parts)
 

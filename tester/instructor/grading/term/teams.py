@@ -1,4 +1,4 @@
-"""Records who is in which team in a part, and finds the team whose work a file is.
+"""Records who is in which team in a part.
 
     name,team                 or Moodle's worksheet, or Canvas's export of a group set
 
@@ -7,7 +7,7 @@ A list replaces the teams that it names, in the parts of its command. Other team
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
@@ -16,11 +16,11 @@ from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, identity_in, name_in
 from tester.instructor.grading.term.facts import Facts
-from tester.instructor.grading.term.identity import team_spelling
 from tester.instructor.grading.term.matching import Matcher
 from tester.instructor.grading.term.roster import Student, Team
+from tester.instructor.grading.term.team_index import TeamIndex, TeamNames
 
-__all__ = ["author_of", "best_reading", "claim_work", "read_teams", "set_teams", "team_of_file"]
+__all__ = ["best_reading", "claim_work", "read_teams", "set_teams"]
 
 
 def best_reading(tables: Iterable[Table], matcher: Matcher) -> Table:
@@ -51,17 +51,17 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
     """
     names = {alike(name): name for row in reversed(rows) if (name := row.first(TEAM))}.values()
     people = {alike(it) for each in map(identity_in, rows) for it in (*each.names, *(id[1] for id in each.ids))}
-    teams = [Team(name) for name in sorted(names) if alike(name) not in people]
-    for student in [each for each in facts.roster.students.values() if teams and not each.is_team]:
+    teams, index = TeamNames(Team(name) for name in sorted(names) if alike(name) not in people), TeamIndex(facts.roster)
+    for student in [each for each in facts.roster.students.values() if names and not each.is_team]:
+        claimed = set()
         for part, work in list(facts.work.get(student.key, {}).items()):
             name = student.name if student.is_named else work.original or student.name
-            team = _called(teams, [name], "" if student.is_named else work.handed_in)
+            team = teams.of_file([name], "" if student.is_named else work.handed_in)
             if team is None:
                 continue
-            if not student.is_listed and student.names == [name] and _author(facts, team) is None:
-                student.is_team, student.names, student.ids = True, [team.name], []  # it keeps its key
-            author = author_of(facts, team, name)
-            _team(facts, part, team.name).author = author.key
+            keeps_key = not student.is_listed and student.names == [name]
+            author = index.author_of(team, name, student if keeps_key else None)
+            index.named(part, team.name).author = author.key
             if author is student:
                 continue
             facts.move(student, author, [part])
@@ -69,11 +69,14 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
                 facts.shown.setdefault(author.key, {})[part] = facts.shown[student.key].pop(part)
             if part in facts.exceptions.get(student.key, {}):
                 facts.exceptions.setdefault(author.key, {})[part] = facts.exceptions[student.key].pop(part)
+            claimed.add(name)
             student.names = [each for each in student.names if each != name]
         if student.key not in facts.work and not student.is_listed and student.name not in student.names:
             facts.roster.remove(student)
-        elif not student.is_team and student.names and student.name not in student.names:
-            student.name, student.is_named = student.names[-1], False
+        elif not student.is_team and student.name in claimed:
+            own = (each.original for each in facts.work.get(student.key, {}).values())
+            left = (*own, *student.names[::-1], *(value for _, value in student.ids), student.name)
+            student.name, student.is_named = next(filter(None, left)), False
 
 
 def set_teams(
@@ -96,13 +99,13 @@ def set_teams(
             if name and alike(first) != alike(name):
                 both = f"{name_in(row)} is in {plain(first)} and in {plain(name)}"
                 raise UsageError(f"{row.where}: {both}: remove one of the lines")
-    facts, kept = matcher.facts, []
+    facts, index, kept = matcher.facts, TeamIndex(matcher.facts.roster), []
     for part in matcher.parts if listed else ():
         before = facts.roster.teams_in(part)
         fixed = {it.name for it in before.values() if replaces == "none" or (it.is_shared and replaces != "all")}
-        teams = {name: _team(facts, part, name) for name in dict.fromkeys(listed.values()) if name}
-        named = {team.name for team in teams.values()}
-        for key in dict.fromkeys((*listed, *(key for key, team in before.items() if team.name in named - fixed))):
+        teams = {name: index.named(part, name) for name in dict.fromkeys(listed.values()) if name}
+        named = {team.name for team in teams.values()} - fixed
+        for key in dict.fromkeys((*listed, *(key for key, team in before.items() if team.name in named))):
             old, new = before.get(key), teams.get(listed.get(key, ""))
             if old is new:
                 continue
@@ -118,58 +121,3 @@ def set_teams(
         for team in teams.values():
             team.is_shared |= replaces == "all"
     return kept
-
-
-def team_of_file(matcher: Matcher, part: str, names: Collection[str], file: str) -> Team | None:
-    """The team whose work a file is that goes by one of these names.
-
-    A team that has no list in this part goes on as in the nearest part in which it has work.
-
-    Raises:
-        UsageError: the file has the name of two teams.
-    """
-    roster = matcher.facts.roster
-    if (team := _called(roster.teams.get(part, ()), names, file)) is not None:
-        return team
-    for other in sorted(roster.teams, key=lambda each: (each < part, each), reverse=True):
-        earlier = _called(roster.teams[other], names, file)
-        members = [] if earlier is None else [roster.students[key] for key in earlier.members]
-        if earlier is None or any(earlier.is_called(name, file) for each in members for name in each.names):
-            continue
-        team, placed = _team(matcher.facts, part, earlier.name), roster.teams_in(part)
-        if earlier.is_shared:
-            team.members = [key for key in earlier.members if key not in placed]
-            team.is_shared = bool(team.members)
-            matcher.notes.append(f"{part} has the teams of {other}; if they have changed, give them with --teams")
-        return team
-    return None
-
-
-def author_of(facts: Facts, team: Team, name: str) -> Student:
-    """The entry that holds the work of the teams of this name, in all parts. A new one is called `name`."""
-    author = _author(facts, team) or facts.roster.enrol(name)
-    author.is_team, author.names = True, [team.name]
-    return author
-
-
-def _author(facts: Facts, team: Team) -> Student | None:
-    return next(
-        (each for each in facts.roster.students.values() if each.is_team and team.is_called(each.names[0])), None
-    )
-
-
-def _team(facts: Facts, part: str, name: str) -> Team:
-    teams = facts.roster.teams.setdefault(part, [])
-    same = alike(name), team_spelling(name, is_canvas=True)  # a grading of format 2 knows only the name of the file
-    team = next((each for each in teams if alike(each.name) in same), None)
-    if team is None:
-        teams.append(team := Team(name))
-    return team
-
-
-def _called(teams: Iterable[Team], names: Collection[str], file: str) -> Team | None:
-    found = [team for team in teams if any(team.is_called(name, file) for name in names)]
-    if len(found) > 1:
-        both = plain(f"{file or min(names)} may be the work of {found[0].name} or of {found[1].name}")
-        raise UsageError(f"{both}; rename one of these teams in the list and in the file's name")
-    return next(iter(found), None)

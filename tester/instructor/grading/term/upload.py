@@ -24,7 +24,7 @@ from tester.instructor.grading.term.points import Points, derive
 from tester.instructor.grading.term.renaming import apply_names
 from tester.instructor.grading.term.teams import claim_work, read_teams, set_teams
 from tester.instructor.grading.term.todays_rules import CourseFile, with_todays_rules
-from tester.instructor.grading.write_results import write
+from tester.instructor.grading.write_results import write, write_roster
 
 __all__ = ["Upload"]
 
@@ -73,6 +73,7 @@ class Upload:
             self.notes += [f"{each}, which counts" for each in set_teams(matcher, rows, students, replaces="none")]
         else:
             self._set_teams(teams, of_teams)
+        facts.check_uncontested()
         if self._path is not None:
             self.notes += apply_exceptions(facts, self._path, self.course)
         self.points = derive(facts, self.course, self._store.outcomes)
@@ -120,10 +121,16 @@ class Upload:
             self._file.save(self._store)
             self._store.set_fact("course", json.dumps(self.course.as_json()))
         if now != before or self._is_outdated:
-            text = "{} was changed by hand, and is written anew without these changes; your version is {}"
-            write(self._store, self.course, self._out, lambda *files: self.notes.append(text.format(*files)))
+            write(self._store, self.course, self._out, self._note_edit)
             self._facts.shown = now
             self._facts.save(self._store)
+        else:
+            write_roster(self._facts, self.course, self._out, self._note_edit)
+
+    def _note_edit(self, file: Path, copy: Path) -> None:
+        self.notes.append(
+            f"{file} was changed by hand, and is written anew without these changes; your version is {copy}"
+        )
 
     def _set_teams(self, path: Path, rows: Sequence[SheetRow]) -> None:
         roster = self._facts.roster

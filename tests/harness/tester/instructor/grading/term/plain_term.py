@@ -1,0 +1,106 @@
+"""A plain model of a term's points, by the rules in docs/results.md. It uses no code of the tester.
+
+The model knows who is who: a student is a number. Times and delays are whole minutes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from decimal import ROUND_HALF_UP, Decimal
+from typing import Literal
+
+DAY = 24 * 60
+Row = int | str
+"""A student's number, or a team's name."""
+
+
+@dataclass(frozen=True)
+class Work:
+    """A graded submission. A list gives either its time (`at`), or its delay from the date `due_then`."""
+
+    number: int
+    points: Decimal
+    at: int | None = None
+    delay: int = 0
+    due_then: int = field(default=0, compare=False)
+
+
+@dataclass(frozen=True)
+class Line:
+    """A line of exceptions.csv."""
+
+    who: Row
+    part: str
+    kind: Literal["days", "until", "points", "adjustment"]
+    value: int
+
+
+@dataclass
+class PlainTerm:
+    due: dict[str, int]
+    percent: int = 10
+    most: int = 100
+    grace: int = 0
+    slip_days: int = 0
+    work: dict[tuple[Row, str], Work] = field(default_factory=dict)
+    lines: list[Line] = field(default_factory=list)
+    teams: dict[tuple[Row, str], str] = field(default_factory=dict)
+    """(student, part) -> the team."""
+    shared: set[tuple[Row, str]] = field(default_factory=set)
+    """Each (team, part) that was graded with --teams. Other teams have rows of their own."""
+
+    def grade(self, part: str, download: dict[Row, Work], *, only: bool) -> None:
+        """The download that is graded last counts. Grading the same work again changes nothing."""
+        for row, its in list(self.work):
+            if its == part and row not in download and (only or self.teams.get((row, part)) in download):
+                del self.work[row, part]
+        self.work |= {(row, part): work for row, work in download.items() if work != self.work.get((row, part))}
+
+    @property
+    def graded(self) -> list[str]:
+        return sorted({part for _, part in self.work}, key=lambda part: (self.due[part], part))
+
+    def names(self, row: Row, part: str) -> list[Row]:
+        """Returns those whose work and exceptions count in this row."""
+        team = self.teams.get((row, part), "")
+        return [] if (row, part) in self.shared else [row, team] if (team, part) in self.shared else [row]
+
+    def values(self, row: Row, part: str, kind: str) -> list[int]:
+        names = self.names(row, part)
+        return [line.value for line in self.lines if line.who in names and (line.part, line.kind) == (part, kind)]
+
+    def late_days(self, row: Row, part: str, work: Work) -> int:
+        due, at = (work.due_then, work.due_then + work.delay) if work.at is None else (self.due[part], work.at)
+        extended = [due + days * DAY for days in self.values(row, part, "days")]
+        delay = at - max([due, *extended, *self.values(row, part, "until")])
+        return 0 if delay <= self.grace else -(-delay // DAY)
+
+    def points(self) -> dict[tuple[Row, str], Decimal]:
+        """Returns the points of each row in each graded part. Without work or points by hand there are none."""
+        result = {}
+        for row in {row for row, _ in (*self.work, *self.teams)} | {line.who for line in self.lines}:
+            budget = self.slip_days
+            for part in self.graded:
+                work = next((self.work[it, part] for it in self.names(row, part) if (it, part) in self.work), None)
+                adjustment = sum(self.values(row, part, "adjustment"))
+                if by_hand := self.values(row, part, "points"):
+                    points = Decimal(by_hand[0])
+                elif work:
+                    days = self.late_days(row, part, work)
+                    free = min(days, budget)
+                    budget -= free
+                    deduction = work.points * min(self.most, self.percent * (days - free)) / 100
+                    points = work.points - deduction.quantize(Decimal("0.01"), ROUND_HALF_UP)
+                elif adjustment and (self.teams.get((row, part)), part) not in self.work:
+                    points = Decimal(0)
+                else:
+                    continue
+                result[row, part] = max(Decimal(0), points + adjustment)
+        return result
+
+    def upload(self, part: str, students: Iterable[int]) -> dict[int, Decimal]:
+        """Returns each student's own points, or else those of the team's row."""
+        points = self.points()
+        rows = ((each, row) for each in students for row in (self.teams.get((each, part), ""), each))
+        return {each: points[row, part] for each, row in rows if (row, part) in points}
