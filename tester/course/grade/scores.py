@@ -9,6 +9,7 @@ and its points are pending: there are bounds for them that hold for every possib
 
 from __future__ import annotations
 
+import functools
 import math
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -234,7 +235,7 @@ class PartScore:
     def deduction_from(self, earned: Decimal) -> Decimal:
         """Its late deduction, if its tests earn so much."""
         days = self.allowed.days_beyond(self.submission.days_late)
-        return _rounded(self.late.taken(Fraction(earned), days, self.allowed.slip_days))
+        return _deduction(self.late, earned, days, self.allowed.slip_days)
 
     def total_if(self, earned: Decimal) -> Decimal:
         """Each part is rounded and kept from falling below 0 by itself, so that parts can be uploaded one by one."""
@@ -414,6 +415,11 @@ def percent(share: float) -> str:
     if 0.995 <= share < 1:
         return ">99"
     return str(math.floor(share * 100 + 0.5))
+
+
+@functools.lru_cache(maxsize=1024)  # tables and reports ask for each total many times, and fractions are slow
+def _deduction(late: LateRule, earned: Decimal, days: float, slip_days: int) -> Decimal:
+    return _rounded(late.taken(Fraction(earned), days, slip_days))
 
 
 def _rounded(points: Fraction) -> Decimal:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import re
 import unicodedata
@@ -44,6 +45,7 @@ def readable(name: str) -> str:
     return unicodedata.normalize("NFC", text)
 
 
+@functools.cache
 def alike(name: str) -> str:
     """A form of `name` that is the same however people write it: without its case, accents and needless blanks."""
     text = unicodedata.normalize("NFKD", readable(name).casefold())

@@ -82,6 +82,13 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
     names_in = functools.cache(lambda part: _Names(facts, part))
     counted, titles, teams_in = facts.counted(), facts.roster.titles(), functools.cache(facts.roster.teams_in)
     found: Exceptions = {}
+    with_points = {
+        (key, part)
+        for row in table.rows
+        if row.cells.get("points")
+        for part in filter(course.parts.__contains__, _parts_in(row, course))
+        for key in names_in(part).meant_by(row)
+    }
     for row in table.rows:
         if not row.first(_WHAT):
             said.append(f"{row.where} has no effect: it has no extension, points or adjustment")
@@ -94,7 +101,7 @@ def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Excep
             for key in meant:
                 if part not in counted.get(key, {}):
                     team, who = teams_in(part).get(key), plain(titles[key])
-                    if team is not None and part in facts.work.get(team.author, {}) and not row.cells.get("points"):
+                    if team is not None and part in facts.work.get(team.author, {}) and (key, part) not in with_points:
                         said.append(
                             f"{row.where} has no effect: in {part}, {who} has the points of {plain(team.name)}; name "
                             "the team, or grade it with --teams"
@@ -128,8 +135,8 @@ class _Names:
             names = [("team", team_spelling(team.name))]
             names += [("Canvas's team", team_spelling(team.name, is_canvas=True))] * (owner_of(file).system == "Canvas")
             names += [("team's work", file), ("team's work", students[team.author].name)] if team.author else []
-            for each in names:
-                keys.setdefault(each, team.members if team.is_shared or not team.author else [team.author])
+            for name in names:
+                keys.setdefault(name, team.members if team.is_shared or not team.author else [team.author])
         for key, file in files.items():
             owner = alike(owner_of(file).student)
             keys["file", file].append(key)

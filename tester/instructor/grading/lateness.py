@@ -21,7 +21,7 @@ from tester.course.grade.one_for_each_student import Taken
 from tester.instructor.grading.late_list import LateList, due_of, has_no_submission
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow
-from tester.instructor.grading.students_in_list import TEAM, identity_in, name_in
+from tester.instructor.grading.students_in_list import TEAM, identity_in, name_in, numbers_in
 from tester.instructor.grading.term.facts import Work
 from tester.instructor.grading.term.identity import owner_of, team_spelling
 from tester.instructor.grading.term.matching import Matcher, near
@@ -46,6 +46,7 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
     students = matcher.record([identity_in(row) for row, *_ in late_list.lines], enrols=False, among=download)
     times: Times = {}
     author_of = _authors(matcher, download)
+    senders = {it.number: key for key, each in download.items() for it in each.owners if it.system == "Canvas"}
     late: dict[str, float] = {}
     lost, unknown, unchanged = [], [], []
     is_newer: dict[str, bool] = {}
@@ -53,7 +54,8 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
         days, own = arrival.days_late(listed, *when), student.key if student else ""
         of_team = teams[own].author if own in teams else ""
         team = row.first(TEAM) or ("" if own else name_in(row))  # an unknown name may be that of a team or its file
-        key = own if own in download else of_team or (team and author_of(team)) or own
+        sent = senders.get(numbers_in(row).get("Canvas", "-"))  # a team's file has the ID of one member
+        key = own if own in download else of_team or (team and author_of(team)) or sent or own
         if key not in download:
             before = facts.work.get(key, {}).get(part)
             if isinstance(before, Submission) and before.arrival.days_late(before.days_late, *when) != days:

@@ -192,7 +192,7 @@ class Matcher:
             raise self._unclear(identity, f"may be {self._title(other)} or a namesake")
         fitting = [each for each in fitting if counts[each] == max(map(counts.__getitem__, fitting))]
         if not identity.is_file and not identity.marks:
-            fitting = [each for each in fitting if each.is_named and each.name == identity.name] or fitting
+            fitting = [each for each in fitting if not _is_renamed(each, identity.name)] or fitting
         return self._one([each for each in fitting if each.key in among] or fitting, identity)
 
     def _join_work(self, student: Student, identity: Identity, taken: dict[Student, Identity]) -> None:
@@ -278,6 +278,11 @@ def _differ(first: Identity, second: Identity) -> bool:
     if first.marks and second.marks:
         return bool(_conflict(first.marks, second.marks))
     return first.is_file and first.name != second.name
+
+
+def _is_renamed(student: Student, name: str) -> bool:
+    """Whether `--names` has given the student another name. `Wei Li (wei@example.edu)` is still Wei Li."""
+    return student.is_named and student.name not in (name, *(f"{name} ({value})" for _, value in student.ids))
 
 
 def _described(identity: Identity) -> str:

@@ -151,7 +151,7 @@ class CheckedTerm:
         titles = {row: title for title, row in self._titles.items()}
         for each in people if self.kind != "Canvas" else ():  # its IDs never change
             if each.number not in present and each.name in absent:
-                found[id_of(each)] = titles.get(each.number, f"{each.name} {each.number}")
+                found[id_of(each)] = titles.get(each.number, f"{each.name} ({id_of(each).lower()})")
         return found
 
     def _settle_exceptions(self) -> bool:

@@ -98,6 +98,9 @@ class QuickCourse:
         with (self.folder / "grades" / name).open(encoding="utf-8-sig") as file:
             return list(csv.DictReader(file))
 
+    def totals(self) -> dict[str, float]:
+        return {row["student"]: float(row["total"]) for row in self.rows()}
+
     def stored(self) -> dict[Path, bytes]:
         """Returns the database and the tables of the class."""
         return {path: path.read_bytes() for path in (self.folder / "grades").glob("*.*")}
