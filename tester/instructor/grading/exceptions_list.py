@@ -28,6 +28,7 @@ from tester.instructor.grading.students_in_list import TEAM, WHO, identity_in, n
 from tester.instructor.grading.term.facts import Exceptions, Facts
 from tester.instructor.grading.term.identity import Identity, owner_of, team_spelling
 from tester.instructor.grading.term.matching import Matcher, near
+from tester.instructor.grading.term.old_teams import names_of_copies
 from tester.parts import PARTS
 
 __all__ = ["apply_exceptions", "read_exceptions"]
@@ -129,7 +130,9 @@ class _Names:
         self._keys: dict[tuple[str, str], list[str]] = defaultdict(list)
         """(the kind of name, its text) -> keys."""
         keys, students = self._keys, facts.roster.students
-        files = {key: its[part].handed_in for key, its in facts.work.items() if part in its and its[part].handed_in}
+        self._files = files = {
+            key: its[part].handed_in for key, its in facts.work.items() if part in its and its[part].handed_in
+        }
         for team in facts.roster.teams.get(part, ()):
             file = next((files[key] for key in (team.author, *team.members) if key in files), "")
             names = [("team", team_spelling(team.name))]
@@ -145,6 +148,9 @@ class _Names:
             for dash in re.finditer("-", owner) if owner_of(file).system == "Moodle" else ():
                 keys["before a dash", owner[: dash.start()]].append(key)
                 keys["after a dash", owner[dash.end() :]].append(key)
+        for key, authors in names_of_copies(facts, part).items():
+            for author in authors:
+                keys["copy", team_spelling(author, is_canvas=True)].append(key)
         for key, each in students.items():
             if each.is_team and key in facts.shown:  # it has a row of its own, and perhaps no work in this part
                 keys["row", alike(each.name)].append(key)
@@ -159,7 +165,9 @@ class _Names:
         if student is not None:
             return [student.key]
         alone = keys["owner", alike(name)] or keys["after a dash", alike(name)]
-        return keys["before a dash", alike(name)] or (alone if len(alone) == 1 else keys["row", alike(name)])
+        copies = keys["copy", team_spelling(name, is_canvas=True)]
+        copies = copies if len({self._files[key] for key in copies}) == 1 else []
+        return keys["before a dash", alike(name)] or copies or (alone if len(alone) == 1 else keys["row", alike(name)])
 
 
 def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stored: Allowance) -> Allowance:

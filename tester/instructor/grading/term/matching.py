@@ -70,6 +70,7 @@ class Matcher:
         """As `find`. The roster learns what is new, and if it `enrols`, who is."""
         self.refresh()
         found = self.find(identities, among=among)
+        self._check_namesakes(identities, found)
         new: dict[object, Student] = {}
         for at, identity in enumerate(identities):
             student = found[at]
@@ -233,6 +234,18 @@ class Matcher:
         return [*student.ids, *(("participant", number) for number in numbers)]
 
     # -------------------------------------------------------------- errors
+
+    def _check_namesakes(self, identities: Sequence[Identity], found: Sequence[Student | None]) -> None:
+        """Work of several parts that only a name has joined may be that of a namesake whom a list now shows."""
+        pairs = [(each, student) for each, student in zip(identities, found, strict=True) if not each.is_file]
+        new = {each.name for each, student in pairs if student is None and each.marks}
+        for each, student in pairs:
+            if student is None or student.ids or student.is_named or each.name not in new.intersection(student.names):
+                continue
+            if len(files := {work.handed_in for work in self.facts.work.get(student.key, {}).values()} - {""}) > 1:
+                clash = f"two students are called {each.name}, so {' and '.join(sorted(files))} may not be by the same"
+                how = "with --names FILE, a list with the columns name,student and a line for each of these files"
+                raise UsageError(plain(f"{each.where}: {clash}; settle it {how}"))
 
     def _one(self, students: Collection[Student], identity: Identity) -> Student | None:
         if len(students) > 1:

@@ -64,7 +64,7 @@ class TeamIndex:
 
     def of_file(self, part: str, names: Collection[str], file: str, notes: list[str]) -> Team | None:
         """As `TeamNames.of_file`. A team that has no list in this part goes on as in the nearest part that has it."""
-        if (team := self._names[part].of_file(names, file)) is not None:
+        if (team := self._names[part].of_file(names, file) or self._names[part].of_file([file], file)) is not None:
             return team
         for other in sorted(self._roster.teams, key=lambda each: (each < part, each), reverse=True):
             earlier = self._names[other].of_file(names, file)

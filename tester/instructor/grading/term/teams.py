@@ -16,7 +16,9 @@ from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, identity_in, name_in
 from tester.instructor.grading.term.facts import Facts
+from tester.instructor.grading.term.identity import owner_of
 from tester.instructor.grading.term.matching import Matcher
+from tester.instructor.grading.term.old_teams import name_old_teams
 from tester.instructor.grading.term.roster import Student, Team
 from tester.instructor.grading.term.team_index import TeamIndex, TeamNames
 
@@ -51,7 +53,10 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
     """
     names = {alike(name): name for row in reversed(rows) if (name := row.first(TEAM))}.values()
     people = {alike(it) for each in map(identity_in, rows) for it in (*each.names, *(id[1] for id in each.ids))}
-    teams, index = TeamNames(Team(name) for name in sorted(names) if alike(name) not in people), TeamIndex(facts.roster)
+    teams = TeamNames(Team(name) for name in sorted(names) if alike(name) not in people)
+    if names:
+        name_old_teams(facts, teams, map(identity_in, rows))
+    index = TeamIndex(facts.roster)
     for student in [each for each in facts.roster.students.values() if names and not each.is_team]:
         claimed = set()
         for part, work in list(facts.work.get(student.key, {}).items()):
@@ -59,7 +64,9 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
             team = teams.of_file([name], "" if student.is_named else work.handed_in)
             if team is None:
                 continue
-            keeps_key = not student.is_listed and student.names == [name]
+            keeps_key = not student.is_listed and all(
+                it == name or team.is_called(it, work.handed_in) for it in student.names
+            )
             author = index.author_of(team, name, student if keeps_key else None)
             index.named(part, team.name).author = author.key
             if author is student:
@@ -70,7 +77,10 @@ def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
             if part in facts.exceptions.get(student.key, {}):
                 facts.exceptions.setdefault(author.key, {})[part] = facts.exceptions[student.key].pop(part)
             claimed.add(name)
-            student.names = [each for each in student.names if each != name]
+            student.names = [
+                each for each in student.names if each != name and not team.is_called(each, work.handed_in)
+            ]
+            student.files = [each for each in student.files if not team.is_called(owner_of(each).student, each)]
         if student.key not in facts.work and not student.is_listed and student.name not in student.names:
             facts.roster.remove(student)
         elif not student.is_team and student.name in claimed:

@@ -42,13 +42,20 @@ def test_joining_two_students_drops_work_only_if_the_command_replaces_it(course:
     assert course.totals() == {"ann": 100}
 
 
-def test_namesakes_who_shared_a_row_are_split(course: QuickCourse) -> None:
+@pytest.mark.parametrize(
+    ("first", "totals"),
+    [("Wei Li", {"Wei Li": 33.35, "Wei Li 2": 100}), ("Wei Li 2", {"Wei Li 2": 133.35})],
+    ids=["two", "one"],
+)
+def test_a_namesake_in_a_list_puts_a_row_in_doubt(course: QuickCourse, first: str, totals: dict[str, float]) -> None:
     course.grade("2A", [File("Wei Li_501_assignsubmission_file", PARTIAL)])
     course.grade("2B", [File("Wei Li_602_assignsubmission_file")])
     worksheet = "Identifier,Full name,2B\nParticipant 601,Wei Li,\nParticipant 602,Wei Li,"
-    filled = course.upload("2B", worksheet, names="name,student\nWei Li_602,Wei Li 2")
+    with pytest.raises(UsageError, match="two students are called Wei Li"):
+        course.upload("2B", worksheet)
+    filled = course.upload("2B", worksheet, names=f"name,student\nWei Li_501,{first}\nWei Li_602,Wei Li 2")
     assert filled.lines[1:] == (("Participant 602", "Wei Li", "100"),)
-    assert course.totals() == {"Wei Li": 33.35, "Wei Li 2": 100}
+    assert course.totals() == totals
 
 
 def test_a_name_stays_ambiguous_until_the_namesake_has_another(course: QuickCourse) -> None:
