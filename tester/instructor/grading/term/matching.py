@@ -105,7 +105,8 @@ class Matcher:
             taken = now | taken
         for student, each in list(taken.items()):
             self._join_work(student, each, taken)
-        return found
+        joined = self._join_names(taken)
+        return [student and joined.get(student, student) for student in found]
 
     def called(self, name: str) -> Student | None:
         """The student whom `--names` calls so, if the roster has one."""
@@ -205,6 +206,20 @@ class Matcher:
         if len(others) == 1 and not (other := others.pop()).is_listed and not other.ids:
             student.name, student.is_named = other.name, other.is_named
             self.facts.merge(other, student)
+
+    def _join_names(self, taken: Mapping[Student, Identity]) -> dict[Student, Student]:
+        """One list may have only a student's id, and another only the name. Returns the first entry -> the second."""
+        nameless: dict[Student, Student] = {}
+        for student, identity in taken.items():
+            if student.names or student.key not in self.facts.roster.students:
+                continue
+            fitting = ([it for it in self._fitting(identity, step) if not it.ids and it not in taken] for step in STEPS)
+            other = self._one(next(filter(None, fitting), []), identity)
+            if other is not None and (first := nameless.setdefault(other, student)) is not student:
+                raise self._unclear(identity, f"and {_described(taken[first])} both fit {self._title(other)}")
+        for other, student in nameless.items():
+            self.facts.merge(student, other)
+        return {student: other for other, student in nameless.items()}
 
     def _learn(self, student: Student, identity: Identity) -> None:
         is_sure = student in self._holders(identity) or not self.names.keys().isdisjoint(identity.aliases)

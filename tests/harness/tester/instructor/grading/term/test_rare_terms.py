@@ -32,6 +32,13 @@ def test_a_team_on_canvas_is_timed_by_its_name_or_by_its_sender(course: QuickCou
     assert course.totals() == {"amesann": 100, "teamred": 90 + 80 + 70}
 
 
+def test_a_gradebook_joins_a_list_of_ids_and_a_list_of_names(course: QuickCourse) -> None:
+    files = [File("teamred_LATE_1_91_work.zip")]
+    course.grade("2A", files, submitted=canvas_list(1), teams="name,team\nAnn Ames,Team Red")
+    filled = course.upload("2A", 'Student,ID,Section,2A\n"Ames, Ann",1,A,')
+    assert filled.lines[1:] == (("Ames, Ann", "1", "A", "90"),)
+
+
 def test_an_adjustment_counts_when_the_teams_work_is_dropped(course: QuickCourse) -> None:
     course.write("exceptions.csv", f"{EXCEPTIONS}ann,2A,,,5,a talk")
     course.grade("2A", [File("red"), File("bob")], teams="name,team\nann,red")
