@@ -158,8 +158,8 @@ class Store:
         That one does not count if somebody else has handed in the same code: the seeds may be theirs.
         """
         rows = self._db.execute(
-            "SELECT test, run, seed FROM plan WHERE part = ?1 AND digest IN (?2, (SELECT digest FROM submissions AS own "
-            "WHERE part = ?1 AND name = ?3 AND NOT EXISTS (SELECT 1 FROM submissions "
+            "SELECT test, run, seed FROM plan WHERE part = ?1 AND digest IN (?2, (SELECT digest FROM submissions "
+            "AS own WHERE part = ?1 AND name = ?3 AND NOT EXISTS (SELECT 1 FROM submissions "
             "WHERE digest = own.digest AND part = ?1 AND name != ?3))) ORDER BY digest = ?2",
             (part, submission.digest, submission.name),
         )

@@ -183,7 +183,8 @@ def test_every_sum_is_the_sum_of_what_is_shown(
     assert 0 <= score.total <= score.earned <= score.of
     assert score.bounds == (score.total, score.total)
     share = min(Fraction(1), Fraction(percent * days, 100))
-    assert abs(Fraction(score.deduction) - share * Fraction(score.earned)) <= Fraction(1, 200)
+    for part in score.parts:
+        assert abs(Fraction(part.points - part.total) - share * Fraction(part.points)) <= Fraction(1, 200)
 
 
 def test_lateness_is_taken_off_the_total_and_its_bounds() -> None:
