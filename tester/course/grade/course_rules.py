@@ -115,7 +115,8 @@ class LateRule:
 
     def taken(self, points: Fraction, days_late: float, slip_days: int = 0) -> Fraction:
         """The deduction from `points` for a submission that is `days_late` late, and spends `slip_days`."""
-        if days_late <= 0 or _exact(days_late) * 24 <= _exact(self.grace_hours):
+        # Days are rounded to millionths, so lateness less an extension can be one of these too high.
+        if days_late <= 0 or _exact(days_late) * 1_000_000 <= math.ceil(_exact(self.grace_hours) / 24 * 1_000_000):
             return Fraction(0)
         days = max(0, math.ceil(_exact(days_late)) - slip_days)
         percent = min(_exact(self.percent_per_day) * days, _exact(self.most_percent))

@@ -39,6 +39,14 @@ def test_a_gradebook_joins_a_list_of_ids_and_a_list_of_names(course: QuickCourse
     assert filled.lines[1:] == (("Ames, Ann", "1", "A", "90"),)
 
 
+def test_the_last_second_of_grace_after_a_new_deadline_is_on_time(course: QuickCourse) -> None:
+    course.write("course.toml", "runs = 1\ndue = 2025-05-01T18:00:00Z\n[late]\npercent_per_day = 10\ngrace_hours = 1")
+    course.write("exceptions.csv", f"{EXCEPTIONS}ann,2A,2025-05-02T20:00Z,,,\nbob,2A,2025-05-02T20:00Z,,,")
+    times = "name,timestamp\nann,2025-05-02T21:00:00Z\nbob,2025-05-02T21:00:01Z"
+    course.grade("2A", [File("ann"), File("bob")], submitted=times)
+    assert course.totals() == {"ann": 100, "bob": 90}
+
+
 def test_an_adjustment_counts_when_the_teams_work_is_dropped(course: QuickCourse) -> None:
     course.write("exceptions.csv", f"{EXCEPTIONS}ann,2A,,,5,a talk")
     course.grade("2A", [File("red"), File("bob")], teams="name,team\nann,red")
