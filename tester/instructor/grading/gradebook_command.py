@@ -64,7 +64,7 @@ def gradebook_command(
 ) -> None:
     """Write points into the list that a course system exported, to upload it again.
 
-    The points follow today's course.toml and exceptions.csv. The new file has only
+    Points follow today's course.toml and exceptions.csv. The new file has only
     students with points, so that uploading it changes nobody else's grade. Each
     member of a team gets its points. A cell with text, such as EX, is left alone.
     Moodle's feedback comments get a summary of the points, after your own text.

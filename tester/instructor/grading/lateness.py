@@ -16,7 +16,7 @@ from tester.base.text import some
 from tester.course.grade.arrival import Arrival
 from tester.course.grade.course_rules import Course
 from tester.course.grade.days_late import depends_on_zone
-from tester.course.grade.jobs_and_outcomes import Submission
+from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.one_for_each_student import Taken
 from tester.instructor.grading.late_list import LateList, due_of, has_no_submission
 from tester.instructor.grading.safe_text import plain
@@ -26,7 +26,7 @@ from tester.instructor.grading.term.facts import Work
 from tester.instructor.grading.term.identity import owner_of, team_spelling
 from tester.instructor.grading.term.matching import Matcher, near
 
-__all__ = ["Times", "by_commit", "by_file", "by_system"]
+__all__ = ["Times", "by_commit", "by_file", "by_system", "counted_from_earlier"]
 
 _MOST_HINTS = 10
 """Each search for a similar name goes through the whole class."""
@@ -171,6 +171,16 @@ def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
             "say how many: say it with --submitted FILE, a list with the columns name,days_late"
         )
     return [f"handed in late: {some(late)}; the course deducts nothing for that"]
+
+
+def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -> list[str]:
+    """A warning if a course system counts lateness from an earlier date than the course does."""
+    due = course.due_at(course.parts[0])
+    timed = (each for each in work if isinstance(each, Submission) and each.arrival.at is not None)
+    # Moodle's times have no seconds and no zone, so summer time may move them by an hour.
+    names = [plain(each.original) for each in timed if due and (each.arrival.deadline(due) or due) < due - 3660]
+    text = f"the course system counts the lateness of {some(names)} from an earlier date than due in course.toml"
+    return [f"{text}; if the later date holds, set it there too, and export the list again"] if names else []
 
 
 def _without_zone(course: Course, names: Sequence[str]) -> list[str]:

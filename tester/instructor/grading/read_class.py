@@ -89,13 +89,12 @@ def record_download(
     elif request.late_by_commit or request.at_deadline:
         times = lateness.by_commit(course, download, said)
     else:
-        times = {}
-        new = [it for key, it in download.items() if not all(_same(facts, key, part, it) for part in course.parts)]
-        said += lateness.by_system(course, new)
+        times = dict.fromkeys(download, (Arrival(), 0.0))
+        said += lateness.by_system(course, taken)
         if course.late.percent_per_day and not any(owner_of(it.handed_in).system == "Canvas" for it in taken):
-            text = "without --submitted or --late-by-commit, work counts as on time unless its lateness is stored"
-            said.append(f"[late] is not applied: {text}")
+            said.append("[late] is not applied: without --submitted or --late-by-commit everybody counts as on time")
     said += _record_work(facts, download, times, request, course)
+    said += lateness.counted_from_earlier(course, [facts.work[key][course.parts[0]] for key in download])
     teams = [team for part in course.parts for team in facts.roster.teams.get(part, ())]
     if request.teams is not None and not any(team.author or facts.work.keys() & {*team.members} for team in teams):
         raise UsageError(
@@ -169,7 +168,7 @@ def _record_work(
         if due is not None and due not in dates:
             dates.append(due)
         for key, taken in download.items():
-            facts.put(key, _timed(taken.result, times.get(key), _same(facts, key, part, taken), due, dates), [part])
+            facts.put(key, _timed(taken.result, times[key], _same(facts, key, part, taken), due, dates), [part])
             facts.contested.pop((key, part), None)
     facts.check_uncontested()
     replaced: dict[tuple[str, str, str], list[str]] = {}
@@ -183,13 +182,13 @@ def _record_work(
 
 
 def _timed(
-    work: Work, time: tuple[Arrival, float] | None, same: Submission | None, due: float | None, former: Sequence[float]
+    work: Work, time: tuple[Arrival, float], same: Submission | None, due: float | None, former: Sequence[float]
 ) -> Work:
     """`work` with its time. What is known of the same files stays, unless the command says something new."""
     if isinstance(work, Refusal):
         return work
-    arrival, days = time or (Arrival(), 0.0)
-    if same is not None and time in (None, (structs.replace(same.arrival, due_then=None), same.days_late)):
+    arrival, days = time
+    if same is not None and time == (structs.replace(same.arrival, due_then=None), same.days_late):
         return replace(work, arrival=same.arrival, days_late=same.days_late)
     return replace(work, arrival=arrival.stored_under(due, former), days_late=days)
 

@@ -108,13 +108,14 @@ class Matcher:
         joined = self._join_names(taken)
         return [student and joined.get(student, student) for student in found]
 
-    def called(self, name: str) -> Student | None:
-        """The student whom `--names` calls so, if the roster has one."""
+    def called(self, name: str, holders: Collection[Student]) -> Student | None:
+        """The student whom `--names` calls so, if there is one. Among namesakes, `holders` of its line come first."""
         if name in self._titled and self._titled[name].key in self.facts.roster.students:
             return self._titled[name]
         identity = Identity(name, "--names", (name,))
         fitting = ({each for each in self._fitting(identity, step) if not each.is_named} for step in STEPS)
-        return self._one(next(filter(None, fitting), set()), identity)
+        found: set[Student] = next(filter(None, fitting), set())
+        return self._one(found.intersection(holders) or found, identity)
 
     def rename(self, student: Student, name: str) -> Student:
         """Gives a student the name that `--names` has."""
@@ -131,7 +132,7 @@ class Matcher:
         if not name:
             return None
         holders = [each for each in self._holders(identity) if not each.is_named]
-        student = self.called(name) or (holders[0] if holders else self.facts.roster.enrol(name))
+        student = self.called(name, holders) or (holders[0] if holders else self.facts.roster.enrol(name))
         for holder in holders:
             if holder is not student and holder.name not in self.names.values():
                 self.facts.merge(holder, student)

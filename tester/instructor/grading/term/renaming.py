@@ -38,7 +38,7 @@ def apply_names(matcher: Matcher) -> None:
         found = [each for each in holders[alias] if not each.is_team]
         if len(found) != 1:
             continue
-        [holder], target = found, matcher.called(name)
+        [holder], target = found, matcher.called(name, found)
         work = facts.work.get(holder.key, {})
         parts = [part for part, each in work.items() if alias in _aliases(each)]
         is_some = 0 < len(parts) < len(work) and owner_of(work[parts[0]].handed_in).system != "Canvas"

@@ -239,8 +239,8 @@ def test_a_student_is_one_in_all_assignments_of_a_course_system(folder):
 
     other = canvas(folder / "other", "liwei_9_81_x.zip")
     doubted = command_line("grade", other, "--parts", "3A", *fixed)
-    assert doubted.exit_code == 1
-    assert "liwei_9_81_x.zip counts for the same student as liwei_7_62_x.zip before; if these" in doubted.stderr
+    assert "liwei_9_81_x.zip has another ID" in doubted.stderr
+    assert students() == ["doejane", "liwei", "liwei (9)", "mullerzoe"]
     for place, part in ((first, "2A"), (second, "3A"), (other, "3A")):
         assert command_line("grade", place, "--parts", part, "--names", "names.csv", *fixed).exit_code == 0
     assert students() == ["Li Wei", "Li Wei (maths)", "doejane", "mullerzoe"]

@@ -53,9 +53,8 @@ seen["child"] = subprocess.getoutput(f"{sys.executable} -c 'import tester; print
 print(json.dumps(seen))
 
 class Grades:
-    exceptions = {}
-    def submissions(self): return [Submission("submission", "d", taken, days_late=late, parts=course.parts)]
-    def refusals(self): return []
+    def fact(self, name, default=""): return default
+    def handed_in(self): return [Submission("submission", "d", taken, days_late=late, parts=course.parts)]
     def artefacts(self, job): return {}
     def outcomes(self, digest):
         for rule in course.tests:

@@ -365,3 +365,9 @@ def test_a_second_of_one_name_is_forgotten_with_the_next_grading():
     for count in (3, 1):
         recorded(course_from({}, ""), hand_ins(["ann"] * count), facts)
         assert len(facts.work) == count
+
+
+@pytest.mark.parametrize(("lateness", "warnings"), [("24:00:00", 0), ("72:00:00", 1)])
+def test_a_course_system_with_an_earlier_due_date_is_named(tmp_path, lateness, warnings):
+    content = f"name,Submission Time,Lateness (H:M:S)\nann,2026-10-02 23:59:00 +0200,{lateness}"
+    assert sum("earlier date" in text for text in warnings_of(tmp_path / "late.csv", content, ["ann"])) == warnings
