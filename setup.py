@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import io
+import json
 import lzma
 import shutil
 import tomllib
-import zipfile
 from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
@@ -59,17 +58,18 @@ class BuildWithMaterial(build_py):
             shutil.rmtree(self.build_lib, ignore_errors=True)  # an earlier build left modules that may be gone by now
         super().run()
         if not self.editable_mode:
-            root, mutants = Path(self.build_lib, "tester", "material"), io.BytesIO()
+            root, mutants = Path(self.build_lib, "tester", "material"), {}
             for file in material():
                 copy = root / file
                 copy.parent.mkdir(parents=True, exist_ok=True)
                 if Path(file).parent == MUTANTS:
-                    with zipfile.ZipFile(mutants, "a") as archive:
-                        archive.writestr(zipfile.ZipInfo(copy.name), Path(file).read_bytes())
+                    mutants[copy.name] = Path(file).read_text(encoding="utf-8")
                 else:
                     shutil.copyfile(file, copy)
-            if mutants.getvalue():
-                (root / MUTANTS / "all.zip.xz").write_bytes(lzma.compress(mutants.getvalue()))
+            if mutants:
+                (root / MUTANTS / "all.json.xz").write_bytes(
+                    lzma.compress(json.dumps(mutants, ensure_ascii=False).encode())
+                )
 
     def get_source_files(self) -> list[str]:
         return [*super().get_source_files(), *material()]

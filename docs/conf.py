@@ -52,7 +52,7 @@ highlight_language = "text"  # docstrings have drawings, not Python, in their li
 # These names have no page here. Python's own documentation would need a network. Type variables and internal modules
 # are not documented on the site.
 nitpick_ignore_regex = [
-    (r"py:.*", r"(collections\.abc|os|pathlib|queue|types|typing)\..*"),
+    (r"py:.*", r"(collections\.abc|contextlib|os|pathlib|queue|types|typing)\..*"),
     (r"py:.*", r"collections\.abc\.Callable\[\["),
     (r"py:class", r"labrpc\.[a-z_]+\..*|Coordinator|Recorder|StepMachines|True|False"),
     (r"py:class", r"tester\.(clusters\.(clerks|own)|report)\..*|Clue|Printed|Reading|Model|Operation"),

@@ -67,7 +67,7 @@ def secret_lines(manifest: Manifest) -> dict[str, str]:
         source = manifest.text(file)
         given, hidden = split_lines(source, manifest.modules.get(file))
         seen |= given
-        secret |= dict.fromkeys(hidden, file)
+        secret = dict.fromkeys(hidden, file) | secret  # the reference comes before the designs that share its lines
     for line in seen & secret.keys():  # a line that is given in one place is not secret in another
         del secret[line]
     for line in manifest.absence.lines:

@@ -66,7 +66,7 @@ def test_a_changed_page_is_named_and_can_be_renewed(folder):
 def test_a_run_that_fails_no_more_is_named_and_found_again(folder):
     kept = folder / "vote-not-saved.json"
     found = kept.read_text()
-    kept.write_text(found.replace("test_initial_election", "test_re_election"))
+    kept.write_text(found.replace("test_persist_basic", "test_re_election"))
     result = command_line("gallery", "--check", "vote-not-saved", "--out", str(folder))
     assert result.exit_code == 1
     assert "vote-not-saved.json holds no failing run; update it with: tester gallery vote-not-saved" in result.output
@@ -152,8 +152,8 @@ def test_a_planted_mistake_is_the_reference_but_for_it(tmp_path):
     [
         ("old-votes-counted", "test_many_elections", 10, "by the votes of a majority"),
         ("applies-on-many-threads", "test_rpc_count", 6, "entries are applied in log order, each once"),
-        ("heartbeats-do-not-count", "test_basic_agree", 8, "after it heard server"),
-        ("heartbeats-do-not-count", "test_rpc_bytes", 5, "after it heard server"),
+        ("heartbeats-do-not-count", "test_idle", 8, "after it heard server"),
+        ("heartbeats-do-not-count", "test_busy_servers", 5, "after it heard server"),
         ("lock-held-across-a-call", "test_re_election", 2, "where it waits for the reply of"),
         ("lock-held-while-applying", "test_snapshot_basic", 1, "where it waits for a free place in a Queue"),
         ("lock-held-while-applying", "test_snapshot_install", 1, "where it waits for a free place in a Queue"),
