@@ -69,9 +69,9 @@ def with_slip_days(
         days = allowed.days_beyond(handed_in[part].days_late)
         if allowed.points is not None or not course.late_of(part).taken(Fraction(1), days):
             continue
-        together = handed_in[part].digest, course.due.get(part), days
-        if together not in spent:
-            spent[together] = min(left, math.ceil(days))
-            left -= spent[together]
-        found[part] = replace(allowed, slip_days=spent[together])
+        together = handed_in[part].digest, course.due.get(part), handed_in[part].days_late
+        before = spent.get(together, 0)
+        found[part] = replace(allowed, slip_days=min(before + left, math.ceil(days)))
+        spent[together] = max(before, found[part].slip_days)
+        left -= spent[together] - before
     return found, left if course.slip_days else None

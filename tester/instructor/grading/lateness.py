@@ -78,7 +78,8 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             said.append(f"{differ}; the fewest days count for all")  # one of them has an extension
         if days <= late[key]:
             late[key], times[key] = days, (arrival, listed)
-    unnamed = [it.original for key, it in download.items() if key not in times and isinstance(it.result, Submission)]
+    titles = facts.roster.titles()
+    unnamed = [titles[key] for key, it in download.items() if key not in times and isinstance(it.result, Submission)]
     if lost and (unnamed or not late_list.is_whole_class):
         others = unnamed or [each.original for each in download.values()]
         names = some(

@@ -37,7 +37,7 @@ def recall_shown(facts: Facts, store: Store) -> list[str]:
             if each.is_final and (old := Decimal(str(written[each.name]["score"]))) != each.total:
                 said.append(
                     f"{plain(each.original)}: now {shown(each.total)} points in all instead of {shown(old)} in "
-                    "class.json; each part is now rounded and at least 0 by itself, and grace is given only once"
+                    "class.json; rounding, penalties and slip days have been corrected, as the changelog says"
                 )
     return said
 

@@ -87,6 +87,13 @@ def test_parts_that_are_handed_in_together_spend_their_days_once(course):
     assert with_slip_days({}, work({"2A": 1, "2B": 1}, "same"), course)[1] == 1
 
 
+@pytest.mark.parametrize("extended", ["2A", "2B"])
+def test_an_extension_of_one_part_costs_no_slip_days_of_work_that_came_together(course, extended):
+    together = replace(course, due=dict.fromkeys(PARTS, course.due["2A"]))
+    allowed, left = with_slip_days({extended: Allowance(1)}, work({"2A": 3, "2B": 3}, "same"), together)
+    assert ([each.extension + each.slip_days for each in allowed.values()], left) == ([3, 3], 0)
+
+
 def test_the_report_tells_every_exception_and_the_total_follows_them(tmp_path, course):
     lines = "ann,2A,1,,,\nann,2A,,,2.5,<b>typo</b>\nann,2a,,,-1,style\nann,2B,,30,,oral exam\n"
     store = MadeUpStore(work({"2A": 5.5, "2B": 4}), exceptions=exceptions(tmp_path, course, lines)[0])
