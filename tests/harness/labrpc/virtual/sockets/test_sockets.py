@@ -22,6 +22,7 @@ def build(monkeypatch):
     monkeypatch.syspath_prepend(HERE)
     gc.freeze()  # the collection below need not look at the objects of earlier tests, but must see all of this one's
     monkeypatch.setattr(gc, "freeze", lambda: None)
+    monkeypatch.setattr(gc, "unfreeze", lambda: None)
     with contextlib.ExitStack() as stack:
 
         def build(classes, servers=None, *, seed=1, mode=None, root=HERE, **options):
