@@ -7,7 +7,7 @@ from tester.clusters.kv_traffic import put_alone
 from tester.clusters.shard_cluster import described
 from tester.clusters.shard_traffic import Keys, busy_clerks, force_snapshots, key_in
 from tester.clusters.storm.shard_storm import shard_storm
-from tester.clusters.subjects import SHARD_MOVED, about
+from tester.clusters.subjects import SHARD_DELETED, SHARD_MOVED, about
 from tester.judge.clerk_rules import JUSTIFIED_MAYBE
 from tester.judge.graded_rules import MOVE_ANSWERS, SHARD_WAITS
 from tester.parts import part
@@ -139,7 +139,7 @@ def test_joins_and_leaves(shard_cluster):
 
 
 @part("5A", points=3)
-@about(SHARD_MOVED)
+@about(SHARD_MOVED, SHARD_DELETED)
 def test_joins_and_leaves_unreliable(shard_cluster):
     """The same, with losses."""
     joins_and_leaves(shard_cluster(groups=3, reliable=False))
@@ -222,14 +222,14 @@ def test_many_clerks_during_changes(shard_cluster):
 
 
 @part("5A", points=3)
-@about(SHARD_MOVED)
+@about(SHARD_MOVED, SHARD_DELETED)
 def test_one_clerk_during_changes_unreliable(shard_cluster):
     """One clerk, with losses."""
     clerks_during_changes(shard_cluster(reliable=False), 1)
 
 
 @part("5A", points=3)
-@about(SHARD_MOVED)
+@about(SHARD_MOVED, SHARD_DELETED)
 def test_many_clerks_during_changes_unreliable(shard_cluster):
     """Ten clerks, with losses."""
     clerks_during_changes(shard_cluster(reliable=False), 10)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tester.clusters.shard_traffic import Keys, busy_clerks, change_until_cut_off
 from tester.clusters.storm.shard_storm import shard_storm
-from tester.clusters.subjects import RECOVERY, SHARD_MOVED, about
+from tester.clusters.subjects import RECOVERY, SHARD_DELETED, SHARD_MOVED, about
 from tester.parts import part
 
 pytestmark = about(SHARD_MOVED)
@@ -97,7 +97,7 @@ def test_controller_dies_at_each_request(shard_cluster):
 
 
 @part("5B", points=5)
-@about(RECOVERY)
+@about(RECOVERY, SHARD_DELETED)
 def test_recovery_storm(shard_cluster, lab_run):
     """A storm that also crashes the controller. Its successor recovers, and goes on."""
     shard_storm(shard_cluster, lab_run, they_fail=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tester.clusters.shard_traffic import force_snapshots
 from tester.clusters.storm.txn_storm import txn_storm
-from tester.clusters.subjects import ABANDONED_COMMIT, SHARD_MOVED, about
+from tester.clusters.subjects import ABANDONED_COMMIT, GET_IN_A_COMMIT, SHARD_MOVED, about
 from tester.clusters.txn_traffic import Bank, CutOffCommit
 from tester.parts import part
 
@@ -89,6 +89,7 @@ def test_shards_move_while_locked(txn_cluster):
 
 
 @part("6B", points=6)
+@about(GET_IN_A_COMMIT)
 def test_decisions_survive_restarts(txn_cluster):
     """A paused commit is met by a get. The group takes snapshots and restarts. Then the commit goes on."""
     cluster = txn_cluster(groups=1, max_raft_state=1000)

@@ -16,11 +16,15 @@ from tester.clusters.subjects.of_raft import (
     SNAPSHOT_RESTORED,
     SNAPSHOT_SENT,
     SNAPSHOT_TAKEN,
+    STEADY_LEADER,
 )
 from tester.clusters.subjects.of_services import (
     ABANDONED_COMMIT,
+    DEPOSED_WITH_PUTS,
+    GET_IN_A_COMMIT,
     LOCK_IN_THE_STORE,
     RECOVERY,
+    SHARD_DELETED,
     SHARD_MOVED,
     WORKER_CRASH,
 )
@@ -28,15 +32,19 @@ from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject, Topics, ab
 
 __all__ = [
     "ABANDONED_COMMIT",
+    "DEPOSED_WITH_PUTS",
+    "GET_IN_A_COMMIT",
     "HEARTBEATS",
     "LOCK_IN_THE_STORE",
     "OLD_HEARTBEATS",
     "RECOVERY",
     "RESTART",
+    "SHARD_DELETED",
     "SHARD_MOVED",
     "SNAPSHOT_RESTORED",
     "SNAPSHOT_SENT",
     "SNAPSHOT_TAKEN",
+    "STEADY_LEADER",
     "SUBJECT_OCCURS",
     "WORKER_CRASH",
     "Subject",

@@ -10,11 +10,20 @@ from tester.clusters.kv_traffic import put_alone
 from tester.clusters.raft_cluster import ELECTION_TIMEOUT, MOST_RAFT_STATE, RaftCluster
 from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster
 from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject
+from tester.judge.graded_rules import STEADY_TERM
 from tester.judge.trace.payload_decoding import message_body
 from tester.judge.trace.raft_exchanges import INSTALL, VOTE, Append, exchange_of, pre_vote_term, term_of
 from tester.judge.trace.run_elements import Message
 
-__all__ = ["HEARTBEATS", "OLD_HEARTBEATS", "RESTART", "SNAPSHOT_RESTORED", "SNAPSHOT_SENT", "SNAPSHOT_TAKEN"]
+__all__ = [
+    "HEARTBEATS",
+    "OLD_HEARTBEATS",
+    "RESTART",
+    "SNAPSHOT_RESTORED",
+    "SNAPSHOT_SENT",
+    "SNAPSHOT_TAKEN",
+    "STEADY_LEADER",
+]
 __tracebackhide__ = True
 
 _RANDOM_BYTES = 100
@@ -48,6 +57,28 @@ def _await_heartbeats(cluster: RaftCluster) -> None:
     if not cluster.wait_until(lambda: _has_heartbeats(cluster), within=10 * ELECTION_TIMEOUT, every=0.5):
         text = "no leader has repeated a heartbeat, so none could keep its place (Fig. 2, Leaders)"
         raise SUBJECT_OCCURS.failed(text, leader)
+
+
+def _has_kept_a_leader(cluster: RaftCluster) -> bool:
+    """Whether a follower has answered in one term for an election timeout, without a break."""
+    spans: dict[tuple[str, int], tuple[int, int]] = {}
+    for reply in (each for each in _leaders_messages(cluster) if each.reply_to and term_of(each)):
+        first, last = spans.get((reply.source, term_of(reply)), (reply.sent, reply.sent))
+        if reply.sent - last > ELECTION_TIMEOUT / 4 * 1e9:
+            first = reply.sent
+        if reply.sent - first >= ELECTION_TIMEOUT * 1e9:
+            return True
+        spans[reply.source, term_of(reply)] = first, reply.sent
+    return False
+
+
+def _await_a_steady_leader(cluster: RaftCluster) -> None:
+    for _ in range(5):
+        before = cluster.leader_and_term()
+        cluster.sleep(ELECTION_TIMEOUT)
+        if cluster.leader_and_term() == before:
+            return
+    raise STEADY_TERM.failed("no leader keeps its place, though nothing fails: do its heartbeats prevent elections?")
 
 
 def _has_refused_old_heartbeats(cluster: RaftCluster) -> bool:
@@ -135,6 +166,8 @@ def _leave_one_behind(cluster: RaftCluster) -> None:
 
 HEARTBEATS = Subject(_has_heartbeats, _await_heartbeats)
 """A leader keeps writing to a follower though it has no new entries."""
+STEADY_LEADER = Subject(_has_kept_a_leader, _await_a_steady_leader)
+"""A leader keeps its place. Each election resets `next_index`, so endless ones hide a follower that is stuck."""
 OLD_HEARTBEATS = Subject(_has_refused_old_heartbeats, _delay_heartbeats)
 """A server gets a heartbeat of an older term."""
 RESTART = Subject(lambda cluster: any(type(it) is Booted and it.incarnation > 1 for it in cluster.journal), _restart)

@@ -10,15 +10,26 @@ from labrpc.wire.journal import Controlled, Returned, Sent, Stopped
 from tester.clusters.cluster import Cluster
 from tester.clusters.kv_traffic import put_alone
 from tester.clusters.mapreduce_cluster import MapReduceCluster
-from tester.clusters.service_cluster import KVCluster
+from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster
 from tester.clusters.shard_cluster import ShardCluster
 from tester.clusters.shard_traffic import key_in
+from tester.clusters.storm.calm import demand_answers
 from tester.clusters.subjects.subject import SUBJECT_OCCURS, Subject
 from tester.clusters.txn_cluster import TxnCluster
 from tester.clusters.txn_traffic import Bank, CutOffCommit
 from tester.judge.trace.payload_decoding import err_of, message_body
+from tester.judge.trace.shard_moves import FREEZE
 
-__all__ = ["ABANDONED_COMMIT", "LOCK_IN_THE_STORE", "RECOVERY", "SHARD_MOVED", "WORKER_CRASH"]
+__all__ = [
+    "ABANDONED_COMMIT",
+    "DEPOSED_WITH_PUTS",
+    "GET_IN_A_COMMIT",
+    "LOCK_IN_THE_STORE",
+    "RECOVERY",
+    "SHARD_DELETED",
+    "SHARD_MOVED",
+    "WORKER_CRASH",
+]
 __tracebackhide__ = True
 
 _SHARD = 7
@@ -57,6 +68,25 @@ def _acquire(cluster: KVCluster) -> None:
         raise SUBJECT_OCCURS.failed("acquire has put nothing, so no other client can know who holds a lock", clerk.name)
 
 
+def _depose_a_leader_with_puts(cluster: ReplicatedKVCluster) -> None:
+    """Their clerks are cut off, so that no retry fills the indices at which the handlers wait."""
+    if cluster.n < 3:
+        return
+    clerks = [cluster.clerk() for _ in range(2)]
+    for clerk in clerks:
+        clerk.get("stranded")  # it knows the leader now
+    leader = cluster.one_leader()
+    others = [server for server in range(cluster.n) if server != leader]
+    cluster.network.partition(others, [leader, *(clerk.name for clerk in clerks)])
+    puts = [cluster.spawn(clerk.put, "stranded", clerk.name, 0) for clerk in clerks]
+    cluster.next_leader(others)
+    cluster.network.partition([leader, *others], [clerk.name for clerk in clerks])
+    demand_answers(cluster, cluster.coordinator.messages)
+    cluster.network.heal()
+    for put in puts:
+        put.join()
+
+
 def _has_followed_a_shard(cluster: ShardCluster) -> bool:
     """At first, group 1 has all shards."""
     replies = (each for each in cluster.journal if type(each) is Sent and each.method in ("KV.get", "KV.put"))
@@ -86,6 +116,29 @@ def _move_a_shard(cluster: ShardCluster, *, is_interrupted: bool = False) -> Non
     cluster.assert_linearizable()
 
 
+def _has_deleted_a_shard(cluster: ShardCluster) -> bool:
+    """Only a freeze that comes again shows it."""
+    freezes = (each for each in cluster.journal if type(each) is Sent and each.method == f"KV.{FREEZE}")
+    return any(err_of(message_body(each.payload)) == "WRONG_GROUP" for each in freezes)
+
+
+def _delete_a_shard(cluster: ShardCluster) -> None:
+    source = cluster.configuration.shards[_SHARD]
+    _move_a_shard(cluster)
+    number = cluster.configuration.number
+    if cluster.controller.send(source, FREEZE, _SHARD, number)[0] == "OK":
+        text = f"group {source} has not deleted shard {_SHARD}, though configuration {number} has moved it away"
+        raise SUBJECT_OCCURS.failed(f"{text}: it answers the same freeze with OK again", shard=_SHARD)
+
+
+def _read_in_commits(cluster: TxnCluster) -> None:
+    bank = Bank(cluster, (0, _SHARD), "read")
+    for commit in bank.cut_off_commits():
+        for _ in range(2):  # so that each account is read after each other one
+            bank.read(bank.clerk)
+        commit.returns()
+
+
 def _abandon_a_commit(cluster: TxnCluster) -> None:
     bank = Bank(cluster, (0, _SHARD), "abandoned")
     CutOffCommit(bank, cluster.clerk(), 2).dies()
@@ -95,6 +148,9 @@ def _abandon_a_commit(cluster: TxnCluster) -> None:
 
 WORKER_CRASH = Subject(lambda cluster: any(type(it) is Stopped for it in cluster.journal), _crash_a_worker)
 LOCK_IN_THE_STORE = Subject(_has_put_a_lock, _acquire)
+DEPOSED_WITH_PUTS = Subject(lambda _: False, _depose_a_leader_with_puts)
+"""A leader is deposed while puts wait at it, and no later entry ends their wait."""
+SHARD_DELETED = Subject(_has_deleted_a_shard, _delete_a_shard)
 SHARD_MOVED = Subject(_has_followed_a_shard, _move_a_shard)
 """A shard moves, and a clerk uses it at its new group."""
 RECOVERY = Subject(
@@ -102,6 +158,8 @@ RECOVERY = Subject(
     lambda cluster: _move_a_shard(cluster, is_interrupted=True),
 )
 """A controller finishes a move that another has begun."""
+GET_IN_A_COMMIT = Subject(lambda _: False, _read_in_commits)
+"""Gets read all keys of a commit that has written only some."""
 ABANDONED_COMMIT = Subject(
     lambda cluster: any(type(it) is Stopped for it in _during(cluster, "commit")), _abandon_a_commit
 )

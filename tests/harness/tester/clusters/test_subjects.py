@@ -19,10 +19,15 @@ from tests.fairness.comparison import submission
 
 RAFT = partial(RaftCluster, servers=3, config={"snapshot_intervals": dict.fromkeys(range(3), 10)})
 STORE = partial(ReplicatedKVCluster, servers=3, max_raft_state=1000)
+ALWAYS_BROUGHT_ABOUT = {"DEPOSED_WITH_PUTS", "GET_IN_A_COMMIT"}
 CASES = [
     ("WORKER_CRASH", partial(MapReduceCluster, inputs={}), "task-timeouts"),
     ("HEARTBEATS", RAFT, "repeated-heartbeats"),
     ("OLD_HEARTBEATS", RAFT, "elections"),
+    ("STEADY_LEADER", RAFT, "timer-resets"),
+    ("DEPOSED_WITH_PUTS", STORE, "giving-up"),
+    ("SHARD_DELETED", ShardCluster, "deletes"),
+    ("GET_IN_A_COMMIT", TxnCluster, "waiting-for-locks"),
     ("RESTART", RAFT, "saves"),
     ("SNAPSHOT_TAKEN", RAFT, "compaction"),
     ("SNAPSHOT_TAKEN", partial(RSMCluster, servers=3, max_raft_state=1000), "taking-snapshots"),
@@ -43,7 +48,7 @@ def test_a_subject_is_brought_about_even_in_a_shrunk_run_and_needs_its_feature(n
         cluster = build(run)
         assert not subject.has_occurred(cluster)
         subject.demand(cluster)
-        assert subject.has_occurred(run.clusters[-1])
+        assert subject.has_occurred(run.clusters[-1]) == (name not in ALWAYS_BROUGHT_ABOUT)
     with contextlib.closing(Run(1, submission("", feature).options)) as run:
         cluster = build(run)
         with pytest.raises(AssertionError):
