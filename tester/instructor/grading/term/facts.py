@@ -12,6 +12,7 @@ from pathlib import Path
 import msgspec
 
 from labrpc.errors import UsageError
+from tester.base.garbage_collection import collection_paused
 from tester.course.grade.allowances import Allowance
 from tester.course.grade.arrival import Arrival
 from tester.course.grade.course_rules import Course
@@ -58,6 +59,7 @@ class Facts:
     contested: dict[tuple[str, str], str] = field(default_factory=dict)
 
     @classmethod
+    @collection_paused()
     def load(cls, store: Store) -> Facts:
         facts = cls(
             roster=msgspec.json.decode(store.fact("roster", "{}"), type=Roster),

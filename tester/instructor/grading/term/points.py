@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 
 from msgspec import structs
 
+from tester.base.garbage_collection import collection_paused
 from tester.course.grade.allowances import Allowance, with_slip_days
 from tester.course.grade.course_rules import Course
 from tester.course.grade.current_score import score
@@ -39,6 +40,7 @@ class Points:
         return [replace(its[0], reason="; ".join(dict.fromkeys(each.reason for each in its))) for its in only]
 
 
+@collection_paused()
 def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
     """A pure function. Its time is proportional to the number of students."""
     found, counted, titles = Points(), facts.counted(), facts.roster.titles()
