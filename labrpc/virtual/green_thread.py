@@ -36,6 +36,7 @@ class GreenThread:
         "spinning",
         "timer",
         "turns",
+        "variable_uses",
         "waits_for",
         "wanted_lock",
         "woken",
@@ -67,6 +68,8 @@ class GreenThread:
         """How many times it has become ready since it last blocked. Counted only where turns are drawn or pinned."""
         self.meetings = 0
         """How many times it has come to a place where threads meet since it last blocked; see `Scheduler.may_stall`."""
+        self.variable_uses = 0
+        """The same for shared closure and global variables; see `Scheduler.at_variable`."""
         self.priority = 0
         """Of the ready threads, the one with the highest priority runs first. Always 0 on a host without priorities."""
         self.anchor = ""

@@ -6,6 +6,9 @@
     host/1/2/stall/ticker#0.5/lock, number 2, value 900000
     the 1st thread named ticker stalls for 0.9 ms before it takes the 2nd lock after its 5th wait; see `may_stall`
 
+    host/1/2/stall/ask#3.1/variable, number 2, value 900000
+    the same at the 2nd preemption point of a closure or global variable; see `at_variable`
+
     host/1/2/turn/ticker#0.5, number 1, value 2
     the 1st thread named ticker overtakes 2 ready threads when it first becomes ready after its 5th wait
 
@@ -21,7 +24,10 @@ from collections.abc import Sequence
 from labrpc.base.random_streams import Streams
 from labrpc.virtual.green_thread import GreenThread
 
-__all__ = ["StallPins", "TurnPins", "lock_pin_of", "pin_of", "turn_of"]
+__all__ = ["AT_LOCK", "AT_VARIABLE", "StallPins", "TurnPins", "pin_at", "pin_of", "turn_of"]
+
+AT_LOCK = "/lock"
+AT_VARIABLE = "/variable"
 
 _FAR = 1 << 30
 
@@ -31,9 +37,10 @@ def pin_of(streams: Streams, thread: GreenThread) -> str:
     return f"{streams.path}/stall/{thread.anchor}.{thread.parks}"
 
 
-def lock_pin_of(streams: Streams, thread: GreenThread) -> str:
-    """The name of the stream for its stalls at locks until it blocks next. The draw's number is `thread.meetings`."""
-    return f"{pin_of(streams, thread)}/lock"
+def pin_at(streams: Streams, thread: GreenThread, place: str) -> tuple[str, int]:
+    """The stream and the number for a stall of `thread` where it is now: `AT_LOCK`, `AT_VARIABLE`, or "" at a step."""
+    number = thread.meetings if place == AT_LOCK else thread.variable_uses if place else thread.cpu_steps
+    return pin_of(streams, thread) + place, number
 
 
 def turn_of(streams: Streams, thread: GreenThread) -> str:
@@ -94,9 +101,12 @@ class StallPins:
             return 0
         return pins.pop(step)
 
-    def take_at_lock(self, thread: GreenThread) -> int:
-        """How long `thread` stalls at the lock that it is about to take, in ns; 0: not at all."""
-        return self._pins.get(lock_pin_of(self._streams, thread), {}).get(thread.meetings, 0) if self._pins else 0
+    def take_at(self, thread: GreenThread, place: str) -> int:
+        """How long `thread` stalls at the lock or the variable that it is about to use, in ns; 0: not at all."""
+        if not self._pins:
+            return 0
+        stream, number = pin_at(self._streams, thread, place)
+        return self._pins.get(stream, {}).get(number, 0)
 
     def _of(self, thread: GreenThread | None) -> dict[int, int] | None:
         return self._pins.get(pin_of(self._streams, thread)) if self._pins and thread is not None else None

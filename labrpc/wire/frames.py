@@ -70,6 +70,8 @@ class HostSettings(msgspec.Struct, array_like=True):
     stalls_calls_only: bool = False
     is_stormy: bool = False
     program: str = ""
+    stalls_at_variables: bool = False
+    """False only in inboxes that were recorded without these preemption points."""
 
 
 # ------------------------------------------------------------------ inbox: coordinator to host

@@ -4,6 +4,9 @@ An AST pass inserts a call to `__step__()` before each statement that touches an
 each loop body, and into each comprehension. Statements that load and store get `__stepped__(value)` in between, so that
 `self.x += 1` can lose an update as it can on real threads. Line numbers stay, so tracebacks show the real source.
 
+Where only a shared closure or global variable calls for a preemption point (see `shared_variables.py`), it is
+`__at_variable__(is_guarded, value)`. That takes no time and is counted apart, so stored runs keep their step numbers.
+
 Output-only statements (see `output_only.py`) get none, and run in a `with __untimed__:`, where the
 preemption points of what they call take no time. So adding one to look at a failing run does not change the run.
 
@@ -15,8 +18,10 @@ The pass also replaces set literals and set operators by insertion-ordered versi
 from __future__ import annotations
 
 import ast
+from collections.abc import Iterator
 
 from labrpc.hosts.code.output_only import OutputOnly, Vocabulary, functions_in, is_annotating, vocabulary_of
+from labrpc.hosts.code.shared_variables import shared_uses
 
 __all__ = ["call_node", "instrument", "order_sets"]
 
@@ -37,9 +42,9 @@ _SET_OPERATORS: dict[type[ast.operator], str] = {
 
 def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Module:
     """Adds preemption points and ordered sets to `tree`, in place. `vocabulary` is that of its whole program."""
-    steps = _Steps(OutputOnly(tree, vocabulary or vocabulary_of(functions_in(tree))))
+    output_only = OutputOnly(tree, vocabulary or vocabulary_of(functions_in(tree)))
     tree = _Expressions(steps=True).visit(tree)
-    tree.body = steps.definitions(tree.body)
+    tree.body = _Steps(output_only, shared_uses(tree)).definitions(tree.body)
     return ast.fix_missing_locations(tree)
 
 
@@ -49,16 +54,18 @@ def order_sets(tree: ast.Module) -> ast.Module:
     return ordered
 
 
-def _touch(*nodes: ast.AST) -> bool:
-    """Whether one of `nodes` touches an attribute or a subscript. A lambda's body does not run yet."""
+def _evaluated(*nodes: ast.AST) -> Iterator[ast.AST]:
+    """Yields `nodes` and all their parts. A lambda's body does not run yet."""
     waiting = list(nodes)
     while waiting:
-        node = waiting.pop()
-        if isinstance(node, ast.Attribute | ast.Subscript):
-            return True
+        yield (node := waiting.pop())
         if not isinstance(node, ast.Lambda):
             waiting += ast.iter_child_nodes(node)
-    return False
+
+
+def _touch(*nodes: ast.AST) -> bool:
+    """Whether one of `nodes` touches an attribute or a subscript."""
+    return any(isinstance(node, ast.Attribute | ast.Subscript) for node in _evaluated(*nodes))
 
 
 def _header(statement: ast.stmt) -> list[ast.AST]:
@@ -82,20 +89,11 @@ def _step_before(statement: ast.stmt) -> ast.stmt:
     return ast.copy_location(ast.Expr(call_node("__step__", statement)), statement)
 
 
-def _split_load_and_store(statement: ast.stmt) -> None:
-    if isinstance(statement, ast.AugAssign):
-        if _touch(statement.target):  # Python loads the target before it evaluates the right side
-            statement.value = call_node("__stepped__", statement.value, statement.value)
-    elif isinstance(statement, (ast.Assign, ast.AnnAssign)) and statement.value is not None:
-        targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
-        if _touch(*targets) and _touch(statement.value):
-            statement.value = call_node("__stepped__", statement.value, statement.value)
-
-
 class _Steps:
     """Inserts preemption points between statements."""
 
-    def __init__(self, output_only: OutputOnly) -> None:
+    def __init__(self, output_only: OutputOnly, shared: dict[ast.AST, bool]) -> None:
+        self._shared = shared
         self._output_only = output_only
 
     def definitions(self, statements: list[ast.stmt]) -> list[ast.stmt]:
@@ -127,8 +125,12 @@ class _Steps:
         """`statements` with preemption points. The statement `owed` gets one in any case."""
         result: list[ast.stmt] = []
         for statement in statements:
-            if statement is owed or self._wants_step(statement):
+            header = self._timed_header(statement)
+            if statement is owed or _touch(*header):
                 result.append(_step_before(statement))
+            elif guarded := self._guarded(*header):
+                point = call_node("__at_variable__", statement, ast.Constant(all(guarded)))
+                result.append(ast.copy_location(ast.Expr(point), statement))
             if is_annotating(statement):
                 for item in statement.items:  # only its header is output-only
                     item.context_expr = call_node(
@@ -136,7 +138,7 @@ class _Steps:
                     )
                 statement.body = self._block(statement.body, owed)
             else:
-                _split_load_and_store(statement)
+                self._split_load_and_store(statement)
                 self._descend(statement)
             result.append(_untimed(statement) if statement in self._output_only else statement)
         return result
@@ -148,10 +150,26 @@ class _Steps:
             filter(None, (self._first_timed(each.body) if is_annotating(each) else each for each in timed)), None
         )
 
-    def _wants_step(self, statement: ast.stmt) -> bool:
+    def _timed_header(self, statement: ast.stmt) -> list[ast.AST]:
         if isinstance(statement, _NO_STEP) or statement in self._output_only or is_annotating(statement):
-            return False
-        return _touch(*_header(statement))
+            return []
+        return _header(statement)
+
+    def _guarded(self, *nodes: ast.AST) -> list[bool]:
+        """For each use of a shared variable in `nodes`, whether the variable is guarded."""
+        return [self._shared[node] for node in _evaluated(*nodes) if node in self._shared] if self._shared else []
+
+    def _split_load_and_store(self, statement: ast.stmt) -> None:
+        if not isinstance(statement, ast.Assign | ast.AnnAssign | ast.AugAssign) or (value := statement.value) is None:
+            return
+        stored = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
+        # In `x += y`, Python loads the target before it evaluates the right side.
+        loaded = stored if isinstance(statement, ast.AugAssign) else [value]
+        if _touch(*stored) and _touch(*loaded):
+            statement.value = call_node("__stepped__", value, value)
+        elif all(_touch(*side) or self._guarded(*side) for side in (stored, loaded)):
+            is_guarded = all(self._guarded(*stored, *loaded))
+            statement.value = call_node("__at_variable__", value, ast.Constant(is_guarded), value)
 
 
 def _untimed(statement: ast.stmt) -> ast.stmt:

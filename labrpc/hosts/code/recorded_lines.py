@@ -73,7 +73,7 @@ class _Lines(ast.NodeTransformer):
         return [ran, node, ast.copy_location(ast.Expr(wrote), node)]
 
 
-_HOOKS = frozenset({"__step__", "__assigned__"})
+_HOOKS = frozenset({"__step__", "__at_variable__", "__assigned__"})
 
 
 def _targets(node: ast.stmt) -> list[ast.expr]:

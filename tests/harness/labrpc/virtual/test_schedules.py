@@ -235,7 +235,7 @@ class Bare(Scheduler):
     def on_death(self, thread: GreenThread, error: BaseException) -> None:
         raise error
 
-    def on_stall(self, thread: GreenThread, length: int, *, at_lock: bool = False) -> None:
+    def on_stall(self, thread: GreenThread, length: int, place: str = "") -> None:
         self.stalls.append(length)
 
 

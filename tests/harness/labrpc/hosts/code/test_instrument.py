@@ -37,6 +37,7 @@ def server_builtins(step: Callable[[], bool], stepped: Callable[[Any], Any]) -> 
         **set_operators,
         "__untimed__": mock.MagicMock(),
         "__step__": step,
+        "__at_variable__": lambda is_guarded, value=None: value,
         "__stepped__": stepped,
         "set": OrderedSet,
         "frozenset": OrderedFrozenSet,
@@ -89,10 +90,63 @@ def marked_and_found(source: str) -> tuple[dict[int, set[str]], dict[int, set[st
         ):
             kind = "split" if node.func.id == "__stepped__" else "step" if node in before else "inner"
             found.setdefault(node.lineno, set()).add(kind)
+        elif isinstance(node, ast.Call) and getattr(node.func, "id", "") == "__at_variable__":
+            kind = "between" if node not in before else "guarded" if node.args[0].value else "variable"
+            found.setdefault(node.lineno, set()).add(kind)
     return marks, found
 
 
 PLACES = {
+    "closure-variables": """
+        def f(self, term):
+            votes = 1
+            def ask():
+                nonlocal votes
+                mine = term
+                votes += 1  # variable between
+                votes -= mine  # variable between
+                votes = self.votes  # step between
+                self.votes = votes  # step between
+                print(votes)
+                if votes > mine:  # variable
+                    votes = 0  # variable
+            def other(votes):
+                return votes
+            return votes  # variable
+    """,
+    "assigned-after-the-definition": """
+        def f(peers):
+            done = False
+            for peer in peers:  # variable
+                def ask():  # step
+                    if done:  # variable
+                        return peer  # variable
+            done = True  # variable
+    """,
+    "global-variables": """
+        count = LIMIT = 0
+        def f():
+            global count
+            count = count + 1  # variable between
+            return LIMIT
+        class C:
+            count = 1
+            def g(self):
+                if [count for count in self]:  # inner
+                    return count  # variable
+    """,
+    "only-a-common-lock-guards": """
+        def f(self, a, b, c):
+            def ask(own):
+                nonlocal a, b, c
+                with self.mu:  # step
+                    a = 1  # guarded
+                    b = 1  # variable
+                with own:
+                    c = 1  # variable
+            with self.other:  # step
+                return b  # variable
+    """,
     "attributes-and-subscripts": """
         def f(self, x, y):
             x = y

@@ -24,6 +24,7 @@ SERVER_BUILTINS = {
     **vars(builtins),
     **set_operators,
     "__step__": lambda: True,
+    "__at_variable__": lambda is_guarded, value=None: value,
     "__stepped__": lambda value: value,
     "set": OrderedSet,
     "frozenset": OrderedFrozenSet,
