@@ -44,6 +44,8 @@ class TookTooLong(AssertionError):
     """The test took more time than it may."""
 
 
+_ALARM_AGAIN_S = 0.01
+
 _active: list[Run] = []
 _cancel: dict[str, Callable[[], object]] = {}
 """Kind of limit -> what cancels its latest timer."""
@@ -116,15 +118,31 @@ def limits(*, wall_s: float | None = None, cpu_s: float | None = None) -> Iterat
 
 
 def _limit(seconds: float, kind: str) -> Callable[[], None]:
+    raised: BaseException | None = None
+    cancel: Callable[[], object]
+    report_unraisable = sys.unraisablehook
+
+    def on_unraisable(unraisable: sys.UnraisableHookArgs) -> None:
+        """Python drops what a finalizer or a callback of the garbage collector raises. So the alarm is set again."""
+        nonlocal cancel
+        if raised is not None and unraisable.exc_value is raised:
+            _cancel[kind] = cancel = _start_timer(_ALARM_AGAIN_S, kind)
+        else:
+            report_unraisable(unraisable)
+
     def on_alarm(number: int, frame: FrameType | None) -> None:
+        nonlocal raised, report_unraisable
         site = _site(frame)
         where = f"; a server was at {site}" if site else ""
         error = TIME_LIMIT.broken(f"the test took more than {seconds:g} s of {kind}{where}", resource=kind).error(
             TookTooLong
         )
-        if any(run.options.is_real for run in _active):
+        if raised is None and any(run.options.is_real for run in _active):
             _print_threads()
         if not interrupt(error) or _is_checking(frame):
+            if raised is None:
+                report_unraisable, sys.unraisablehook = sys.unraisablehook, on_unraisable
+            raised = error
             raise error
 
     alarm = _ALARMS[kind]
@@ -132,7 +150,11 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
     _cancel[kind] = cancel = _start_timer(seconds, kind)
 
     def lift() -> None:
+        nonlocal raised
         cancel()
+        raised = None
+        if sys.unraisablehook is on_unraisable:
+            sys.unraisablehook = report_unraisable
         signal.signal(alarm, before)
 
     return lift

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
+import gc
 import signal
+import sys
+import time
+import weakref
 from types import SimpleNamespace
 
 import pytest
@@ -48,3 +53,36 @@ def test_a_time_limit_that_falls_due_while_the_servers_are_ended_fails_the_attem
     with attempt(SimpleNamespace(attempt=lambda _: None), run, during=interrupts.limits(cpu_s=600)) as made:
         monkeypatch.undo()
         assert_breaks(Verdict.of(made.error), interrupts.TIME_LIMIT)
+
+
+@pytest.mark.parametrize("limit", ["wall_s", "cpu_s"])
+@pytest.mark.parametrize("place", ["__del__", "weakref callback", "gc callback"])
+def test_an_alarm_is_not_lost_where_python_drops_exceptions(place, limit, monkeypatch):
+    entered, reported = [], []
+    monkeypatch.setattr(sys, "unraisablehook", hook := lambda unraisable: reported.append(unraisable.exc_type))
+
+    def spin():
+        end = time.monotonic() + 5
+        while time.monotonic() < end:
+            pass
+
+    with pytest.raises(interrupts.TookTooLong), contextlib.ExitStack() as stack:
+
+        def wait_for_the_alarm(*_):
+            if not entered:
+                entered.append(place)
+                stack.enter_context(interrupts.limits(**{limit: 0.05}))
+                spin()
+
+        if place == "__del__":
+            type("Garbage", (), {"__del__": wait_for_the_alarm})()
+        elif place == "weakref callback":
+            weakref.finalize(set(), wait_for_the_alarm)
+        else:
+            stack.callback(gc.callbacks.remove, wait_for_the_alarm)
+            gc.callbacks.append(wait_for_the_alarm)
+            gc.collect(0)
+        spin()
+
+    assert reported == []
+    assert sys.unraisablehook is hook
