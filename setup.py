@@ -19,8 +19,8 @@ MATERIAL = ("docs/handouts/**", "tests/labs/**")
 RELEASE = Path("tester", "instructor", "release", "release.toml")
 """Lists what else there is outside a student's tree."""
 
-MUTANTS = Path("tests", "mutants")
-"""Its hundreds of small files take a fifth of the room if they are compressed together."""
+NOT_ARCHIVED = ("tests/labs/", "tests/conftest.py", "LICENSE", "constraints.txt", "pyproject.toml")
+"""Only the instructor's tools read the rest. Its hundreds of small files take far less room if compressed together."""
 
 GITIGNORE = Path(".gitignore")
 
@@ -58,18 +58,17 @@ class BuildWithMaterial(build_py):
             shutil.rmtree(self.build_lib, ignore_errors=True)  # an earlier build left modules that may be gone by now
         super().run()
         if not self.editable_mode:
-            root, mutants = Path(self.build_lib, "tester", "material"), {}
-            for file in material():
-                copy = root / file
-                copy.parent.mkdir(parents=True, exist_ok=True)
-                if Path(file).parent == MUTANTS:
-                    mutants[copy.name] = Path(file).read_text(encoding="utf-8")
+            root, archived = Path(self.build_lib, "tester", "material"), {}
+            for file in map(Path, material()):
+                if RELEASE.exists() and not file.as_posix().startswith(NOT_ARCHIVED):
+                    archived[file.as_posix()] = file.read_bytes().decode(errors="surrogateescape")
                 else:
-                    shutil.copyfile(file, copy)
-            if mutants:
-                (root / MUTANTS / "all.json.xz").write_bytes(
-                    lzma.compress(json.dumps(mutants, ensure_ascii=False).encode())
-                )
+                    (root / file).parent.mkdir(parents=True, exist_ok=True)
+                    shutil.copyfile(file, root / file)
+            if archived:
+                content = json.dumps(archived, ensure_ascii=False).encode(errors="surrogateescape")
+                filters = [{"id": lzma.FILTER_LZMA2, "preset": 6 | lzma.PRESET_EXTREME, "pb": 0}]  # text is unaligned
+                (root / "archive.json.xz").write_bytes(lzma.compress(content, filters=filters))
 
     def get_source_files(self) -> list[str]:
         return [*super().get_source_files(), *material()]

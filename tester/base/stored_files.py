@@ -9,7 +9,6 @@ from __future__ import annotations
 import codecs
 import json
 import tomllib
-import zipfile
 from pathlib import Path
 from typing import TypeVar
 
@@ -39,7 +38,7 @@ def decoded(data: bytes) -> str:
     return data.decode(next((encoding for mark, encoding in _MARKS if data.startswith(mark)), "utf-8"))
 
 
-def load(path: Path | zipfile.Path, kind: type[T], *, remedy: str = "correct the file", **given: object) -> T:
+def load(path: Path, kind: type[T], *, remedy: str = "correct the file", **given: object) -> T:
     """The `kind` in a file: TOML if its name ends in .toml, else JSON.
 
     Args:
