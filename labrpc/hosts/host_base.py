@@ -104,6 +104,16 @@ class HostBase:
     def begin_loop_turn(self, ready: object) -> None:
         """Called when the running thread's event loop begins an iteration. A virtual host overrides it."""
 
+    def encode_result(self, value: object) -> bytes:
+        """Encodes what the code under test has returned or applied."""
+        return encode(value)
+
+    def synchronize(self, channel: object) -> None:
+        """Orders the threads that call this with one `channel`, as if each took and released a lock.
+
+        Threads for requests and calls begin after those that have synchronized on the host itself.
+        """
+
     def copy_of(self, message: Any) -> Any:
         """A copy of `message`, to be sent in its place."""
         return decode(encode(message))
@@ -136,7 +146,7 @@ class HostBase:
             reply = function(argument)
             if type(reply) is CoroutineType:
                 reply = run_on_loop(self, reply)
-            payload = encode(reply)
+            payload = self.encode_result(reply)
         except Exception as error:
             self.report_death(self.running_name(), error)
             return None, ""
@@ -185,7 +195,7 @@ class HostBase:
             raise HarnessError(f"the program of {self.name} has no method {item.name}")
         try:
             result = function(*decode(item.payload))
-            return encode(run_on_loop(self, result) if type(result) is CoroutineType else result)
+            return self.encode_result(run_on_loop(self, result) if type(result) is CoroutineType else result)
         except UsageError as error:
             if self._site_of(error):  # raised by the code under test
                 raise
@@ -200,10 +210,11 @@ class HostBase:
         for service in services:
             handlers.update(handlers_of(service))
         self._handlers, self.services = handlers, services
+        self.synchronize(self)
 
     def apply(self, message: Any) -> None:
         """Tells the judge that the server handed `message` to its service."""
-        self.emit(frames.Apply(self.instant(), encode(message)))
+        self.emit(frames.Apply(self.instant(), self.encode_result(message)))
 
     # -------------------------------------------------------------- files
 

@@ -26,6 +26,7 @@ class GreenThread:
         "locks_held",
         "meetings",
         "name",
+        "observed",
         "on_exit",
         "on_visible",
         "parked",
@@ -85,6 +86,8 @@ class GreenThread:
         self.on_visible: Callable[[GreenThread, Any], None] | None = None
         """Is called where others may see what the thread has assigned: with None after it has released a lock, and with
         what it waits for before it blocks. Set only while `labrpc.virtual.watch` has assignments to judge."""
+        self.observed: Any = None
+        """What the host's observer keeps for this thread."""
         self.runs_loop = False
         """Whether it has run an `asyncio` event loop."""
         self.python_thread: Any = None

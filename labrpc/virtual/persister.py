@@ -11,6 +11,8 @@ earlier saves are still pending.
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
+from typing import Any
 
 from labrpc.base.context import HostEnded
 from labrpc.base.random_streams import Stream
@@ -95,6 +97,7 @@ class HostPersister(LatestContents):
         if host.clock() < due:
             host.park(due, "is the disk, writing")
         self._complete(number)
+        host.synchronize(future)
         future.call_back()
 
     def _complete(self, number: int) -> None:
@@ -131,6 +134,10 @@ class HostSave(MemorySave):
                 self._waiting.remove(thread)  # or `finish` would wake the thread from its next wait
             if not woken and not self._done:
                 raise TimeoutError(f"the save did not complete within {timeout} s")
+
+    def add_done_callback(self, callback: Callable[[Any], object]) -> None:
+        self._host.synchronize(self)
+        super().add_done_callback(callback)
 
     def finish(self) -> None:
         """Marks the save as durable and wakes the threads that wait for it."""

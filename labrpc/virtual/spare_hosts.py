@@ -79,6 +79,7 @@ class Imported:
 @functools.lru_cache(maxsize=4096)
 def _may_outlive(code: object) -> bool:
     """Whether `code` has a finalizer, or a generator with a handler, which runs when the generator is collected."""
+    code = code() if callable(code) else code
     if not isinstance(code, CodeType) or not _OUTLIVES.isdisjoint(code.co_names):
         return True
     if code.co_flags & _SUSPENDS and python_internals.may_handle_exceptions(code):

@@ -14,11 +14,14 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+import msgspec
+
 from labrpc.base.code_rules import RUN_BUDGET, WARNINGS
 from labrpc.base.host_names import host_title
 from labrpc.errors import CodeFault
 from labrpc.wire import frames
 from labrpc.wire.codec import CodecError, decode_record
+from labrpc.wire.races import Race
 
 __all__ = ["Bounds", "BrokenClaim", "Claims", "RunBudget", "harmless"]
 
@@ -26,6 +29,7 @@ _SLACK_NS = 1_000_000_000
 """How far a step may exceed its quantum. Reading one long message can take that much."""
 
 _REPORTS = WARNINGS | {"boot", "deadlock", "died", "missing", "misuse", "spin", "threads"}
+_MOST_PARTS = 20
 _MOST_NAME = 1_000
 _MOST_TEXT = 10_000
 _MOST_DETAIL = 200_000
@@ -161,7 +165,7 @@ class Claims:
             raise BrokenClaim(
                 f"had more than {self._bounds.effects} effects in one step, which is at most a millisecond of CPU"
             )
-        last = now
+        last, self._last = now, effects[-1] if effects else None
         for effect in effects:
             if effect.at < last:
                 raise BrokenClaim(_OUT_OF_TIME)
@@ -259,6 +263,14 @@ class Claims:
         )
         effect.detail = harmless(effect.detail, _MOST_DETAIL, keeps="\t\n")
 
+    def _raced(self, effect: frames.Raced) -> None:
+        self._reports += len(effect.races)
+        if effect is not self._last or self._reports > self._bounds.reports:
+            raise BrokenClaim(f"sent races before the end of a step, or more than {self._bounds.reports}")
+        effect.races = msgspec.convert(
+            [_with_harmless_texts(msgspec.to_builtins(it)) for it in effect.races], list[Race]
+        )
+
     def _packet(self, effect: frames.Packet) -> None:
         if not self._is_a_project:
             raise BrokenClaim("used a socket")
@@ -289,6 +301,7 @@ _CHECKS: dict[type, Callable[[Claims, Any], None]] = {
     frames.Annotation: Claims._annotation,
     frames.AnnotationEnd: Claims._annotation_end,
     frames.Diagnosis: Claims._report,
+    frames.Raced: Claims._raced,
     frames.Packet: Claims._packet,
 }
 
@@ -302,6 +315,12 @@ def harmless(text: str, most: int, *, keeps: str = "") -> str:
     return "".join(
         each if each in keeps or each.isprintable() else each.encode("unicode_escape").decode() for each in text
     )
+
+
+def _with_harmless_texts(value: Any) -> Any:
+    if isinstance(value, list | tuple):
+        return [_with_harmless_texts(each) for each in value[:_MOST_PARTS]]
+    return harmless(value, _MOST_NAME) if isinstance(value, str) else value
 
 
 def _size(count: int) -> str:

@@ -11,6 +11,8 @@ from __future__ import annotations
 
 import msgspec
 
+from labrpc.wire.races import Race
+
 __all__ = [
     "LEAST_OUTPUT",
     "LONGEST_PATH",
@@ -32,6 +34,7 @@ __all__ = [
     "InboxItem",
     "Output",
     "Packet",
+    "Raced",
     "Reply",
     "Request",
     "Save",
@@ -108,11 +111,15 @@ class Reply(_Frame):
 
 
 class Control(_Frame):
-    """The test calls the program's method `name` with the encoded tuple of arguments `payload`."""
+    """The test calls the program's method `name` with the encoded tuple of arguments `payload`.
+
+    The test has had the results of `answered` earlier calls to this incarnation, so those happen before this one.
+    """
 
     control: int
     name: str
     payload: bytes
+    answered: int = 0
 
 
 class SetClock(_Frame):
@@ -294,7 +301,14 @@ class Diagnosis(_Frame, tag="Report", omit_defaults=True):  # stored recordings 
     new: int | str | None = None
 
 
+class Raced(_Frame):
+    """The race detector's new findings. It is the last effect of a step, and no event of the run."""
+
+    at: int
+    races: list[Race]
+
+
 Effect = (
     Call | Answer | Save | Saved | Apply | ControlResult | Output | FileChange | DiskChange
-    | Annotation | AnnotationEnd | Diagnosis | Packet
+    | Annotation | AnnotationEnd | Diagnosis | Packet | Raced
 )  # fmt: skip

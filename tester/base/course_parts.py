@@ -25,7 +25,7 @@ from tester.base.stored_files import decoded
 from tester.parts import LAB_PACKAGES, LAB_PARTS, NAME, TABLE, Part, course_folder, part_of, set_course_parts
 
 __all__ = [
-    "FILE", "KEYS", "VARIABLE", "course_files", "files_of_tests", "read_course", "use_course",
+    "FILE", "KEYS", "VARIABLE", "course_files", "course_races", "files_of_tests", "read_course", "use_course",
     "use_inherited_course", "use_nearest_course",
 ]  # fmt: skip
 
@@ -37,6 +37,8 @@ KEYS = ("title", "packages")
 
 VARIABLE = "RAFTLAB_COURSE"
 """The environment variable that tells a grading's workers the course's file."""
+
+_races = "off"
 
 _PACKAGE = re.compile(r"[a-z][a-z0-9_]*")
 _TAKEN = ("build", "dist", "docs", "labrpc", "pytest", "raftlab", "setup", "tester", "tests")
@@ -57,11 +59,20 @@ def use_course(path: Path | None) -> dict[str, Any]:
         if path is not None and isinstance(table, dict) and table.keys() & KEYS
     ]
     set_course_parts(own)
-    if path is not None and own:
+    global _races
+    if data.get("races", "off") not in ("off", "fail"):
+        raise UsageError(f'{path}: races is {data["races"]!r}; write "fail" if data races cost points, or else "off"')
+    _races = data.get("races", "off")
+    if path is not None and (own or _races != "off"):
         os.environ[VARIABLE] = str(path.absolute())
     else:
         os.environ.pop(VARIABLE, None)
     return data
+
+
+def course_races() -> str:
+    """`Options.races` for the runs of the course that is in use."""
+    return _races
 
 
 def use_inherited_course() -> None:

@@ -17,7 +17,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-__all__ = ["shared_uses"]
+__all__ = ["possibly_shared_uses", "shared_uses"]
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
@@ -25,16 +25,31 @@ _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 
 def shared_uses(tree: ast.Module) -> dict[ast.AST, bool]:
     """Returns each name in `tree` that reads or writes a shared variable, and whether that variable is guarded."""
-    variables: dict[tuple[_Scope, str], list[_Use]] = {}
-    for use in _uses(tree):
-        variables.setdefault((use.place.scope.owner_of(use.node.id), use.node.id), []).append(use)
     found: dict[ast.AST, bool] = {}
-    for (owner, _), uses in variables.items():
-        exposed = _exposed(owner, uses)
+    for (owner, _), uses in _variables(tree).items():
+        exposed = _exposed(owner, uses, _FUNCTIONS)
         if any(not isinstance(use.node.ctx, ast.Load) for use in exposed):
             is_guarded = bool(set.intersection(*(_guards(use.place, owner) for use in exposed)))
             found.update((use.node, is_guarded) for use in exposed)
     return found
+
+
+def possibly_shared_uses(tree: ast.Module) -> set[ast.AST]:
+    """As `shared_uses`, if a lambda may run on another thread, and other modules may assign lower-case globals."""
+    found: set[ast.AST] = set()
+    for (owner, name), uses in _variables(tree).items():
+        exposed = _exposed(owner, uses, (*_FUNCTIONS, ast.Lambda))
+        is_open = owner.parent is None and name.islower()
+        if any(not isinstance(use.node.ctx, ast.Load) for use in (uses if is_open else exposed)):
+            found.update(use.node for use in exposed)
+    return found
+
+
+def _variables(tree: ast.Module) -> dict[tuple[_Scope, str], list[_Use]]:
+    variables: dict[tuple[_Scope, str], list[_Use]] = {}
+    for use in _uses(tree):
+        variables.setdefault((use.place.scope.owner_of(use.node.id), use.node.id), []).append(use)
+    return variables
 
 
 @dataclass(eq=False)
@@ -112,13 +127,13 @@ def _children(node: ast.AST, place: _Place) -> Iterable[tuple[ast.AST, _Place]]:
     return children.items()
 
 
-def _exposed(owner: _Scope, uses: list[_Use]) -> list[_Use]:
+def _exposed(owner: _Scope, uses: list[_Use], functions: tuple[type, ...]) -> list[_Use]:
     """Returns those `uses` of a variable of `owner` that may run while another function can reach it."""
     foreign: dict[ast.Name, int] = {}
     for use in uses:
         scopes = use.place.scope.outwards()
         between = scopes[: scopes.index(owner)]
-        if any(isinstance(each.node, _FUNCTIONS) for each in between):
+        if any(isinstance(each.node, functions) for each in between):
             foreign[use.node] = between[-1].since
     if not foreign or owner.parent is None:  # an import is never preempted
         return [use for use in uses if use.node in foreign]

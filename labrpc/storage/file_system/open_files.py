@@ -39,6 +39,9 @@ class FileHost(Protocol):
 
     def copy_change(self, path: str, offset: int, data: bytes) -> None: ...
 
+    def synchronize(self, channel: object) -> None:
+        """See `HostBase.synchronize`."""
+
     def charge_for_file(self, size: int) -> None: ...
 
     def wait_for_sync(self) -> None: ...
@@ -106,7 +109,8 @@ class OpenFiles:
 
     def close(self, fd: int) -> None:
         inode = self.file(fd).inode
-        del self._open[fd]
+        if self._open.pop(fd).lock:
+            self.host.synchronize(inode)
         self._release(inode)
 
     def dup(self, fd: int, /) -> int:
@@ -193,6 +197,7 @@ class OpenFiles:
                 raise failure(errno.EWOULDBLOCK)
             self._unlocked(lambda: self.host.loader.import_module("time").sleep(_LOCK_POLL_S))
         file.lock = kind
+        self.host.synchronize(file.inode)
 
     # -------------------------------------------------------------- for mappings and for the calls on names
 

@@ -35,6 +35,7 @@ class Endpoint:
         return True
 
     def wake(self) -> None:
+        self.host.synchronize(self)
         for thread in self.waiters:
             self.host.unpark(thread)
 
@@ -66,6 +67,7 @@ class Channel(Endpoint):
         """Bytes that were read since the other end was last told."""
 
     def is_readable(self) -> bool:
+        self.host.synchronize(self)
         return bool(self.received) or self.has_all
 
     def is_writable(self) -> bool:
@@ -129,6 +131,7 @@ class ListeningPort(Endpoint):
         self.backlog: deque[Channel] = deque()
 
     def is_readable(self) -> bool:
+        self.host.synchronize(self)
         return bool(self.backlog) or bool(self.error)
 
     def is_writable(self) -> bool:
@@ -152,6 +155,7 @@ class Mailbox(Endpoint):
         self._size = 0
 
     def is_readable(self) -> bool:
+        self.host.synchronize(self)
         return bool(self.datagrams) or self.is_shut_down
 
     def receive(self, data: bytes, sender: Address) -> None:

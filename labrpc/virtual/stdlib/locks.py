@@ -32,7 +32,7 @@ _OUTSIDE = GreenThread(0, "outside the host's threads")
 class _OwnedLock(NumberedObject):
     """The common part of both kinds of lock: an owner, and a queue of threads that wait for the lock."""
 
-    __slots__ = ("_waiters", "owner", "taken_at")
+    __slots__ = ("_observer", "_waiters", "owner", "taken_at")
 
     is_signal: bool
 
@@ -44,15 +44,20 @@ class _OwnedLock(NumberedObject):
         """The last call of `acquire`: the function that made it, and the offset of its instruction. A function that
         ends without a release can be named by it. A `with` cannot forget to release."""
         self._waiters: deque[GreenThread] | None = None
+        self._observer = self._lab_host.observer
 
     def _take(self) -> None:
         thread = self._lab_host.current or _OUTSIDE
         self.owner = thread
         thread.locks_held += 1
+        if self._observer is not None:
+            self._observer.locked(self)
 
     def _let_go(self, owner: GreenThread) -> None:
         self.owner = None
         owner.locks_held -= 1
+        if self._observer is not None:
+            self._observer.unlocked(self, owner)
         if owner.on_visible is not None:
             try:
                 owner.on_visible(owner, None)
@@ -136,6 +141,8 @@ class Lock(_OwnedLock):
         if self.owner is None and blocking is True and timeout == -1:
             self.owner = thread = self._lab_host.current or _OUTSIDE
             thread.locks_held += 1
+            if self._observer is not None:
+                self._observer.locked(self)
         elif not self._acquire_held(blocking, timeout):
             return False
         caller = sys._getframe(1)
@@ -159,12 +166,16 @@ class Lock(_OwnedLock):
         self._let_go(owner)
 
     def locked(self) -> bool:
+        if self._observer is not None:
+            self._observer.acquire(self)
         return self.owner is not None
 
     def __enter__(self) -> bool:
         if self.owner is None:
             self.owner = thread = self._lab_host.current or _OUTSIDE
             thread.locks_held += 1
+            if self._observer is not None:
+                self._observer.locked(self)
             return True
         return self._acquire_held(True, -1)
 
@@ -175,6 +186,8 @@ class Lock(_OwnedLock):
         else:
             self.owner = None
             owner.locks_held -= 1
+            if self._observer is not None:
+                self._observer.unlocked(self, owner)
             if owner.on_visible is not None:
                 owner.on_visible(owner, None)
 
@@ -214,6 +227,8 @@ class RLock(_OwnedLock):
         if self.owner is None and blocking is True and timeout == -1:
             self.owner = thread
             thread.locks_held += 1
+            if self._observer is not None:
+                self._observer.locked(self)
         elif not self._acquire_held(blocking, timeout):
             return False
         caller = sys._getframe(1)
@@ -237,12 +252,16 @@ class RLock(_OwnedLock):
     if sys.version_info >= (3, 14):
 
         def locked(self) -> bool:
+            if self._observer is not None:
+                self._observer.acquire(self)
             return self.owner is not None
 
     def __enter__(self) -> bool:
         if self.owner is None:
             self.owner = thread = self._lab_host.current or _OUTSIDE
             thread.locks_held += 1
+            if self._observer is not None:
+                self._observer.locked(self)
             self._count = 1
             return True
         return self.acquire()

@@ -75,6 +75,8 @@ class Queue(HostObject):
         ):
             self._put(item)
             self.unfinished_tasks += 1
+            if self._lab_host.observer is not None:
+                self._lab_host.synchronize(self.mutex)
             if self.not_empty._waiters:
                 notify(self._lab_host, self.not_empty._waiters, 1)
             return
@@ -100,6 +102,8 @@ class Queue(HostObject):
             ShutDown: the queue was shut down and is empty.
         """
         if timeout is None and self._lab_is_plain and self.mutex.owner is None and self._qsize():
+            if self._lab_host.observer is not None:
+                self._lab_host.synchronize(self.mutex)
             item = self._get()
             if self.not_full._waiters:
                 notify(self._lab_host, self.not_full._waiters, 1)
@@ -245,6 +249,8 @@ class SimpleQueue(HostObject):
     def put(self, item: Any, block: bool = True, timeout: float | None = None) -> None:
         """Adds `item` without ever waiting. The other arguments exist only because `Queue.put` has them."""
         self._lab_items.append(item)
+        if (observer := self._lab_host.observer) is not None:
+            observer.release(self)
         if self._lab_waiters:
             self._lab_host.unpark(self._lab_waiters.popleft())
 
@@ -258,6 +264,8 @@ class SimpleQueue(HostObject):
             raise ValueError("'timeout' must be a non-negative number")
         if not self._lab_items and not (block and timeout != 0 and self._lab_wait(timeout)):
             raise Empty
+        if (observer := self._lab_host.observer) is not None:
+            observer.acquire(self)
         return self._lab_items.popleft()
 
     def _lab_wait(self, timeout: float | None) -> bool:
@@ -281,7 +289,9 @@ class SimpleQueue(HostObject):
         return self.get(block=False)
 
     def empty(self) -> bool:
-        return not self._lab_items
+        return not SimpleQueue.qsize(self)
 
     def qsize(self) -> int:
+        if (observer := self._lab_host.observer) is not None:
+            observer.acquire(self)
         return len(self._lab_items)

@@ -31,6 +31,8 @@ class Semaphore(NumberedObject):
         if not self._value and (not blocking or not self._lab_wait(timeout)):
             return False
         self._value -= 1
+        if (observer := self._lab_host.observer) is not None:
+            observer.acquire(self)
         return True
 
     def _lab_wait(self, timeout: float | None) -> bool:
@@ -50,6 +52,8 @@ class Semaphore(NumberedObject):
         if n < 1:
             raise ValueError("n must be one or more")
         self._value += n
+        if (observer := self._lab_host.observer) is not None:
+            observer.release(self)
         notify(self._lab_host, self._lab_waiters, n)
 
     def __enter__(self) -> bool:
@@ -96,6 +100,8 @@ class Event(NumberedObject):
         self._lab_waiters: deque[Waiter] = deque()
 
     def is_set(self) -> bool:
+        if (observer := self._lab_host.observer) is not None:
+            observer.acquire(self)
         return self._flag
 
     isSet = is_set
@@ -103,18 +109,25 @@ class Event(NumberedObject):
     def set(self) -> None:
         """Sets the flag and wakes every thread that waits for it."""
         self._flag = True
+        if (observer := self._lab_host.observer) is not None:
+            observer.release(self)
         if self._lab_waiters:
             notify(self._lab_host, self._lab_waiters, len(self._lab_waiters))
 
     def clear(self) -> None:
         self._flag = False
+        if (observer := self._lab_host.observer) is not None:
+            observer.release(self)
 
     def wait(self, timeout: float | None = None) -> bool:
         """Waits until the flag is set or `timeout` seconds are over, and returns whether it was set.
 
         It returns True even if the flag is cleared again before the thread runs.
         """
-        return self._flag or wait_in(self._lab_host, self._lab_waiters, timeout, "waits for an Event")
+        is_set = self._flag or wait_in(self._lab_host, self._lab_waiters, timeout, "waits for an Event")
+        if (observer := self._lab_host.observer) is not None:
+            observer.acquire(self)
+        return is_set
 
     def __repr__(self) -> str:
         return f"<{self._lab_title()}: {'set' if self._flag else 'unset'}>"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Sequence
 
+from labrpc.wire.races import Race
 from tester.engine.graded import graded_test
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report, place_in
@@ -23,9 +24,9 @@ DRAWN_EVENTS = (40_000, 10_000, 2_000)
 """Of a long run so many events at its end are drawn, or fewer, until the page is small enough."""
 
 
-def artefacts_of(evidence: Evidence, symptoms: Sequence[str]) -> dict[str, bytes]:
+def artefacts_of(evidence: Evidence, symptoms: Sequence[str], races: Sequence[Race] = ()) -> dict[str, bytes]:
     """The name of each file that is kept of the run -> its content."""
-    report = Report.of(evidence, symptoms=symptoms)
+    report = Report.of(evidence, symptoms=symptoms, races=races)
     return {"report.txt": _report(evidence, report), "timeline.html": _page(evidence, report)}
 
 

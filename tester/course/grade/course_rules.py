@@ -275,7 +275,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
     zone = top.zone("timezone")
     due = top.date("due", zone)
     late, slip_days = _late(top.table("late"))
-    top.done(INSTRUCTOR)
+    top.done(INSTRUCTOR, "races")
     for part in parts:
         if part not in PARTS:
             hint = "" if where else "; a course's own part needs --course"

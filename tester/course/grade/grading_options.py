@@ -11,6 +11,7 @@ from pathlib import Path
 
 from labrpc.base.systems import CAN_FORK
 from labrpc.hosts.fork_server import shared_fork_server
+from tester.base.course_parts import course_races
 from tester.clusters.run import Options, protections
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.graded import GradedTest, graded_tests
@@ -41,7 +42,9 @@ def options(solution: Path) -> Options:
     Raises:
         UsageError: this machine does not support them.
     """
-    return Options(servers="processes", solution=solution, sandbox=True) if CAN_FORK else Options(solution=solution)
+    return Options(
+        servers="processes" if CAN_FORK else "threads", solution=solution, sandbox=CAN_FORK, races=course_races()
+    )
 
 
 def graded_here(part: str) -> list[GradedTest]:
@@ -56,4 +59,4 @@ def graded_here(part: str) -> list[GradedTest]:
 
 def suite_digest() -> str:
     """A hash of the graded tests and of the code that can decide their runs; the same on every version of Python."""
-    return fingerprint.with_tests(*ENTRIES)
+    return fingerprint.with_tests(*ENTRIES) + "+races" * (course_races() == "fail")

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import msgspec
 
+from tester.base.course_parts import course_races
 from tester.clusters.run import Options
 from tester.course.grade.arrival import Arrival
 from tester.engine.result import Result
@@ -78,7 +79,8 @@ class Job:
 
     def replay_command(self, solution: Path | None = None) -> str:
         """What a student runs to repeat it. The solution's path stays as the student gave it."""
-        return RunSpec(self.test, self.seed).command(None, *(("--solution", str(solution)) if solution else ()))
+        spec = RunSpec(self.test, self.seed, Options(races=course_races()))
+        return spec.command(None, *(("--solution", str(solution)) if solution else ()))
 
 
 class Task(msgspec.Struct, frozen=True):

@@ -35,7 +35,7 @@ from tester.engine.graded import graded_test
 from tester.engine.pool import serve
 from tester.engine.result import Result, storable, warnings_of
 from tester.report.failures.evidence import Evidence
-from tester.report.failures.second_run import later_symptoms
+from tester.report.failures.second_run import SecondRun, second_run
 
 __all__ = ["answer_of", "run_worker"]
 
@@ -88,8 +88,8 @@ def _judge(job: Job, made: Attempt, watch: _Watch, solution: Path, *, explain: b
         sentence += f"; half a second before that a server was at {watch.site()}"
     artefacts = {}
     if explain and run.clusters:
-        symptoms = [] if result.is_over else later_symptoms(made, within_s=_SYMPTOMS_S)
-        artefacts = artefacts_of(evidence, symptoms)
+        second = SecondRun() if result.is_over else second_run(made, within_s=_SYMPTOMS_S, records=False)
+        artefacts = artefacts_of(evidence, second.symptoms, second.races)
     verdict = storable(evidence.verdict, text=sentence, unnamed=submission)
     return replace(result, verdict=verdict, busy=watch.busy if result.is_over else None, artefacts=artefacts)
 

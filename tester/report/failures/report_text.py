@@ -15,6 +15,7 @@ from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Verdict
 from tester.base.shell_words import folded
 from tester.base.terminal_excerpt import clipped
+from tester.judge.data_races import NO_RACE, describe
 from tester.judge.trace.run_elements import Reading
 from tester.report.causes.code_behind import EventCode
 from tester.report.failures.code_section import code_lines
@@ -28,6 +29,7 @@ _OUTPUT_LINES = 20
 _MOST_OUTPUT = 300
 """Characters of a printed line."""
 _MOST_DECISIONS = 40
+_MOST_RACES = 2
 
 
 def report_text(
@@ -57,6 +59,9 @@ def report_text(
         file=out, width=width, force_terminal=colour, no_color=not colour, highlight=False, legacy_windows=False
     )
     head = [Text(verdict.text, style="bold red"), *map(Text, report.more)]
+    head += (Text(f"clue: {describe(race)}", style="bold") for race in report.races[:_MOST_RACES])
+    if report.races[_MOST_RACES:]:
+        head.append(Text(f"--race shows all {len(report.races)} data races"))
     head += (Text(f"warning: {warning}", style="yellow") for warning in report.warnings)
     head += (Text(f"clue: {clue.text}", style="bold") for clue in report.causes.clues)
     head += (Text(f"later symptom: {symptom}", style="dim") for symptom in report.symptoms)
@@ -75,7 +80,7 @@ def report_text(
         console.print(Text(report.detail), soft_wrap=True)
     if report.shrunk is not None:
         _print_story(console, *report.shrunk)
-    if reading is not None:
+    if reading is not None and not verdict.breaks(NO_RACE):
         section(console, f"timeline: {terminal.legend(reading)}")
         for row in terminal.lines(reading, width=width, verdict=verdict, marked=report.causes.marked):
             console.print(row, soft_wrap=True)

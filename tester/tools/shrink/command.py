@@ -41,6 +41,7 @@ def shrink(
     solution: Solution = None,
     budget: Annotated[str, typer.Option(help="The most time or runs to spend: 60s, 2m, or 200runs.")] = "60s",
     schedule: Annotated[str, typer.Option(help="The schedule of the failing run.")] = Options.schedule,
+    race: Annotated[bool, typer.Option("--race", help="Detect data races; a race fails the run.")] = False,
 ) -> None:
     """Find the few faults and scheduling decisions that make a run fail.
 
@@ -54,7 +55,7 @@ def shrink(
     number = parse_seed(seed)
     parse_budget(budget)
     test = find_test(test)
-    spec = RunSpec(test, number, Options(solution=solution, schedule=schedule))
+    spec = RunSpec(test, number, Options(solution=solution, schedule=schedule, races="fail" if race else "off"))
     command = [*spec.arguments(), "--shrink", "--shrink-budget", budget, "-q"]
     name = file_name_of(test)
     file = Path(".raftlab") / "shrunk" / f"{name}-{number}.json"

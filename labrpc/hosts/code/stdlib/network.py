@@ -60,9 +60,24 @@ def _note_loops(host: CodeHost, module: ModuleType) -> None:
     python_internals.before_loop_start(module, lambda loop: host.stdlib.setdefault("loops", {}).setdefault(loop))
 
 
+def _adapt_loops(host: Any, module: ModuleType) -> None:
+    """Notifies the host of each iteration of a loop, and its observer of callbacks that come from other threads."""
+    python_internals.before_loop_turn(module, host.begin_loop_turn)
+    if (observer := getattr(host, "observer", None)) is None:
+        return
+    schedule = module.BaseEventLoop.call_soon_threadsafe
+
+    def call_soon_threadsafe(loop: object, *args: Any, **options: Any) -> Any:
+        observer.release(loop)
+        return schedule(loop, *args, **options)
+
+    module.BaseEventLoop.call_soon_threadsafe = call_soon_threadsafe
+    python_internals.before_callback(module.events, observer.acquire)
+
+
 AFTER_IMPORT: dict[str, Callable[[Any, ModuleType], None]] = {
     "asyncio": lambda host, module: watch_for_missing_awaits(),
-    "asyncio.base_events": lambda host, module: python_internals.before_loop_turn(module, host.begin_loop_turn),
+    "asyncio.base_events": _adapt_loops,
     "asyncio.events": _note_loops,
     "asyncio.tasks": _adapt_tasks,
     "urllib.request": lambda host, module: vars(module).update(getproxies=dict),  # not those of this machine

@@ -1,0 +1,189 @@
+"""The functions that the code under test calls at each access; see `labrpc.hosts.code.observed_accesses`.
+
+They catch a `RecursionError`, so that they need no more stack than a preemption point.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from labrpc.analysis.races.library_calls import LibraryCalls
+from labrpc.analysis.races.memory import BORN, Memory
+from labrpc.analysis.races.places import READ_ALL, READ_ITEM, READ_SIZE, RESIZE, WRITE_ALL, WRITE_ITEM
+from labrpc.analysis.races.shadows import KEYED, OBJECT, SEQUENCE, VIEW
+from labrpc.hosts.code.access_sites import IN_PLACE, INITIALIZES, MARKED
+from labrpc.virtual.host import Host
+
+__all__ = ["access_hooks"]
+
+Hooks = dict[str, Callable[..., Any]]
+
+
+def access_hooks(host: Host, memory: Memory) -> Hooks:
+    """The functions by their names. They are closures, since those are called faster than methods."""
+    callee = LibraryCalls(memory, host.is_server_file).callee
+    return {**_of_attributes(host, memory), **_of_names(memory), **_of_containers(memory), "__callee__": callee}
+
+
+def _of_attributes(host: Host, memory: Memory) -> Hooks:
+    kinds, shadows, read = memory.kinds, memory.shadows.by_id, memory.read
+
+    def reads(owner: Any, name: str, site: Any) -> Any:
+        thread = host.current
+        if thread is None or (me := thread.observed) is None:
+            return owner
+        try:
+            shadow = shadows.get(id(owner))
+            place = None if shadow is None else shadow.get(name)
+            if place is None and (kinds[type(owner)] < OBJECT or (place := memory.attribute(me, owner, name)) is None):
+                return owner
+            me.site = site
+            if (me.epoch not in place.reads or not me.locks) and not (thread.atomic or host.untimed_depth):
+                read(me, place, site)
+                if place.is_marked and kinds[type(value := _stored(owner, name))] >= SEQUENCE:
+                    memory.contents(value).is_marked = True
+        except RecursionError:
+            pass
+        return owner
+
+    def writes(owner: Any, name: str, site: Any) -> Any:
+        try:
+            if kinds[type(owner)] < OBJECT or (me := memory.running()) is None:
+                return owner
+            initializes = site[0] & (INITIALIZES | MARKED) == INITIALIZES
+            if initializes and memory.shadows.of(owner).setdefault(BORN, me.epoch) is me.epoch:
+                return owner  # no other thread can have it yet
+            if (place := memory.attribute(me, owner, name)) is not None:
+                memory.write(me, place, site, owner)
+                if site[0] & IN_PLACE and not place.is_marked:
+                    memory.use_all(_stored(owner, name), WRITE_ALL, site)
+        except RecursionError:
+            pass
+        return owner
+
+    return {"__reads__": reads, "__writes__": writes}
+
+
+def _stored(owner: object, name: str) -> object:
+    try:
+        return object.__getattribute__(owner, name)
+    except AttributeError:
+        return None
+
+
+def _of_names(memory: Memory) -> Hooks:
+    def hook(access: Callable[..., None]) -> Callable[..., Any]:
+        def accesses(value: Any, holder: Any, name: str, site: Any) -> Any:
+            try:
+                if (me := memory.running()) is not None:
+                    cells = holder.__closure__
+                    access(me, memory.variable(cells[0] if cells else holder.__globals__, name), site)
+            except RecursionError:
+                pass
+            return value
+
+        return accesses
+
+    return {"__reads_name__": hook(memory.read), "__writes_name__": hook(memory.write)}
+
+
+def _of_containers(memory: Memory) -> Hooks:
+    kinds = memory.kinds
+
+    def hook(mode: int) -> Callable[..., Any]:
+        def uses(value: Any, site: Any) -> Any:
+            try:
+                if kinds[type(value)] >= VIEW:
+                    memory.use_all(value, mode, site)
+            except RecursionError:
+                pass
+            return value
+
+        return uses
+
+    def item(container: Any, key: Any, site: Any) -> Any:
+        size = len(container) if type(container) is defaultdict else None
+        try:
+            return container[key]
+        finally:
+            try:
+                if kinds[type(container)] >= SEQUENCE and (me := memory.running()) is not None:
+                    has_grown = size is not None and size != len(container)
+                    memory.use_item(me, container, key, RESIZE if has_grown else READ_ITEM, site)
+            except RecursionError:
+                pass
+
+    def has(key: Any, container: Any, site: Any) -> bool:
+        try:
+            if kinds[type(container)] != KEYED:
+                memory.use_all(container, READ_ALL, site)
+            elif (me := memory.running()) is not None:
+                memory.use_item(me, container, key, READ_ITEM, site)
+        except RecursionError:
+            pass
+        return key in container
+
+    def items(container: Any, site: Any) -> Any:
+        try:
+            return _Items(memory, container, site) if kinds[type(container)] >= SEQUENCE else container
+        except RecursionError:
+            return container
+
+    def each(iterable: Any, site: Any) -> Any:
+        try:
+            kind = kinds[type(iterable)]
+            if kind >= VIEW and memory.running() is not None:
+                return _iterate(memory, iterable, iter(iterable), READ_SIZE if kind == KEYED else READ_ALL, site)
+        except RecursionError:
+            pass
+        return iterable
+
+    wholes = {"__contents__": hook(READ_ALL), "__size__": hook(READ_SIZE), "__changes__": hook(WRITE_ALL)}
+    return {**wholes, "__item__": item, "__has__": has, "__items__": items, "__each__": each}
+
+
+def _iterate(memory: Memory, iterable: object, iterator: Iterator[Any], mode: int, site: Any) -> Iterator[Any]:
+    """A loop reads its container again in each epoch."""
+    me = memory.running()
+    epoch = me and me.epoch
+    memory.use_all(iterable, mode, site)
+    for item in iterator:
+        yield item
+        if me is not None and me.epoch is not epoch:
+            epoch = me.epoch
+            memory.use_all(iterable, mode, site)
+
+
+class _Items:
+    """Stands for a container in one statement that assigns or deletes an item."""
+
+    __slots__ = ("_container", "_memory", "_site")
+
+    def __init__(self, memory: Memory, container: Any, site: Any) -> None:
+        self._memory, self._container, self._site = memory, container, site
+
+    def __getitem__(self, key: Any) -> Any:
+        self._note(key, WRITE_ITEM)  # the statement is one like `counts[key] += 1`
+        return self._container[key]
+
+    def __setitem__(self, key: Any, value: Any) -> None:
+        try:
+            self._note(key, WRITE_ITEM)
+            if self._site[0] & IN_PLACE:
+                self._memory.use_all(value, WRITE_ALL, self._site)
+        except RecursionError:
+            pass
+        self._container[key] = value
+
+    def __delitem__(self, key: Any) -> None:
+        self._note(key, RESIZE)
+        del self._container[key]
+
+    def _note(self, key: Any, mode: int) -> None:
+        memory, container = self._memory, self._container
+        if memory.kinds[type(container)] == SEQUENCE and (mode == RESIZE or type(key) is slice):
+            memory.use_all(container, WRITE_ALL, self._site)
+        elif (me := memory.running()) is not None:
+            memory.use_item(me, container, key, mode, self._site)

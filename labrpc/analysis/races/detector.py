@@ -1,0 +1,112 @@
+"""The race detector of one host, as its `labrpc.virtual.observer.Observer`."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from typing import Any
+
+from labrpc.analysis.races.accesses import access_hooks
+from labrpc.analysis.races.clocks import Clock, ThreadClock
+from labrpc.analysis.races.memory import CLOCK, Memory
+from labrpc.hosts.code.access_sites import MARKED, OF_THE_LAB
+from labrpc.virtual.green_thread import GreenThread
+from labrpc.virtual.host import Host
+from labrpc.wire.races import Race
+
+__all__ = ["Detector"]
+
+
+class Detector:
+    """Messages order nothing: the network may deliver any two requests at once."""
+
+    def __init__(self, host: Host) -> None:
+        self._host = host
+        self._memory = Memory(host)
+        self._has_finalizers = False
+        self.clear()
+
+    def clear(self) -> None:
+        self._memory.clear()
+        self._test, self._answered = Clock(), 0
+        """What the test knows from the calls whose results it has got, and their number."""
+        self._returned: deque[Clock] = deque()
+        """The calls whose results are on their way."""
+
+    def builtins(self) -> dict[str, Callable[..., Any]]:
+        return {**access_hooks(self._host, self._memory), "__finalizes__": self._expect_finalizers}
+
+    def take_races(self) -> list[Race]:
+        findings = self._memory.findings
+        new, findings.new = findings.new, []
+        return new
+
+    # -------------------------------------------------------------- order
+
+    def _clock(self, channel: object) -> Clock:
+        shadow = self._memory.shadows.of(channel)
+        clock: Clock = shadow.get(CLOCK) or shadow.setdefault(CLOCK, Clock())
+        return clock
+
+    def spawned(self, thread: GreenThread) -> None:
+        thread.observed, parent = ThreadClock(), self._host.current
+        if parent is None:
+            thread.observed.learn(self._clock(self._host))
+        else:
+            self._memory.clocks.release(parent.observed, thread.observed)
+        if self._has_finalizers:
+            thread.on_exit.append(self.drop_garbage)
+
+    def release(self, channel: object) -> None:
+        if (thread := self._host.current) is not None:
+            self._memory.clocks.release(thread.observed, self._clock(channel))
+
+    def acquire(self, channel: object) -> None:
+        if (thread := self._host.current) is not None:
+            thread.observed.learn(self._clock(channel))
+
+    def locked(self, lock: object) -> None:
+        if (thread := self._host.current) is not None:
+            thread.observed.learn(self._clock(lock))
+            thread.observed.locks += (lock,)
+
+    def unlocked(self, lock: object, owner: GreenThread) -> None:
+        if (its := owner.observed) is not None:
+            its.locks = tuple(each for each in its.locks if each is not lock) if its.locks[1:] else ()
+        self.release(lock)
+
+    def call_begins(self, answered: int) -> None:
+        while self._answered < answered and self._returned:
+            self._answered += 1
+            self._test.learn(self._returned.popleft())
+        if (me := self._memory.running()) is not None:
+            me.learn(self._test)
+
+    def call_returns(self) -> None:
+        self._returned.append(Clock())
+        if (me := self._memory.running()) is not None:
+            self._memory.clocks.release(me, self._returned[-1])
+
+    def sends(self, value: object) -> None:
+        if (me := self._memory.running()) is not None:
+            traits, *place, _ = me.site or (0, "", 0, self._host.running_name(), "")
+            self._memory.read_deeply(value, (traits & MARKED | OF_THE_LAB, *place, ""))
+
+    # -------------------------------------------------------------- finalizers
+
+    def drop_garbage(self) -> None:
+        if self._has_finalizers:
+            self._memory.shadows.sweep_promptly()
+
+    def _expect_finalizers(self) -> None:
+        """From now on, garbage is also dropped before each preemption point."""
+        if self._has_finalizers:
+            return
+        self._has_finalizers = True
+        step, sweep = self._host.loader.builtins.__step__, self._memory.shadows.sweep_promptly
+
+        def sweep_and_step() -> Any:
+            sweep()
+            return step()
+
+        self._host.loader.add_builtins({"__step__": sweep_and_step})

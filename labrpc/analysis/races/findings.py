@@ -1,0 +1,94 @@
+"""Decides whether two unordered accesses are a finding, and names their variable, locks and callers."""
+
+from __future__ import annotations
+
+import sys
+from types import CodeType, FrameType
+from typing import Any
+
+from labrpc.analysis.races.places import Place, Record
+from labrpc.hosts.code.access_sites import CLAIMS, CLEARS, MARKED, OF_THE_LAB, SETS, Site
+from labrpc.virtual import diagnosis
+from labrpc.virtual.host import Host
+from labrpc.wire.races import Access, Caller, Race
+
+__all__ = ["Findings"]
+
+_MOST_RACES = 200
+_MOST_CALLERS = 12
+_COMPREHENSIONS = "<listcomp>", "<dictcomp>", "<setcomp>", "<genexpr>"
+
+
+class Findings:
+    """The races of one incarnation: the first for each line that lacks a lock."""
+
+    def __init__(self, host: Host) -> None:
+        self._host = host
+        self.new: list[Race] = []
+        self._reported: set[object] = set()
+        self._lock_names: dict[object, str] = {}
+        self._labels = 0
+
+    def callers(self) -> list[tuple[CodeType, int]]:
+        """The code and the line of each call that has led to the running function under test."""
+        files, found = self._host.bundle.files, []
+        frame: FrameType | None = sys._getframe(1)
+        while frame is not None:
+            if frame.f_code.co_filename in files and frame.f_code.co_name not in _COMPREHENSIONS:
+                found.append((frame.f_code, frame.f_lineno))
+            frame = frame.f_back
+        return found[1 : _MOST_CALLERS + 1]
+
+    def add(self, place: Place, earlier: Record, wrote: bool, now: Record, writes: bool) -> None:
+        """Notes that the running thread's access `now` is not ordered after `earlier`."""
+        if place.is_marked or (earlier[1][0] | now[1][0]) & MARKED or len(self._reported) >= _MOST_RACES:
+            return
+        if _is_polled_flag(place, earlier, wrote, now, writes):
+            return
+        lacking = [each for each in (earlier, now) if not each[2]] or [earlier, now]
+        key = place.name, frozenset(each[1][1:3] for each in lacking), bool(place.guard)
+        if key in self._reported:
+            return
+        self._reported.add(key)
+        both = self._access((*now[:3], self.callers()), writes), self._access(earlier, wrote)
+        first, second = sorted(both, key=lambda each: (len(each.locks), not each.file, not each.by_lab))
+        guards = [each for each in (*map(self._name, place.guard), *second.locks) if each not in first.locks]
+        variable, settings = _variable(place, Site(*earlier[1]), Site(*now[1])), self._host.settings
+        self.new.append(Race(variable, first, second, "".join(guards[-1:]), settings.name, settings.incarnation))
+
+    def _access(self, record: Record, writes: bool) -> Access:
+        epoch, site, locks, stack = record
+        traits, file, line, function, _ = site
+        if not epoch.label:
+            self._labels = epoch.label = self._labels + 1
+        callers = tuple(
+            Caller(self._host.short_path(code.co_filename), at, code.co_qualname.replace(".<locals>", ""))
+            for code, at in stack or ()
+        )
+        names = tuple(map(self._name, locks))
+        return Access(file, line, function, writes, names, callers, bool(traits & OF_THE_LAB), epoch.label)
+
+    def _name(self, lock: Any) -> str:
+        if lock not in self._lock_names:
+            self._lock_names[lock] = diagnosis.lock_name(self._host, lock)
+        return self._lock_names[lock]
+
+
+def _is_polled_flag(place: Place, earlier: Record, wrote: bool, now: Record, writes: bool) -> bool:
+    """Whether all racing writes to `place` have stored one constant, and no two threads have tested and then set it."""
+    for record in [earlier] * wrote + [now] * writes:
+        direction = record[1][0] & (SETS | CLEARS)
+        place.flag = place.flag or direction
+        is_claimed = record[1][0] & CLAIMS and not record[2] and earlier[1][3] == now[1][3]
+        if not direction or direction != place.flag or is_claimed:
+            return False
+    return True
+
+
+def _variable(place: Place, *sites: Site) -> str:
+    """A container has no name of its own: it is called by an expression for it, if possible an attribute of `self`."""
+    if place.name:
+        name = place.name.replace(f"_{place.owner}__", "__")
+        return f"{place.owner}.{name}" if place.owner else name
+    texts = (each.text for each in sites)
+    return max(texts, key=lambda text: (text[:1].isupper(), "." in text, len(text))) or "a container"

@@ -1,0 +1,253 @@
+"""Checks each read and write against the earlier ones. None of it runs code under test, except a key's `__hash__`."""
+
+from __future__ import annotations
+
+import gc
+import itertools
+from collections.abc import Iterator
+from types import ModuleType
+from typing import Any
+
+from labrpc.analysis.races.clocks import Clock, Clocks, ThreadClock
+from labrpc.analysis.races.findings import Findings
+from labrpc.analysis.races.places import (
+    CONFLICTS,
+    MOST_RECORDS,
+    READ_ALL,
+    RESIZE,
+    WRITE_ALL,
+    WRITE_ITEM,
+    Contents,
+    Place,
+    pruned,
+)
+from labrpc.analysis.races.shadows import KEYED, OBJECT, SEQUENCE, VIEW, Kinds, Shadows, class_with, is_computed
+from labrpc.hosts.code.access_sites import CLEARS, INITIALIZES, MARKED, SETS
+from labrpc.virtual.host import Host
+
+__all__ = ["BORN", "CLOCK", "Memory"]
+
+CONTENTS, CLOCK, BORN, WHOLE = range(4)
+"""Keys of a shadow: a container's `Contents`; a channel's `Clock`; the epoch in which an object was first seen; and the
+`Place` of the reads of all its attributes at once."""
+
+_PLAIN_KEYS = frozenset({int, str, bytes, bool, type(None)})
+_MOST_ITEMS = 4096
+_MOST_VISITS, _VISITS_A_VALUE = 1000, 4
+"""How many nested values `read_deeply` may visit at once, and on average. A whole log is encoded at every save."""
+
+
+class Memory:
+    """The memory of one host. A `site` is a `Site` as a plain tuple."""
+
+    def __init__(self, host: Host) -> None:
+        self._host = host
+        self.kinds = Kinds(host.is_server_file)
+        self.shadows = Shadows()
+        self._in_class: dict[tuple[type, str], type | None] = {}
+        self.clear()
+
+    def clear(self) -> None:
+        self.shadows.clear()
+        self.clocks, self.findings = Clocks(), Findings(self._host)
+        self._unlocked_sites: set[int] = set()
+        self._visits = _MOST_VISITS
+
+    def running(self) -> ThreadClock | None:
+        """The running thread; None where accesses do not count: in imports and output-only statements."""
+        thread = self._host.current
+        return None if thread is None or thread.atomic or self._host.untimed_depth else thread.observed
+
+    # -------------------------------------------------------------- variables
+
+    def attribute(self, me: ThreadClock, owner: Any, name: str) -> Place | None:
+        """The place of an attribute; None for a property."""
+        cls = type(owner)
+        if cls is ModuleType:
+            return self.variable(vars(owner), name)
+        shadow = self.shadows.of(owner)
+        if name not in shadow:
+            shadow.setdefault(BORN, me.epoch)
+            try:
+                base = self._in_class[cls, name]
+            except KeyError:
+                base = self._in_class[cls, name] = class_with(cls, name)
+            place = shadow[name] = Place(owner.__name__ if issubclass(cls, type) else cls.__name__, name)
+            if base is not None and is_computed(vars(base).get(name)):
+                shadow[name] = None
+            elif base is not None and cls.__dictoffset__ and name not in vars(owner):
+                place.inherited = self.attribute(me, base, name)
+        found: Place | None = shadow[name]
+        return found
+
+    def variable(self, holder: object, name: str) -> Place:
+        """The place of a variable in a cell, or in a module's globals."""
+        shadow = self.shadows.of(holder)
+        place: Place = shadow.get(name) or shadow.setdefault(name, Place("", name))
+        return place
+
+    def read(self, me: ThreadClock, place: Place, site: Any) -> None:
+        epoch, locks, write = me.epoch, me.locks, place.write
+        record = epoch, site, locks, None if locks else self._callers(place, site)
+        if write is None:
+            if place.inherited is not None:
+                self.read(me, place.inherited, site)
+        elif not me.knows(write[0]):
+            self.findings.add(place, write, True, record, False)
+            if place.published is not None:
+                me.learn(place.published)
+        if locks:
+            place.guard = locks
+        if not site[0] & MARKED:
+            if len(place.reads) >= MOST_RECORDS:
+                place.reads = pruned(place.reads, me)
+            place.reads[epoch] = record
+
+    def write(self, me: ThreadClock, place: Place, site: Any, owner: object = None) -> None:
+        """`owner` is the object whose attribute `place` is."""
+        locks, write, traits = me.locks, place.write, site[0]
+        record = me.epoch, site, locks, None if locks else self._callers(place, site)
+        if write is not None and not me.knows(write[0]):
+            self.findings.add(place, write, True, record, True)
+        whole = None if owner is None else self.shadows.of(owner).get(WHOLE)
+        for read in (*place.reads.values(), *whole.reads.values()) if whole else place.reads.values():
+            if not me.knows(read[0]):
+                self.findings.add(place, read, False, record, True)
+        place.write, place.reads = record, {}
+        if locks:
+            place.guard = locks
+        if traits & MARKED and traits & INITIALIZES:
+            place.is_marked = True
+        if traits & (MARKED | SETS | CLEARS) or place.is_marked:  # like an atomic variable, it orders what came before
+            place.published = place.published or Clock()
+            self.clocks.release(me, place.published)
+
+    def _callers(self, place: Place, site: Any) -> Any:
+        """The callers of an access without a lock, if it is likely to be reported. Finding them takes long."""
+        if id(site) in self._unlocked_sites and not (place.guard and place.write):
+            return None
+        self._unlocked_sites.add(id(site))
+        return self.findings.callers()
+
+    # -------------------------------------------------------------- containers
+
+    def contents(self, container: object) -> Contents:
+        shadow = self.shadows.by_id.get(id(container)) or self.shadows.of(container)
+        found: Contents = shadow.get(CONTENTS) or shadow.setdefault(CONTENTS, Contents())
+        return found
+
+    def use(self, me: ThreadClock, container: object, mode: int, site: Any) -> Contents:
+        """An access to `container` in one of the modes of `places`."""
+        contents, epoch, locks = self.contents(container), me.epoch, me.locks
+        modes = contents.modes
+        same = modes.get(mode)
+        if same is not None and epoch in same and same[epoch][2] is locks and locks:
+            return contents
+        record = epoch, site, locks, None if locks else self._callers(contents, site)
+        for other in CONFLICTS[mode]:
+            if other in modes:
+                for earlier in modes[other].values():
+                    if not me.knows(earlier[0]):
+                        self.findings.add(contents, earlier, other >= WRITE_ITEM, record, mode >= WRITE_ITEM)
+        if locks:
+            contents.guard = locks
+        if site[0] & MARKED or contents.is_marked:
+            self._publish(me, contents, mode)
+            return contents
+        if mode >= WRITE_ITEM:
+            contents.write = record
+        if mode == WRITE_ALL:
+            contents.modes, contents.items = {mode: {epoch: record}}, {}
+        elif same is None or (len(same) == 1 and me.knows(*same)):
+            modes[mode] = {epoch: record}
+        else:
+            if len(same) >= MOST_RECORDS:
+                same = modes[mode] = pruned(same, me)
+            same[epoch] = record
+        return contents
+
+    def _publish(self, me: ThreadClock, contents: Contents, mode: int) -> None:
+        """A container whose races are deliberate passes its items on as a queue does."""
+        contents.published = contents.published or Clock()
+        me.learn(contents.published)
+        if mode >= WRITE_ITEM:
+            self.clocks.release(me, contents.published)
+
+    def use_item(self, me: ThreadClock, container: Any, key: Any, mode: int, site: Any) -> None:
+        """An access to one item. Writing a key that is missing resizes the container."""
+        is_keyed = self.kinds[type(container)] == KEYED
+        if type(key) in _PLAIN_KEYS:
+            is_missing = is_keyed and key not in container
+            if not is_keyed and type(key) is int and key < 0:
+                key += len(container)
+        else:
+            self._host.begin_untimed()
+            try:
+                is_missing, key = is_keyed and key not in container, (hash(key),)
+            except Exception:  # the access itself will raise it
+                return
+            finally:
+                self._host.end_untimed()
+        contents = self.use(me, container, RESIZE if is_missing and mode == WRITE_ITEM else mode, site)
+        if contents.is_marked:
+            return
+        place = contents.items.get(key)
+        if place is None:
+            if len(contents.items) >= _MOST_ITEMS:
+                contents.items = {}
+            place = contents.items[key] = Place("", "")
+            place.guard = contents.guard
+        (self.write if mode >= WRITE_ITEM else self.read)(me, place, site)
+
+    def use_all(self, value: object, mode: int, site: Any) -> None:
+        """An access of the running thread to `value` if that is a container, or to the containers behind a view."""
+        kind = self.kinds[type(value)]
+        if kind >= VIEW and (me := self.running()) is not None:
+            if kind > VIEW:
+                self.use(me, value, mode, site)
+            elif mode <= READ_ALL:
+                for container in self.behind(value):
+                    self.use(me, container, mode, site)
+
+    def behind(self, view: object) -> Iterator[object]:
+        """The containers that a view or an iterator reads."""
+        parts = gc.get_referents(view)
+        if type(view) in (zip, map):  # their first tuple holds the iterators
+            parts = next((list(each) for each in parts if type(each) is tuple), [])
+        for part in parts:
+            kind = self.kinds[type(part)]
+            yield from self.behind(part) if kind == VIEW else [part] * (kind > VIEW)
+
+    def read_deeply(self, value: object, site: Any, *, levels: int = 100) -> None:
+        """A read of `value` and of what it holds, breadth first. Of a large value, only the last items are visited."""
+        kinds, me = self.kinds, self.running()
+        if me is None or not kinds[type(value)]:
+            return
+        self._visits = min(self._visits + _VISITS_A_VALUE, _MOST_VISITS)
+        waiting: list[tuple[Any, int]] = [(value, 1)]
+        for value, level in waiting:  # the list grows while it is read
+            kind, most = kinds[type(value)], max(self._visits // 2, 0)
+            if kind >= SEQUENCE:
+                self.use(me, value, READ_ALL, site)
+                items: Any = () if isinstance(value, set) else getattr(value, "data", value)
+                parts = list(itertools.islice(reversed(items.values() if isinstance(items, dict) else items), most))
+                self._visits -= len(parts)
+            elif kind == VIEW:
+                parts = list(self.behind(value))
+            elif isinstance(value, tuple):
+                parts = list(tuple.__getitem__(value, slice(-most - 16, None)))
+            elif callable(value) or type(value) is ModuleType:
+                continue
+            else:
+                parts = list(vars(value).values()) if type(value).__dictoffset__ else gc.get_referents(value)
+                if kind == OBJECT:
+                    self._read_whole(me, value, site)
+            if level < levels and len(waiting) < _MOST_VISITS:
+                waiting += [(part, level + 1) for part in parts if kinds[type(part)]]
+
+    def _read_whole(self, me: ThreadClock, owner: object, site: Any) -> None:
+        shadow = self.shadows.of(owner)
+        for name, place in shadow.items():
+            if type(name) is str and place is not None and place.write is not None:
+                self.read(me, place, site)
+        self.read(me, shadow.get(WHOLE) or shadow.setdefault(WHOLE, Place("", "")), site)

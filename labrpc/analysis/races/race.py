@@ -1,0 +1,50 @@
+"""Groups the races of a run, so that one missing lock gives one report."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable
+
+from msgspec.structs import replace
+
+from labrpc.wire.races import Access, Race
+
+__all__ = ["Access", "Race", "distinct"]
+
+Function = tuple[str, str]
+
+
+def distinct(races: Iterable[Race]) -> list[Race]:
+    """One race for each function that lacks a lock, with those of the functions that it calls."""
+    races = list(races)
+    racing = {(each.file, each.function) for race in races for each in _unguarded(race)}
+    blamed_for: dict[Function, Function] = {}
+    for access in (each for race in races for each in _unguarded(race) if each.callers):
+        blamed_for.setdefault((access.file, access.function), _outermost(access, racing))
+    groups: list[tuple[set[Hashable], list[int]]] = []
+    for number, race in enumerate(races):
+        keys: set[Hashable] = set()
+        for access in _unguarded(race):
+            function = _outermost(access, racing)
+            keys.add(function if access.callers else blamed_for.get(function, function))
+            keys.add((race.host, race.incarnation, access.epoch))
+        joined = [each for each in groups if each[0] & keys]
+        groups = [each for each in groups if not each[0] & keys]
+        groups.append((keys.union(*(each[0] for each in joined)), [n for each in joined for n in each[1]] + [number]))
+    return [_summary([races[n] for n in each], racing) for each in sorted(sorted(members) for _, members in groups)]
+
+
+def _unguarded(race: Race) -> list[Access]:
+    """The accesses that the race is blamed on. Two that both lack a known guard are two mistakes."""
+    return [race.first] if race.guard and not race.first.locks else [race.first, race.second]
+
+
+def _outermost(access: Access, racing: set[Function]) -> Function:
+    stack = [(access.file, access.function), *((each.file, each.function) for each in access.callers)]
+    return [each for each in stack if each in racing][-1]
+
+
+def _summary(races: list[Race], racing: set[Function]) -> Race:
+    """Prefers a race that shows the guard, and whose line is in the function that should take it."""
+    called = {race.first.function for race in races if _outermost(race.first, racing)[1] != race.first.function}
+    best = min(races, key=lambda it: (not it.guard, it.first.function in called, not it.second.locks, it.first.line))
+    return replace(best, others=tuple(sorted({each.variable for each in races} - {best.variable})))

@@ -1,0 +1,119 @@
+"""What the detector knows of each object, by the object's `id`.
+
+An entry must go before its `id` is used again. Lists, dicts and cells have no weak references, so they are held until
+nothing else refers to them.
+"""
+
+from __future__ import annotations
+
+import array
+import collections
+import functools
+import itertools
+import sys
+import weakref
+from collections.abc import Callable
+from types import FunctionType, MappingProxyType, MemberDescriptorType
+from typing import Any
+
+__all__ = ["FROZEN", "KEYED", "OBJECT", "PLAIN", "SEQUENCE", "VIEW", "Kinds", "Shadows", "class_with", "is_computed"]
+
+PLAIN, FROZEN, OBJECT, VIEW, SEQUENCE, KEYED = range(6)
+"""The kinds of values. A `FROZEN` one cannot change but may hold what can. A `VIEW` reads a container."""
+
+_SEQUENCES = list, collections.deque, bytearray, array.array, collections.UserList
+_KEYED = dict, set, collections.UserDict
+_SAMPLES: tuple[Any, ...] = [], collections.deque(), {}.keys(), {}.values(), {}.items()
+_VIEWS = (
+    *(type(each) for each in _SAMPLES[2:]),
+    *(type(make(each)) for each in _SAMPLES for make in (iter, reversed)),
+    *(enumerate, zip, map, filter, itertools.islice, MappingProxyType),
+)
+_METHODS = {name for each in (*_SEQUENCES, *_KEYED) for name in dir(each)} - {*dir(object)}
+
+_LEAST_SWEPT, _MOST_HELD = 512, 200_000
+_CHECKS_A_STEP = 100
+_UNREFERENCED = next(map(sys.getrefcount, {0: [None]}.values()))
+
+
+class Kinds(dict[type, int]):
+    """Class -> the kind of its objects."""
+
+    def __init__(self, is_server_file: Callable[[str], bool]) -> None:
+        self._is_server_file = is_server_file
+
+    def __missing__(self, cls: type) -> int:
+        functions = [(name, it) for base in cls.__mro__ for name, it in vars(base).items() if type(it) is FunctionType]
+        own = {name for name, each in functions if self._is_server_file(each.__code__.co_filename)}
+        bases = set(cls.__mro__)
+        if not bases.isdisjoint(_VIEWS):
+            kind = VIEW
+        elif not bases.isdisjoint((*_SEQUENCES, *_KEYED)) and not own & _METHODS:  # own methods may take a lock
+            kind = SEQUENCE if bases.isdisjoint(_KEYED) else KEYED
+        elif tuple in bases or getattr(vars(cls).get("__dataclass_params__"), "frozen", False):
+            kind = FROZEN
+        elif any(name in ("__setattr__", "__getattribute__") for name, _ in functions):  # such as `threading.local`
+            kind = PLAIN
+        else:
+            has_fields = cls.__dictoffset__ or class_with(cls, "__slots__")
+            kind = OBJECT if has_fields and not class_with(cls, "_member_map_") else PLAIN
+        self[cls] = kind
+        return kind
+
+
+def class_with(cls: type, name: str) -> type | None:
+    """The class from which `cls` has attribute `name`."""
+    return next((base for base in cls.__mro__ if name in vars(base)), None)
+
+
+def is_computed(attribute: object) -> bool:
+    """Whether this attribute of a class is a property or the like. The accesses inside that are seen instead."""
+    return type(attribute) not in (MemberDescriptorType, FunctionType) and hasattr(type(attribute), "__get__")
+
+
+class Shadows:
+    """The shadow of an object is a dict. Its attributes' names are keys, and the users choose further ones."""
+
+    def __init__(self) -> None:
+        self.by_id: dict[int, dict[Any, Any]] = {}
+        self._held: dict[int, object] = {}
+        self._sweep_at = _LEAST_SWEPT
+        self._credit = 0
+
+    def of(self, value: object) -> dict[Any, Any]:
+        key = id(value)
+        shadow = self.by_id.get(key)
+        if shadow is not None:
+            return shadow
+        if type(value).__weakrefoffset__:
+            shadow = {None: weakref.ref(value, functools.partial(self.by_id.pop, key))}
+        else:
+            if len(self._held) >= self._sweep_at:
+                self._sweep()
+                self._forget(list(self._held)[:-_MOST_HELD])  # garbage with cycles is never swept
+                self._sweep_at = max(_LEAST_SWEPT, 2 * len(self._held))
+            shadow, self._held[key] = {}, value
+        self.by_id[key] = shadow
+        return shadow
+
+    def sweep_promptly(self) -> None:
+        """Lets go of garbage now. If many objects are held, only every so many calls do that."""
+        self._credit += _CHECKS_A_STEP
+        if self._credit >= len(self._held):
+            self._credit = 0
+            while _UNREFERENCED in map(sys.getrefcount, self._held.values()):
+                self._sweep()
+
+    def _sweep(self) -> None:
+        is_garbage = map(_UNREFERENCED.__eq__, map(sys.getrefcount, self._held.values()))
+        self._forget(list(itertools.compress(self._held, is_garbage)))
+
+    def _forget(self, keys: list[int]) -> None:
+        for key in keys:  # a finalizer may sweep too
+            if key in self._held:
+                del self.by_id[key], self._held[key]
+
+    def clear(self) -> None:
+        self.by_id.clear()
+        self._held.clear()
+        self._sweep_at, self._credit = _LEAST_SWEPT, 0

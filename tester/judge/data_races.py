@@ -1,0 +1,55 @@
+"""The rule against data races, and the words for one."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from labrpc.base.verdict import Rule, Verdict
+from labrpc.wire.races import Access, Race
+
+__all__ = ["NO_RACE", "describe", "verdict_on"]
+
+NO_RACE = Rule(
+    "no-race",
+    "If two threads use a variable and one of them changes it, a lock or another synchronization orders them. "
+    "It is checked with `--race`.",
+    kind="safety",
+)
+"""Facts: `variable`; `function`, which lacks the lock; `guard`, the lock; `count`, the number of reports."""
+
+_MOST_OTHERS = 6
+
+
+def verdict_on(races: Sequence[Race]) -> Verdict:
+    """The verdict on the first of `races`. Its text describes all of them."""
+    race, text = races[0], "\n".join([*map(describe, races), "mark a deliberate race with the comment `# race: ok`"])
+    access = race.first
+    return NO_RACE.broken(
+        text,
+        race.host,
+        place=access.site,
+        variable=race.variable,
+        function=access.function,
+        guard=race.guard,
+        count=len(races),
+    )
+
+
+def describe(race: Race) -> str:
+    """A sentence, followed by an indented line for each access."""
+    who = "the lab sends it" if race.first.by_lab else f"{race.first.function} uses it"
+    why = f"{who} without {race.guard}, which guards it elsewhere" if race.guard else "no lock guards it"
+    lines = [f"data race on {race.variable}: {why}", *_lines(race.first), *_lines(race.second, callers=not race.guard)]
+    if race.others:
+        more = len(race.others) - _MOST_OTHERS
+        lines.append(f"likewise {', '.join(race.others[:_MOST_OTHERS])}{f' and {more} more' * (more > 0)}")
+    return "\n  ".join(lines)
+
+
+def _lines(access: Access, *, callers: bool = True) -> list[str]:
+    place = f"{access.function} at {access.site}" if access.file else f"thread {access.function}"
+    if access.by_lab:
+        return [f"read by the lab, to send a result of {place}; return a copy"]
+    held = " and ".join(access.locks) or "no lock"
+    calls = (f"  called by {each.function} at {each.file}:{each.line}" for each in access.callers if callers)
+    return [f"{'write' if access.writes else 'read'} in {place}, holding {held}", *calls]
