@@ -21,6 +21,7 @@ from typing import TypeVar
 from labrpc.base.random_streams import Streams
 from labrpc.errors import UsageError
 from labrpc.simulation.network_climate import SLOW, Climate
+from labrpc.wire.frames import StalledLine
 
 __all__ = ["SCHEDULES", "Disturbance", "check_schedule"]
 
@@ -72,6 +73,7 @@ class Disturbance:
         self.changes = 0
         self.locks_between_stalls = 0
         self.stalls_calls_only = False
+        self.stalled_line: StalledLine | None = None
         self.spared: frozenset[str] = frozenset()
         """Hosts whose threads are not preempted."""
         self.longest_async_save_ns = self._pick("async-save", self._SAVES)
@@ -98,6 +100,8 @@ class Disturbance:
         """
         if where not in ("locks", "steps", "calls", "never"):
             raise UsageError(f"stalls {where!r} is not one of 'locks', 'steps', 'calls' and 'never'")
+        if where in ("calls", "never"):
+            self.stalled_line = None
         if where == "never":
             self.mean_gap_steps = self.stretch_steps = self.longest_async_save_ns = self.longest_sync_save_ns = 0
             self.climate = Climate()

@@ -40,11 +40,20 @@ __all__ = [
     "Save",
     "Saved",
     "SetClock",
+    "StalledLine",
 ]
 
 
 class _Frame(msgspec.Struct, array_like=True, tag=True, gc=False):
     pass
+
+
+class StalledLine(msgspec.Struct, array_like=True, frozen=True):
+    """A line at which threads stall; see `labrpc.virtual.line_stalls`. Each `variant` draws other stalls."""
+
+    file: str
+    line: int
+    variant: int = 0
 
 
 class HostSettings(msgspec.Struct, array_like=True):
@@ -75,6 +84,7 @@ class HostSettings(msgspec.Struct, array_like=True):
     program: str = ""
     stalls_at_variables: bool = False
     """False only in inboxes that were recorded without these preemption points."""
+    stalled_line: StalledLine | None = None
 
 
 # ------------------------------------------------------------------ inbox: coordinator to host

@@ -183,7 +183,8 @@ class HuntUnderPytest:
     def _tell_that_nothing_is_found(self, hunt: Hunt) -> None:
         _say(f"nothing found in {_effort(hunt)}")
         if not isinstance(hunt.strategy, Placements):
-            _say("\n".join(never_ran_lines(never_ran(self._options, hunt.branches))))
+            missed = never_ran(self._options, hunt.branches, {each.part for each in hunt.targets})
+            _say("\n".join(never_ran_lines(missed)))
         elif hunt.strategy.is_finished:
             _say(f"finished: every placement of up to {_many(hunt.strategy.most, 'fault')} has passed")
         else:

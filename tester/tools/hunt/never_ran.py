@@ -3,23 +3,28 @@
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
 from labrpc.hosts.code.coverage import Lines
 from labrpc.hosts.code.project import Project
 from tester.clusters.run import Options
+from tester.parts import packages_of
 
 __all__ = ["never_ran", "never_ran_lines"]
 
 _MOST_FUNCTIONS = 30
 
 
-def never_ran(options: Options, branches: Mapping[Project | None, Collection[int]]) -> list[Lines]:
+def never_ran(
+    options: Options, branches: Mapping[Project | None, Collection[int]], parts: Collection[str] = ()
+) -> list[Lines]:
     """The lines that never ran, in the files of which something has run.
 
     Args:
         branches: see `Hunt.branches`. Tests of one's own servers may each load another set of files.
+        parts: those that were hunted in. Their own packages come first, and then those that they build on.
     """
     missed: dict[str, dict[int, str]] = {}
     """File -> line -> its function."""
@@ -32,7 +37,13 @@ def never_ran(options: Options, branches: Mapping[Project | None, Collection[int
                 own = (each for each in unreached if each.file == file)
                 lines = {line: each.function for each in own for line in range(each.first, each.last + 1)}
                 missed[file] = {line: lines[line] for line in missed.get(file, lines) if line in lines}
-    return [each for file in sorted(missed) for each in _stretches(file, missed[file])]
+    files = sorted(missed, key=lambda file: (_depth(file.partition("/")[0], parts), file))
+    return [each for file in files for each in _stretches(file, missed[file])]
+
+
+def _depth(package: str, parts: Collection[str]) -> float:
+    """How many packages lie above `package` in the nearest of `parts`. A part's own package is its last."""
+    return min((each[::-1].index(package) for each in map(packages_of, parts) if package in each), default=math.inf)
 
 
 def _stretches(file: str, lines: Mapping[int, str]) -> Iterator[Lines]:

@@ -1,0 +1,96 @@
+"""Stalls threads at given lines of the code under test, or a few steps later. A hunt aims these stalls at races.
+
+    if reply.term > self.term:       the racing line
+        self.term = reply.term       a stall does harm here, between the check and the act
+
+They are ordinary stalls: the ledger pins them to their threads, so a recorded or shrunk run needs no lines.
+"""
+
+from __future__ import annotations
+
+import ast
+import functools
+import sys
+from collections.abc import Callable
+from types import FrameType
+from typing import Any
+
+from labrpc.base.random_streams import Streams
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.virtual.scheduler import Scheduler
+from labrpc.wire.frames import StalledLine
+
+__all__ = ["LineStalls"]
+
+_LONGEST_NS = 30_000_000
+"""As long as the longest stall that a seed draws. Every test must bear that."""
+_PASSES = (1, 1, 3, 10)
+"""One in so many passes of the line stalls. If all threads stall, they often keep their order."""
+_WINDOWS = (2, 4, 8, 24)
+"""The stall comes within so many steps."""
+
+
+class LineStalls:
+    """The preemption points of a host whose threads stall at `line`.
+
+    Args:
+        storm_ns: returns for how long a storm stalls this host's threads at present. The judge then excuses so long a
+            stall outside locks.
+    """
+
+    def __init__(
+        self, host: Scheduler, streams: Streams, bundle: CodeBundle, line: StalledLine, storm_ns: Callable[[], int]
+    ) -> None:
+        self._host, self._storm_ns = host, storm_ns
+        self._path = next((path for path, short in bundle.files.items() if short == line.file), "")
+        self._lines = _lines_of_points(bundle.sources.get(self._path, ""), line.line)
+        self._draw = streams.stream(f"stall/line/{line.variant}").draw
+        self._passes, self._window = _PASSES[self._draw(len(_PASSES))], _WINDOWS[self._draw(len(_WINDOWS))]
+        self._passed: dict[int, tuple[int, int, int]] = {}
+        """Thread -> (its `parks` when it passed the line, its steps since then, the step at which it stalls)."""
+
+    def builtins(self) -> dict[str, Callable[..., Any]]:
+        """Returns the functions that instrumented code calls at its preemption points."""
+        host = self._host
+
+        def step(value: Any = True) -> Any:
+            host.left -= 1
+            if (length := self._length_at(sys._getframe(1))) or host.left < 0:
+                host.slow_step(length)
+            return value
+
+        def at_variable(is_guarded: bool, value: Any = None) -> Any:
+            host.at_variable(is_guarded, self._length_at(sys._getframe(1)))
+            return value
+
+        return {"__step__": step, "__stepped__": step, "__at_variable__": at_variable}
+
+    def _length_at(self, frame: FrameType) -> int:
+        """Returns how long the running thread stalls at the preemption point in `frame`, in ns; 0: not at all."""
+        thread = self._host.current
+        if thread is None or thread.atomic or self._host.untimed_depth:
+            return 0
+        parks, steps, chosen = self._passed.pop(thread.ident, (-1, 0, 0))
+        if parks != thread.parks or steps == self._window:
+            if frame.f_lineno not in self._lines or frame.f_code.co_filename != self._path:
+                return 0
+            steps, chosen = 0, self._draw(self._window * self._passes)
+        self._passed[thread.ident] = thread.parks, steps + 1, chosen
+        if steps != chosen:
+            return 0
+        if not thread.locks_held and self._storm_ns() > _LONGEST_NS:
+            return self._draw(self._storm_ns())
+        length = self._draw(_LONGEST_NS)
+        return length if self._host.afford(length) else 0
+
+
+@functools.lru_cache(maxsize=64)
+def _lines_of_points(source: str, line: int) -> frozenset[int]:
+    """Returns the lines of the preemption points that belong to `line`.
+
+    A statement has its point in its first line. The next statement counts too, since a statement may have no point, and
+    the head of a loop has one only before the first round.
+    """
+    starts = [node.lineno for node in ast.walk(ast.parse(source.removeprefix("\ufeff"))) if isinstance(node, ast.stmt)]
+    first = max((each for each in starts if each <= line), default=line)
+    return frozenset(range(first, min((each for each in starts if each > line), default=line) + 1))
