@@ -10,6 +10,7 @@ import functools
 import math
 import os
 import sys
+import textwrap
 from dataclasses import replace
 from pathlib import Path
 
@@ -30,6 +31,7 @@ from tester.engine.pytest_command import start_pytest
 from tester.engine.run_spec import RunSpec
 from tester.engine.status import Status
 from tester.engine.waiting.line_pace import LinePace
+from tester.judge.data_races import describe
 from tester.plugin.collected_test import PytestTest, is_lab_test
 from tester.plugin.conclusion import conclude, shrunk_file
 from tester.plugin.options import SETTINGS
@@ -94,6 +96,7 @@ class HuntUnderPytest:
         except KeyboardInterrupt:
             _say(f"stopped after {_effort(hunt)}")
             self._list_suspects(hunt)
+            self._list_races(hunt)
             self._exit_code = pytest.ExitCode.INTERRUPTED
             return True
         except UsageError as error:
@@ -116,6 +119,7 @@ class HuntUnderPytest:
         else:
             self._tell_that_nothing_is_found(hunt)
         self._list_suspects(hunt)
+        self._list_races(hunt)
         return True
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
@@ -180,8 +184,19 @@ class HuntUnderPytest:
                 _say(f"      no failure in {_many(suspect.aimed, 'run')} aimed at it")
             _say(f"      to see it again: {self._command(hunt, suspect.first, suffix=f'-warning-{number}')}")
 
+    def _list_races(self, hunt: Hunt) -> None:
+        races = hunt.races.found
+        if races:
+            _say(f"\n{_many(len(races), 'race')} in runs that passed:")
+        for number, found in enumerate(races, 1):
+            _say(textwrap.indent(describe(found.race), "  "))
+            if found.aimed and hunt.finding is None:
+                _say(f"      no failure in {_many(found.aimed, 'run')} with threads stalled there")
+            _say(f"      to see it again: {self._command(hunt, found.first, '--race', suffix=f'-race-{number}')}")
+
     def _tell_that_nothing_is_found(self, hunt: Hunt) -> None:
-        _say(f"nothing found in {_effort(hunt)}")
+        found = f"{_many(len(hunt.races.found), 'race')} but no failure" if hunt.races.found else "nothing"
+        _say(f"{found} found in {_effort(hunt)}")
         if not isinstance(hunt.strategy, Placements):
             missed = never_ran(self._options, hunt.branches, {each.part for each in hunt.targets})
             _say("\n".join(never_ran_lines(missed)))
@@ -194,13 +209,15 @@ class HuntUnderPytest:
         how = f"under seed {trial.seed}"
         if isinstance(hunt.strategy, Placements):
             how = f"with {_many(faults_of(trial), 'fault')}"
+        elif line := trial.plan.stalled_line:
+            how += f", with threads stalled at the race in {line.file}:{line.line}"
         elif trial.plan.overrides:
             how += ", with faults aimed at a warning"
         if result.status is Status.HARNESS:
             _say(f"stopped by an error in {self._name(trial.target)} {how}: {result.fault.splitlines()[-1]}")
         else:
             _say(f"found after {_effort(hunt)}: {self._name(trial.target)} fails {how}")
-        if trial.plan.overrides:
+        if trial.needs_file:
             self._config.option.shrunk = self._save(trial, self._decisions(hunt, trial))
         test = self._tests[trial.target]
         with execute(RunSpec(test.name, trial.seed, self._options, trial.plan), test) as made:
@@ -218,7 +235,7 @@ class HuntUnderPytest:
     def _command(self, hunt: Hunt, trial: Trial, *more: str, suffix: str = "") -> str:
         """The command that repeats `trial`. If that needs a file, `suffix` follows the test in the file's name."""
         plan, file = trial.plan, None
-        if plan.overrides:
+        if trial.needs_file:
             file = self._save(trial, plan.overrides if plan.calm else self._decisions(hunt, trial), suffix)
         spec = self._tests[trial.target].spec(Run(trial.seed, self._options), file)
         return spec.command(self._config.invocation_params.dir, *more)

@@ -14,14 +14,12 @@ from labrpc.base.code_rules import FIGURE_2
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Plan
 from tester.clusters.storm.follow_up import follow_up
-from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
+from tester.tools.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, TrialResult
 
 __all__ = ["Suspect", "Suspects"]
 
 _EAGER_RUNS = 50
 """Aimed runs get half of the work at first, a third after so many for each suspect, then a quarter, and so on."""
-_FAR_SEEDS = 1_000_000
-"""Extra seeds are so far from those of the hunt's strategy."""
 
 
 @dataclass
@@ -62,9 +60,9 @@ class Suspects:
         suspect.aimed += 1
         self._runs += 1
         self._credit -= USUAL_COST
-        verdict, trial = suspect.verdict, replace(suspect.base, is_aimed=True)
+        verdict, trial = suspect.verdict, replace(suspect.base, is_aimed=True, detects_races=False)
         if not suspect.is_in_storm:
-            return replace(trial, seed=trial.seed + _FAR_SEEDS + self._runs)
+            return replace(trial, plan=Plan(), seed=trial.seed + FAR_SEEDS + self._runs)
         subject = str(verdict.facts["variable"]) if verdict.breaks(FIGURE_2) else verdict.rule
         return replace(trial, plan=Plan({follow_up(subject, self._runs): 1}))
 
@@ -75,6 +73,8 @@ class Suspects:
                 suspect = self.found.setdefault(verdict.kind, Suspect(verdict, trial, trial, result.is_stormy))
                 if not trial.is_aimed and (result.is_stormy or not suspect.is_in_storm):
                     suspect.base, suspect.is_in_storm = trial, result.is_stormy
+        if trial.plan.stalled_line is not None:  # aimed at a race, and paid for there
+            return
         if trial.is_aimed:
             self._credit += USUAL_COST - result.cost
         elif self.found:

@@ -18,13 +18,19 @@ from tester.engine.attempt import LabTest, attempt
 from tester.engine.interrupts import limits
 from tester.engine.result import Result, storable
 
-__all__ = ["USUAL_COST", "Key", "Target", "Trial", "TrialResult"]
+__all__ = ["FAR_SEEDS", "USUAL_COST", "Key", "Target", "Trial", "TrialResult"]
 
 Key = tuple[str, int]
 """(stream, decision number)"""
 
 USUAL_COST = 2000
 """What a run is charged while it is under way."""
+
+FAR_SEEDS = 1_000_000
+"""The extra seeds of aimed runs are so far from those of the hunt's strategy."""
+
+_DETECTOR_SLOWDOWN = 2.5
+"""A run with the race detector may take so many times as long before it counts as endless."""
 
 _EVENTS_OF_A_START = 100
 """To build a cluster takes about as long as so many events."""
@@ -45,12 +51,25 @@ class Target:
 
 @dataclass(frozen=True)
 class Trial:
-    """One run of a test. It `is_aimed` if it was chosen for a warning, and not by the hunt's strategy."""
+    """One run of a test.
+
+    Attributes:
+        is_aimed: whether it was chosen for a warning or a race, and not by the hunt's strategy.
+        detects_races: whether it uses the race detector. That changes no run.
+        is_repeated: whether it has passed before, and is made again only for the detector.
+    """
 
     target: Target
     seed: int
     plan: Plan = field(default_factory=Plan)
     is_aimed: bool = False
+    detects_races: bool = field(default=False, compare=False)
+    is_repeated: bool = False
+
+    @property
+    def needs_file(self) -> bool:
+        """Whether its seed alone does not repeat it."""
+        return bool(self.plan.overrides) or self.plan.stalled_line is not None
 
     def make(self, test: LabTest, options: Options, limit_s: float) -> TrialResult:
         """Makes the run, and ends it after `limit_s` seconds of CPU time.
@@ -58,6 +77,9 @@ class Trial:
         Raises:
             UsageError: the test misuses the lab.
         """
+        if self.detects_races and options.races == "off":
+            options = replace(options, races="note")
+            limit_s *= _DETECTOR_SLOWDOWN
         run, limit = _TrialRun(self.seed, replace(options, covers=True), plan=self.plan), limits(cpu_s=limit_s)
         with warnings.catch_warnings(action="ignore"), attempt(test, run, during=limit) as made:
             if isinstance(made.error, UsageError):

@@ -16,6 +16,7 @@ from labrpc.base.child_processes import start_python
 from labrpc.base.code_rules import FIGURE_2, IS_IMPLEMENTED
 from tester.clusters.run import Options
 from tester.engine.interrupts import TIME_LIMIT
+from tester.tools.hunt.never_ran import never_ran
 from tester.tools.hunt.placements import Placements, faults_of
 from tester.tools.hunt.search import LONG_S, Hunt, hunt_graded
 from tester.tools.hunt.seeds import Seeds
@@ -400,3 +401,9 @@ def test_busy_workers_end_when_the_hunt_is_killed(tmp_path):
         with worker:
             worker.settimeout(120)
             assert worker.recv(1) == b""
+
+
+def test_lines_that_never_ran_begin_with_the_hunted_package():
+    every_second = range(0, len(Options(covers=True).coverage()), 2)
+    packages = [each.file.partition("/")[0] for each in never_ran(Options(), {None: every_second}, ["6A"])]
+    assert list(dict.fromkeys(packages))[:4] == ["txnkv", "shardkv", "kvraft", "raft"]

@@ -1,0 +1,64 @@
+"""Chooses the runs of a hunt that use the race detector.
+
+The detector slows a run down, but needs no luck: it mostly finds a race in the first run that comes to both lines. So
+it gets a small share of the work, and spends that first on repeating runs that came to branches which it has not seen.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from labrpc.hosts.code.project import Project
+from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
+
+__all__ = ["RaceChecks"]
+
+_SHARE = 16
+"""Runs without the detector do so many times the work of those with it."""
+_ADVANCE = 4 * USUAL_COST
+"""The work that repetitions may do beyond that share, so that a short hunt has some too."""
+
+
+class RaceChecks:
+    """Keeps account of the detector's work, and of the branches that it has seen."""
+
+    def __init__(self) -> None:
+        self._credit = 0
+        self._seen: dict[Project | None, set[int]] = {}
+        self._waiting: list[tuple[Trial, TrialResult]] = []
+
+    def next(self, targets: Collection[Target]) -> Trial | None:
+        """Returns a run of one of `targets` to repeat with the detector; None if none is due."""
+        if self._credit < -_ADVANCE:
+            return None
+        self._waiting = [each for each in self._waiting if each[0].target in targets and self._unseen(each[1])]
+        if not self._waiting:
+            return None
+        trial, result = max(self._waiting, key=lambda each: self._unseen(each[1]) / max(1, each[1].cost))
+        self._see(result)
+        return self._checked(replace(trial, is_repeated=True))
+
+    def sampled(self, trial: Trial) -> Trial:
+        """Returns `trial`, with the detector if that has not used up its share."""
+        return self._checked(trial) if self._credit >= 0 else trial
+
+    def learn(self, trial: Trial, result: TrialResult) -> None:
+        """Takes note of a run that has ended."""
+        if trial.detects_races:
+            self._credit += USUAL_COST - result.cost
+            self._see(result)
+            return
+        self._credit += result.cost // _SHARE
+        if not trial.is_aimed and self._unseen(result):
+            self._waiting.append((trial, result))
+
+    def _checked(self, trial: Trial) -> Trial:
+        self._credit -= USUAL_COST
+        return replace(trial, detects_races=True)
+
+    def _see(self, result: TrialResult) -> None:
+        self._seen.setdefault(result.project, set()).update(result.branches)
+
+    def _unseen(self, result: TrialResult) -> int:
+        return len(result.branches.difference(self._seen.get(result.project, ())))
