@@ -21,6 +21,8 @@ __all__ = ["FoundRace", "Races"]
 
 _SHARE = 2
 """At first the hunt's strategy does so many times the work of aimed runs."""
+_STORM_SHARE = 8
+"""A storm gets so many times the work of another test, since it allows long stalls."""
 _EAGER_RUNS = 20
 """That factor grows by one whenever each race has had so many more runs."""
 
@@ -71,15 +73,16 @@ class Races:
         found.aimed += 1
         self._credit -= USUAL_COST
         seed = found.seeds[target] + (FAR_SEEDS + found.aimed if rounds % 2 else 0)
-        return Trial(target, seed, Plan(stalled_line=StalledLine(*lines[place], found.aimed)), is_aimed=True)
+        plan = Plan(stalled_line=StalledLine(*lines[place], found.aimed))
+        return Trial(target, seed, plan, is_aimed=True, is_for_race=True)
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
         """Takes note of a run that has passed."""
         for race in result.races:
             self._add(race, trial)
-        if trial.plan.stalled_line is not None:
+        if trial.is_for_race:
             self._credit += USUAL_COST - result.cost
-            self._work[trial.target] += result.cost
+            self._work[trial.target] += result.cost // (_STORM_SHARE if result.is_stormy else 1)
         elif self.found:
             self._credit += result.cost // (_SHARE + min(each.aimed for each in self.found) // _EAGER_RUNS)
 

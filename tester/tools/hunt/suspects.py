@@ -12,7 +12,6 @@ from dataclasses import dataclass, replace
 
 from labrpc.base.code_rules import FIGURE_2
 from labrpc.base.verdict import Verdict
-from tester.clusters.run import Plan
 from tester.clusters.storm.follow_up import follow_up
 from tester.tools.hunt.trials import FAR_SEEDS, USUAL_COST, Target, Trial, TrialResult
 
@@ -60,20 +59,20 @@ class Suspects:
         suspect.aimed += 1
         self._runs += 1
         self._credit -= USUAL_COST
-        verdict, trial = suspect.verdict, replace(suspect.base, is_aimed=True, detects_races=False)
+        verdict, trial = suspect.verdict, replace(suspect.base, is_aimed=True, is_for_race=False, detects_races=False)
         if not suspect.is_in_storm:
-            return replace(trial, plan=Plan(), seed=trial.seed + FAR_SEEDS + self._runs)
+            return replace(trial, seed=trial.seed + FAR_SEEDS + self._runs)
         subject = str(verdict.facts["variable"]) if verdict.breaks(FIGURE_2) else verdict.rule
-        return replace(trial, plan=Plan({follow_up(subject, self._runs): 1}))
+        return replace(trial, plan=replace(trial.plan, overrides={follow_up(subject, self._runs): 1}))
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
         """Takes note of a run that has passed."""
         for verdict in result.suspects:
             if self._watches or not verdict.breaks(FIGURE_2):
                 suspect = self.found.setdefault(verdict.kind, Suspect(verdict, trial, trial, result.is_stormy))
-                if not trial.is_aimed and (result.is_stormy or not suspect.is_in_storm):
+                if (trial.is_for_race or not trial.is_aimed) and (result.is_stormy or not suspect.is_in_storm):
                     suspect.base, suspect.is_in_storm = trial, result.is_stormy
-        if trial.plan.stalled_line is not None:  # aimed at a race, and paid for there
+        if trial.is_for_race:  # `Races` pays for it
             return
         if trial.is_aimed:
             self._credit += USUAL_COST - result.cost

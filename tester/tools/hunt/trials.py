@@ -55,6 +55,7 @@ class Trial:
 
     Attributes:
         is_aimed: whether it was chosen for a warning or a race, and not by the hunt's strategy.
+        is_for_race: whether it was chosen for a race.
         detects_races: whether it uses the race detector. That changes no run.
         is_repeated: whether it has passed before, and is made again only for the detector.
     """
@@ -63,6 +64,7 @@ class Trial:
     seed: int
     plan: Plan = field(default_factory=Plan)
     is_aimed: bool = False
+    is_for_race: bool = False
     detects_races: bool = field(default=False, compare=False)
     is_repeated: bool = False
 
