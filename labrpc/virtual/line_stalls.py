@@ -24,10 +24,10 @@ __all__ = ["LineStalls"]
 
 _LONGEST_NS = 30_000_000
 """As long as the longest stall that a seed draws. Every test must bear that."""
-_PASSES = (1, 1, 3, 10)
-"""One in so many passes of the line stalls. If all threads stall, they often keep their order."""
-_WINDOWS = (2, 4, 8, 24)
-"""The stall comes within so many steps."""
+_WINDOWS = (4, 12, 36)
+"""For so many steps from the line on, a thread may stall."""
+_GAPS = (2, 5, 12)
+"""It does at one in so many of them. If all threads always stalled, they would keep their order."""
 
 
 class LineStalls:
@@ -41,13 +41,13 @@ class LineStalls:
     def __init__(
         self, host: Scheduler, streams: Streams, bundle: CodeBundle, line: StalledLine, storm_ns: Callable[[], int]
     ) -> None:
-        self._host, self._storm_ns = host, storm_ns
+        self._host, self._files, self._storm_ns = host, bundle.files, storm_ns
         self._path = next((path for path, short in bundle.files.items() if short == line.file), "")
         self._lines = _lines_of_points(bundle.sources.get(self._path, ""), line.line)
         self._draw = streams.stream(f"stall/line/{line.variant}").draw
-        self._passes, self._window = _PASSES[self._draw(len(_PASSES))], _WINDOWS[self._draw(len(_WINDOWS))]
-        self._passed: dict[int, tuple[int, int, int]] = {}
-        """Thread -> (its `parks` when it passed the line, its steps since then, the step at which it stalls)."""
+        self._gap, self._window = _GAPS[self._draw(len(_GAPS))], _WINDOWS[self._draw(len(_WINDOWS))]
+        self._passed: dict[int, tuple[int, int]] = {}
+        """Thread -> (its `parks` when it passed the line, its steps since then)."""
 
     def builtins(self) -> dict[str, Callable[..., Any]]:
         """Returns the functions that instrumented code calls at its preemption points."""
@@ -70,13 +70,15 @@ class LineStalls:
         thread = self._host.current
         if thread is None or thread.atomic or self._host.untimed_depth:
             return 0
-        parks, steps, chosen = self._passed.pop(thread.ident, (-1, 0, 0))
+        parks, steps = self._passed.pop(thread.ident, (-1, 0))
         if parks != thread.parks or steps == self._window:
+            while frame.f_code.co_filename not in self._files and frame.f_back:  # the race detector may wrap `step`
+                frame = frame.f_back
             if frame.f_lineno not in self._lines or frame.f_code.co_filename != self._path:
                 return 0
-            steps, chosen = 0, self._draw(self._window * self._passes)
-        self._passed[thread.ident] = thread.parks, steps + 1, chosen
-        if steps != chosen:
+            steps = 0
+        self._passed[thread.ident] = thread.parks, steps + 1
+        if self._draw(self._gap):
             return 0
         if not thread.locks_held and self._storm_ns() > _LONGEST_NS:
             return self._draw(self._storm_ns())
