@@ -29,18 +29,21 @@ def access_hooks(host: Host, memory: Memory) -> Hooks:
 
 def _of_attributes(host: Host, memory: Memory) -> Hooks:
     kinds, shadows, read = memory.kinds, memory.shadows.by_id, memory.read
+    assigned = memory.assigned
 
     def reads(owner: Any, name: str, site: Any) -> Any:
-        thread = host.current
-        if thread is None or (me := thread.observed) is None:
+        if name not in assigned or (thread := host.current) is None or (me := thread.observed) is None:
             return owner
         try:
             shadow = shadows.get(id(owner))
             place = None if shadow is None else shadow.get(name)
             if place is None and (kinds[type(owner)] < OBJECT or (place := memory.attribute(me, owner, name)) is None):
                 return owner
-            me.site = site
-            if (me.epoch not in place.reads or not me.locks) and not (thread.atomic or host.untimed_depth):
+            if thread.atomic or host.untimed_depth:
+                return owner
+            if place.token is me.token:  # as in `read`, without the call
+                place.latest = me.epoch, site, me.locks, None
+            else:
                 read(me, place, site)
                 if place.is_marked and kinds[type(value := _stored(owner, name))] >= SEQUENCE:
                     memory.contents(value).is_marked = True
@@ -63,7 +66,12 @@ def _of_attributes(host: Host, memory: Memory) -> Hooks:
             pass
         return owner
 
-    return {"__reads__": reads, "__writes__": writes}
+    def returns(value: Any, site: Any) -> Any:
+        if (thread := host.current) is not None and (me := thread.observed) is not None:
+            me.site = site
+        return value
+
+    return {"__returns__": returns, "__reads__": reads, "__writes__": writes}
 
 
 def _stored(owner: object, name: str) -> object:

@@ -45,15 +45,19 @@ class Clock:
 
 
 class ThreadClock(Clock):
-    """A thread's clock, with its open epoch, the locks that it holds, and the site of its latest access."""
+    """A thread's clock, with its open epoch, the locks that it holds, and the site of its latest `return`.
 
-    __slots__ = ("epoch", "locks", "site")
+    Accesses with one `token` are ordered: it stands for the latest lock that the thread holds, or else for the thread.
+    """
+
+    __slots__ = ("epoch", "locks", "own_token", "site", "token")
 
     def __init__(self) -> None:
         self.base = self.bits = 0
         self.epoch = Epoch()
         self.locks: tuple[object, ...] = ()
         self.site: Any = None
+        self.token = self.own_token = object()
 
     def knows(self, epoch: Epoch) -> bool:
         bit = epoch.position - self.base

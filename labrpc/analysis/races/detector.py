@@ -23,18 +23,28 @@ class Detector:
     def __init__(self, host: Host) -> None:
         self._host = host
         self._memory = Memory(host)
+        self._shadows = self._memory.shadows.by_id
         self._has_finalizers = False
+        self._assigned: set[str] = set()
         self.clear()
 
     def clear(self) -> None:
         self._memory.clear()
+        self._memory.assigned |= self._assigned
         self._test, self._answered = Clock(), 0
         """What the test knows from the calls whose results it has got, and their number."""
         self._returned: deque[Clock] = deque()
         """The calls whose results are on their way."""
 
     def builtins(self) -> dict[str, Callable[..., Any]]:
-        return {**access_hooks(self._host, self._memory), "__finalizes__": self._expect_finalizers}
+        return {**access_hooks(self._host, self._memory), "__loads__": self._loads}
+
+    def _loads(self, assigned: tuple[str, ...], has_finalizers: bool) -> None:
+        self._assigned.update(assigned)
+        self._memory.assigned.update(assigned)
+        if has_finalizers and not self._has_finalizers:
+            self._has_finalizers = True
+            self._host.loader.before_each_step(self._memory.shadows.sweep_promptly)
 
     def take_races(self) -> list[Race]:
         findings = self._memory.findings
@@ -44,7 +54,7 @@ class Detector:
     # -------------------------------------------------------------- order
 
     def _clock(self, channel: object) -> Clock:
-        shadow = self._memory.shadows.of(channel)
+        shadow = self._shadows.get(id(channel)) or self._memory.shadows.of(channel)
         clock: Clock = shadow.get(CLOCK) or shadow.setdefault(CLOCK, Clock())
         return clock
 
@@ -67,12 +77,15 @@ class Detector:
 
     def locked(self, lock: object) -> None:
         if (thread := self._host.current) is not None:
-            thread.observed.learn(self._clock(lock))
-            thread.observed.locks += (lock,)
+            me = thread.observed
+            me.token = clock = self._clock(lock)
+            me.learn(clock)
+            me.locks += (lock,)
 
     def unlocked(self, lock: object, owner: GreenThread) -> None:
         if (its := owner.observed) is not None:
             its.locks = tuple(each for each in its.locks if each is not lock) if its.locks[1:] else ()
+            its.token = self._clock(its.locks[-1]) if its.locks else its.own_token
         self.release(lock)
 
     def call_begins(self, answered: int) -> None:
@@ -97,16 +110,3 @@ class Detector:
     def drop_garbage(self) -> None:
         if self._has_finalizers:
             self._memory.shadows.sweep_promptly()
-
-    def _expect_finalizers(self) -> None:
-        """From now on, garbage is also dropped before each preemption point."""
-        if self._has_finalizers:
-            return
-        self._has_finalizers = True
-        step, sweep = self._host.loader.builtins.__step__, self._memory.shadows.sweep_promptly
-
-        def sweep_and_step() -> Any:
-            sweep()
-            return step()
-
-        self._host.loader.add_builtins({"__step__": sweep_and_step})

@@ -46,7 +46,7 @@ class Findings:
         if _is_polled_flag(place, earlier, wrote, now, writes):
             return
         lacking = [each for each in (earlier, now) if not each[2]] or [earlier, now]
-        key = place.name, frozenset(each[1][1:3] for each in lacking), bool(place.guard)
+        key = place.name, frozenset(each[1][1:] for each in lacking), bool(place.guard)
         if key in self._reported:
             return
         self._reported.add(key)
@@ -76,6 +76,8 @@ class Findings:
 
 def _is_polled_flag(place: Place, earlier: Record, wrote: bool, now: Record, writes: bool) -> bool:
     """Whether all racing writes to `place` have stored one constant, and no two threads have tested and then set it."""
+    if place.turns > 1:
+        return False
     for record in [earlier] * wrote + [now] * writes:
         direction = record[1][0] & (SETS | CLEARS)
         place.flag = place.flag or direction

@@ -45,10 +45,13 @@ class Memory:
         self.kinds = Kinds(host.is_server_file)
         self.shadows = Shadows()
         self._in_class: dict[tuple[type, str], type | None] = {}
+        self.assigned: set[str] = set()
+        """The names of attributes that may change once their object is shared. Reads of others cannot race."""
         self.clear()
 
     def clear(self) -> None:
         self.shadows.clear()
+        self.assigned.clear()
         self.clocks, self.findings = Clocks(), Findings(self._host)
         self._unlocked_sites: set[int] = set()
         self._visits = _MOST_VISITS
@@ -88,6 +91,9 @@ class Memory:
 
     def read(self, me: ThreadClock, place: Place, site: Any) -> None:
         epoch, locks, write = me.epoch, me.locks, place.write
+        if place.token is me.token:
+            place.latest = epoch, site, locks, None
+            return
         record = epoch, site, locks, None if locks else self._callers(place, site)
         if write is None:
             if place.inherited is not None:
@@ -98,28 +104,40 @@ class Memory:
                 me.learn(place.published)
         if locks:
             place.guard = locks
-        if not site[0] & MARKED:
+        if site[0] & MARKED or place.is_marked:
+            return
+        if place.latest is not None and not me.knows(place.latest[0]):
             if len(place.reads) >= MOST_RECORDS:
                 place.reads = pruned(place.reads, me)
-            place.reads[epoch] = record
+            place.reads[place.latest[0]] = place.latest
+        needs_checks = (place.guard and not locks) or (write is None and place.inherited)
+        place.latest, place.token = record, None if needs_checks else me.token
 
     def write(self, me: ThreadClock, place: Place, site: Any, owner: object = None) -> None:
         """`owner` is the object whose attribute `place` is."""
         locks, write, traits = me.locks, place.write, site[0]
         record = me.epoch, site, locks, None if locks else self._callers(place, site)
-        if write is not None and not me.knows(write[0]):
+        if place.token is not me.token and write is not None and not me.knows(write[0]):
             self.findings.add(place, write, True, record, True)
         whole = None if owner is None else self.shadows.of(owner).get(WHOLE)
-        for read in (*place.reads.values(), *whole.reads.values()) if whole else place.reads.values():
-            if not me.knows(read[0]):
-                self.findings.add(place, read, False, record, True)
-        place.write, place.reads = record, {}
+        if place.token is not me.token or place.reads or whole:
+            for read in (
+                place.latest,
+                *place.reads.values(),
+                *([whole.latest, *whole.reads.values()] if whole else ()),
+            ):
+                if read is not None and not me.knows(read[0]):
+                    self.findings.add(place, read, False, record, True)
+            place.reads = {}
+        place.write, place.latest, place.token = record, None, me.token if locks or not place.guard else None
+        self.assigned.add(place.name)
         if locks:
             place.guard = locks
         if traits & MARKED and traits & INITIALIZES:
             place.is_marked = True
         if traits & (MARKED | SETS | CLEARS) or place.is_marked:  # like an atomic variable, it orders what came before
-            place.published = place.published or Clock()
+            place.turns += write is not None and (write[1][0] | traits) & (SETS | CLEARS | INITIALIZES) == SETS | CLEARS
+            place.published, place.token = place.published or Clock(), None
             self.clocks.release(me, place.published)
 
     def _callers(self, place: Place, site: Any) -> Any:
@@ -132,17 +150,22 @@ class Memory:
     # -------------------------------------------------------------- containers
 
     def contents(self, container: object) -> Contents:
-        shadow = self.shadows.by_id.get(id(container)) or self.shadows.of(container)
+        shadow = self.shadows.of(container)
         found: Contents = shadow.get(CONTENTS) or shadow.setdefault(CONTENTS, Contents())
         return found
 
     def use(self, me: ThreadClock, container: object, mode: int, site: Any) -> Contents:
         """An access to `container` in one of the modes of `places`."""
-        contents, epoch, locks = self.contents(container), me.epoch, me.locks
+        shadow, epoch, locks = self.shadows.by_id.get(id(container)), me.epoch, me.locks
+        contents: Contents = (shadow and shadow.get(CONTENTS)) or self.contents(container)
         modes = contents.modes
-        same = modes.get(mode)
-        if same is not None and epoch in same and same[epoch][2] is locks and locks:
+        if contents.token is me.token and not (site[0] & MARKED or contents.is_marked):
+            record = epoch, site, locks, None
+            modes[mode] = {epoch: record}
+            if mode == WRITE_ALL:
+                contents.write, contents.items = record, {}
             return contents
+        same = modes.get(mode)
         record = epoch, site, locks, None if locks else self._callers(contents, site)
         for other in CONFLICTS[mode]:
             if other in modes:
@@ -164,6 +187,8 @@ class Memory:
             if len(same) >= MOST_RECORDS:
                 same = modes[mode] = pruned(same, me)
             same[epoch] = record
+        may_skip = (locks or not contents.guard) and all(map(me.knows, itertools.chain(*contents.modes.values())))
+        contents.token = me.token if may_skip else None
         return contents
 
     def _publish(self, me: ThreadClock, contents: Contents, mode: int) -> None:

@@ -36,10 +36,16 @@ class Place:
     write: Record | None = None
     guard: tuple[object, ...] = ()
     """The locks of the latest access that held any."""
+    token: object = None
+    """The `ThreadClock.token` under which it was last checked. The next read under it needs no check."""
+    latest: Record | None = None
+    """The latest read under `token`, which stands for the earlier ones."""
     is_marked = False
     """Whether its initialization says that all its races are deliberate."""
     flag = 0
     """`SETS` or `CLEARS`, whichever has raced first. A flag may race in this one direction."""
+    turns = 0
+    """How often it has been set after it was cleared, or the reverse. `running` turns once; a role turns more often."""
     published: Clock | None = None
     """What the threads knew that have written it as a flag, or in a deliberate race."""
     inherited: Place | None = None
@@ -48,11 +54,11 @@ class Place:
     def __init__(self, owner: str, name: str) -> None:
         self.owner, self.name = owner, name
         self.reads: dict[Epoch, Record] = {}
-        """Reads since the last write."""
+        """The other reads since the last write."""
 
 
 class Contents(Place):
-    """The contents of a container."""
+    """The contents of a container. Its `token` follows all earlier accesses, so no access under it needs a check."""
 
     def __init__(self) -> None:
         self.owner = self.name = ""

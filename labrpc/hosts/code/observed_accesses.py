@@ -11,9 +11,10 @@
     log + more, [*log]     __contents__(log, site)
     if log                 if __size__(log, site)
     log.append(entry)      __callee__(log.append, site, site)(entry)
+    return log             return __returns__(log, site)
 
-Everything is evaluated once and in Python's order. None of these calls is a preemption point. A module whose objects
-may have finalizers calls `__finalizes__()`.
+Everything is evaluated once and in Python's order. None of these calls is a preemption point. A module begins with
+`__loads__(the attributes that it assigns outside constructors, whether its objects may have finalizers)`.
 """
 
 from __future__ import annotations
@@ -41,17 +42,23 @@ N = TypeVar("N", bound=ast.AST)
 
 _SCOPES = ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda
 _MAY_BE_SHARED = ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp, ast.BoolOp, ast.NamedExpr, ast.Await
+_NOT_READING = frozenset({"float", "int", "isinstance", "len", "range", "super", "type"})
 _FINALIZING = frozenset({"__del__", "weakref", "open", "fdopen", "tempfile", "socket", "sqlite3"})
 
 
 def observe_accesses(tree: ast.Module, source: bytes, file: str) -> ast.Module:
     """Adds the calls to `tree`, in place. It must have its preemption points already. `file` is its short path."""
-    words = (getattr(node, field, None) for node in ast.walk(tree) for field in ("id", "attr", "name", "module"))
-    finalizes = not _FINALIZING.isdisjoint(words)
-    _Accesses(tree, marked_lines(source), file).visit(tree)
-    if finalizes:
-        position = next((number for number, each in enumerate(tree.body) if hasattr(each, "body")), len(tree.body))
-        tree.body.insert(position, ast.Expr(call_node("__finalizes__", tree.body[0])))
+    words = {getattr(node, field, None) for node in ast.walk(tree) for field in ("id", "attr", "name", "module")}
+    texts = {node.value for node in ast.walk(tree) if isinstance(node, ast.Constant) and type(node.value) is str}
+    accesses = _Accesses(tree, marked_lines(source), file)
+    accesses.visit(tree)
+    assigned = accesses.assigned | (texts if "setattr" in words else set())
+    facts: list[Any] = [tuple(sorted(assigned)), not _FINALIZING.isdisjoint(words)]
+    for position, statement in enumerate(tree.body):
+        if not isinstance(statement, ast.Expr | ast.ImportFrom):  # a docstring and `__future__` stay first
+            call = call_node("__loads__", statement, *map(ast.Constant, facts))
+            tree.body.insert(position, ast.copy_location(ast.Expr(call), statement))
+            break
     return ast.fix_missing_locations(tree)
 
 
@@ -62,6 +69,9 @@ class _Accesses(ast.NodeTransformer):
         self._fields = {it.attr for it in nodes if isinstance(it, ast.Attribute) and isinstance(it.ctx, ast.Store)}
         self._shared = possibly_shared_uses(tree)
         self._deliberate = self._marked_definitions(tree.body)
+        self._own = {it.name for it in nodes if isinstance(it, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef)}
+        self._own_globals = {getattr(it, "name", None) for it in tree.body}
+        self.assigned: set[str] = set()
         self._path: list[str] = []
         self._class = ""
         self._is_in_function = False
@@ -120,6 +130,8 @@ class _Accesses(ast.NodeTransformer):
             name = f"_{self._class.lstrip('_')}{name}"
         if writes and self._path[-1] in CONSTRUCTORS and text_of(node.value) == "self":
             traits |= INITIALIZES
+        elif writes:
+            self.assigned.add(name)
         site = self._site(node, traits=traits)
         node.value = self.visit(node.value)
         if node.attr in self._fields or not name.isupper():
@@ -257,8 +269,12 @@ class _Accesses(ast.NodeTransformer):
         if name.startswith("__set_"):  # an operator; see `instrument`
             first = "__changes__" if name.startswith("__set_i") else "__contents__"
             node.args = [self._through(first, node.args[0]), self._through("__contents__", node.args[1])]
-        if name.endswith("__") or name in ("super", "range", "isinstance"):
+        if name == "len":
+            node.args = [self._through("__size__", each) for each in node.args]
+        if name.endswith("__") or name in _NOT_READING or name in self._own_globals:
             return self._inside(node)
+        if isinstance(function, ast.Attribute) and function.attr in self._own and text_of(function.value) == "self":
+            return self._inside(node) if function.attr in self._fields else self._with_arguments(node, function)
         named = node.args[0] if node.args else function
         owner = self._site(node, function.value if isinstance(function, ast.Attribute) else function)
         argument = self._site(node, named)
@@ -266,11 +282,21 @@ class _Accesses(ast.NodeTransformer):
             self._inside(function)  # a method
         else:
             function = self.visit(function)
-        node.func = ast.Constant(None)
-        self._inside(node).func = call_node("__callee__", function, function, owner, argument)
+        self._with_arguments(node, call_node("__callee__", function, function, owner, argument))
         if isinstance(function, ast.Attribute):  # Python gives a method's call the line of the method's name
             node.lineno, node.col_offset = function.end_lineno or node.lineno, 0
         return node
+
+    def _with_arguments(self, call: ast.Call, function: ast.expr) -> ast.Call:
+        """Visits only the arguments of `call`, and gives it this `function`."""
+        call.func = ast.Constant(None)
+        self._inside(call).func = function
+        return call
+
+    def visit_Return(self, node: ast.Return) -> ast.AST:
+        if node.value and not _is_scalar(node.value):
+            node.value = call_node("__returns__", node, node.value, self._site(node.value))
+        return self._inside(node)
 
 
 def _is_scalar(node: ast.expr) -> bool:
@@ -284,7 +310,7 @@ def _is_scalar(node: ast.expr) -> bool:
             if name in ("__stepped__", "__at_variable__")
             else name in ("len", "range", "__step__", "isinstance")
         )
-    return isinstance(node, ast.Constant)
+    return isinstance(node, ast.Constant | ast.Compare | ast.JoinedStr)
 
 
 def _names_in(target: ast.expr | None) -> Iterator[ast.Name]:
