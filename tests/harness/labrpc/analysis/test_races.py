@@ -297,12 +297,12 @@ class Noisy:
     def __bool__(self): seen.append("bool"); return False
     def __hash__(self): return len(seen) * 0
     def __getitem__(self, key): return str(key)
-def deepest(depth=0):
+def deepest():
     try:
         self.x += len(self.list)
-        return deepest(depth + 1)
+        deepest()
     except RecursionError:
-        return depth
+        pass
 seen = []
 held = [Noisy()]; held.append(1); del held
 self.x += 1
@@ -310,7 +310,7 @@ if Noisy() and seen: pass
 self.dict[Noisy()] = Noisy()[1:2, 3]
 match self.box:
     case Box(value=[]): seen.append("matched")
-return seen, deepest(), list(self.dict.values())
+return seen, deepest(), self.x, list(self.dict.values())
 """
 
 
