@@ -10,7 +10,12 @@ from labrpc.base.verdict import Rule
 PAGE = Path(__file__).with_name("rules.md")
 
 SECTIONS = {
-    "Any code": ("labrpc.base.code_rules", "tester.judge.control_results", "tester.engine.interrupts"),
+    "Any code": (
+        "labrpc.base.code_rules",
+        "tester.judge.control_results",
+        "tester.judge.data_races",
+        "tester.engine.interrupts",
+    ),
     "MapReduce": ("tester.judge.job_output",),
     "Raft: elections": ("tester.judge.elections", "tester.judge.election_timers", "tester.judge.answers"),
     "Raft: logs": ("tester.judge.log_matching", "tester.judge.following", "tester.judge.up_to_date"),

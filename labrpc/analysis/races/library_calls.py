@@ -30,7 +30,7 @@ _EFFECTS = {
     "size": "builtins.len builtins.bool",
     "read": """
         builtins.all builtins.any builtins.bytearray builtins.bytes builtins.dict builtins.fromkeys builtins.join
-        builtins.list builtins.max builtins.min builtins.next builtins.sorted builtins.tuple builtins.iter
+        builtins.list builtins.max builtins.min builtins.next builtins.sorted builtins.tuple
         labrpc.set labrpc.frozenset labrpc.stable_sum labrpc.choice labrpc.choices labrpc.sample
         bisect.* collections.Counter collections.OrderedDict collections.defaultdict collections.deque functools.reduce
         hashlib.* heapq.* itertools.* math.* operator.* random.* statistics.* struct.* zlib.*
@@ -38,6 +38,10 @@ _EFFECTS = {
     "change": """
         bisect.insort_left bisect.insort_right heapq.heapify heapq.heappop heapq.heappush heapq.heappushpop
         heapq.heapreplace operator.delitem operator.iadd operator.setitem random.shuffle labrpc.shuffle
+    """,
+    "view": """
+        builtins.enumerate builtins.filter builtins.iter builtins.map builtins.mappingproxy builtins.reversed
+        builtins.zip itertools.islice
     """,
     "copy": "builtins.vars copy.copy copy.replace dataclasses.replace",
     "encode": """
@@ -84,8 +88,11 @@ class LibraryCalls:
     def _method(self, method: Any, owner_site: Any, site: Any, /, *args: Any, **named: Any) -> Any:
         memory, container, name = self._memory, method.__self__, method.__name__
         try:
-            if (me := memory.running()) is None or name in ("keys", "values", "items"):
+            if (me := memory.running()) is None:
                 pass
+            elif name in ("keys", "values", "items"):
+                memory.note_view(view := method(*args, **named), [container])
+                return view
             elif args and name in _BY_KEY and self._kinds[type(container)] == KEYED:
                 memory.use_item(me, container, args[0], _BY_KEY[name], owner_site)
             else:
@@ -98,6 +105,9 @@ class LibraryCalls:
 
     def _function(self, function: Any, effect: str, site: Any, /, *args: Any, **named: Any) -> Any:
         memory, kinds = self._memory, self._kinds
+        if effect == "view":
+            memory.note_view(view := function(*args, **named), args)
+            return view
         try:
             if effect == "size" or effect == "read":
                 for argument in args:

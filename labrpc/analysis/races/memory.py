@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import gc
 import itertools
-from collections.abc import Iterator
-from types import ModuleType
-from typing import Any
+from collections.abc import Iterable, Sequence
+from types import MemberDescriptorType, ModuleType
+from typing import Any, cast
 
 from labrpc.analysis.races.clocks import Clock, Clocks, ThreadClock
 from labrpc.analysis.races.findings import Findings
@@ -27,9 +26,9 @@ from labrpc.virtual.host import Host
 
 __all__ = ["BORN", "CLOCK", "Memory"]
 
-CONTENTS, CLOCK, BORN, WHOLE = range(4)
-"""Keys of a shadow: a container's `Contents`; a channel's `Clock`; the epoch in which an object was first seen; and the
-`Place` of the reads of all its attributes at once."""
+CONTENTS, CLOCK, BORN, WHOLE, SOURCES = range(5)
+"""Keys of a shadow: a container's `Contents`; a channel's `Clock`; the epoch in which an object was first seen; the
+`Place` of the reads of all its attributes at once; and the containers behind a view."""
 
 _PLAIN_KEYS = frozenset({int, str, bytes, bool, type(None)})
 _MOST_ITEMS = 4096
@@ -234,14 +233,15 @@ class Memory:
                 for container in self.behind(value):
                     self.use(me, container, mode, site)
 
-    def behind(self, view: object) -> Iterator[object]:
+    def behind(self, view: object) -> Sequence[object]:
         """The containers that a view or an iterator reads."""
-        parts = gc.get_referents(view)
-        if type(view) in (zip, map):  # their first tuple holds the iterators
-            parts = next((list(each) for each in parts if type(each) is tuple), [])
-        for part in parts:
-            kind = self.kinds[type(part)]
-            yield from self.behind(part) if kind == VIEW else [part] * (kind > VIEW)
+        return cast(Sequence[object], self.shadows.by_id.get(id(view), {}).get(SOURCES, ()))
+
+    def note_view(self, view: object, arguments: Iterable[object]) -> None:
+        """`view` has been made of `arguments`."""
+        sources = [it for each in arguments for it in ([each] if self.kinds[type(each)] > VIEW else self.behind(each))]
+        if sources and self.kinds[type(view)] == VIEW:
+            self.shadows.of(view)[SOURCES] = sources
 
     def read_deeply(self, value: object, site: Any, *, levels: int = 100) -> None:
         """A read of `value` and of what it holds, breadth first. Of a large value, only the last items are visited."""
@@ -264,7 +264,7 @@ class Memory:
             elif callable(value) or type(value) is ModuleType:
                 continue
             else:
-                parts = list(vars(value).values()) if type(value).__dictoffset__ else gc.get_referents(value)
+                parts = list(vars(value).values()) if type(value).__dictoffset__ else _in_slots(value)
                 if kind == OBJECT:
                     self._read_whole(me, value, site)
             if level < levels and len(waiting) < _MOST_VISITS:
@@ -276,3 +276,14 @@ class Memory:
             if type(name) is str and place is not None and place.write is not None:
                 self.read(me, place, site)
         self.read(me, shadow.get(WHOLE) or shadow.setdefault(WHOLE, Place("", "")), site)
+
+
+def _in_slots(owner: object) -> list[object]:
+    values = []
+    for slot in (each for cls in type(owner).__mro__[:-1] for each in vars(cls).values()):
+        if type(slot) is MemberDescriptorType:
+            try:
+                values.append(slot.__get__(owner))
+            except AttributeError:
+                continue
+    return values
