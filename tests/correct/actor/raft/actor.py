@@ -111,7 +111,7 @@ class Actor:
         self.answers: list[tuple[Slot, Any]] = []
         self.ballots: list[RequestVoteArgs] = []
         self.parked: list[tuple[float, AppendEntriesArgs, Slot]] = []
-        self.published = (self.term, False)
+        self.published = (self.term, False)  # race: ok, it is replaced as a whole
         """For whoever asks without a wait: the term, and whether this server leads it."""
         self.lines = {peer: Line(peer, end, self.inbox) for peer, end in enumerate(peers) if peer != me}
         self.rest()
