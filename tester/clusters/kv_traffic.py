@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from tester.clusters.clerks import Clerk
 from tester.clusters.cluster import Cluster
-from tester.clusters.service_cluster import ReplicatedKVCluster
+from tester.clusters.service_cluster import ReplicatedKVCluster, RSMCluster
 from tester.judge.graded_rules import FAST_PUTS
 
 __all__ = ["MOST_RAFT_STATES", "TrafficClient", "demand_short_logs", "demand_speed", "put_alone", "run_traffic"]
@@ -177,7 +177,7 @@ def put_alone(clerk: Clerk, key: str, value: str, version: int) -> None:
     clerk.demand(clerk.put(key, value, version) in ("OK", "MAYBE"), "though no other client can have changed the key")
 
 
-def demand_short_logs(cluster: ReplicatedKVCluster, most: int) -> None:
+def demand_short_logs(cluster: ReplicatedKVCluster | RSMCluster, most: int) -> None:
     """Checks that no running server has more than `most` bytes of Raft state.
 
     Raises:

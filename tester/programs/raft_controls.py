@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import queue
+import time
 from collections.abc import Callable
 from typing import Any
 
 from labrpc import UsageError
-from raft import Raft
+from raft import ApplyMsg, Raft
 
 __all__ = ["RaftControls", "parts_of"]
 
@@ -32,11 +34,13 @@ class RaftControls:
     Args:
         raft: the server's Raft.
         kill: stops the whole server.
+        apply_ch: the queue that the service reads, for `slow_down`.
     """
 
-    def __init__(self, raft: Raft, kill: Callable[[], None]) -> None:
+    def __init__(self, raft: Raft, kill: Callable[[], None], apply_ch: queue.Queue[Any] | None = None) -> None:
         self._raft = raft
         self._kill = kill
+        self._apply_ch = apply_ch
 
     def get_state(self) -> tuple[int, bool]:
         term, is_leader = parts_of("term, is_leader", self._raft.get_state)
@@ -44,6 +48,20 @@ class RaftControls:
 
     def persist_bytes(self) -> int:
         return self._raft.persist_bytes()
+
+    def slow_down(self, each: float, seconds: float) -> None:
+        """For `seconds`, a thread that takes a message of Raft out of `apply_ch` then stalls for `each` seconds."""
+        if self._apply_ch is None:
+            raise UsageError("this server has no service that could be slow")
+        get, end = self._apply_ch.get, time.monotonic() + seconds
+
+        def slowly(*args: Any, **kwargs: Any) -> Any:
+            message = get(*args, **kwargs)
+            if isinstance(message, ApplyMsg) and (left := end - time.monotonic()) > 0:
+                time.sleep(min(each, left))
+            return message
+
+        self._apply_ch.get = slowly  # type: ignore[method-assign]
 
     def kill(self) -> None:
         self._kill()

@@ -22,8 +22,8 @@ __all__ = ["boot"]
 class StartControls(RaftControls):
     """What a test may call on a server that takes commands for its Raft."""
 
-    def __init__(self, raft: Raft) -> None:
-        super().__init__(raft, raft.kill)
+    def __init__(self, raft: Raft, apply_ch: queue.Queue[Any] | None = None) -> None:
+        super().__init__(raft, raft.kill, apply_ch)
 
     def start(self, command: Any) -> tuple[int, int, bool]:
         index, term, is_leader = parts_of("index, term, is_leader", self._raft.start, command)
@@ -33,8 +33,8 @@ class StartControls(RaftControls):
 class Controls(StartControls):
     """What the test may call on this server."""
 
-    def __init__(self, raft: Raft, service: Service) -> None:
-        super().__init__(raft)
+    def __init__(self, raft: Raft, service: Service, apply_ch: queue.Queue[Any] | None = None) -> None:
+        super().__init__(raft, apply_ch)
         self._service = service
 
     def be_busy(self, seconds: float) -> None:
@@ -90,4 +90,4 @@ def boot(host: ProgramHost) -> Controls:
     service.raft = raft = Raft(host.ends, host.config["me"], host.persister, apply_ch)
     ready.set()
     host.serve(raft)
-    return Controls(raft, service)
+    return Controls(raft, service, apply_ch)

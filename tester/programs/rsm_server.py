@@ -122,7 +122,7 @@ class Controls(RaftControls):
     """What the test may call on this server."""
 
     def __init__(self, rsm: RSM, counter: Counter, tap: RaftTap) -> None:
-        super().__init__(tap.raft, rsm.kill)
+        super().__init__(tap.raft, rsm.kill, tap.apply_ch)
         self._rsm, self._counter = rsm, counter
 
     def submit(self, request: str) -> tuple[str, Any]:

@@ -14,4 +14,4 @@ def boot(host: ProgramHost) -> RaftControls:
     tap, config = RaftTap(host), host.config
     server = ShardServer(host.ends, config["me"], host.persister, config["max_raft_state"], config["group"])
     host.serve(tap.raft, server)
-    return RaftControls(tap.raft, server.kill)
+    return RaftControls(tap.raft, server.kill, tap.apply_ch)

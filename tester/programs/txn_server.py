@@ -20,4 +20,4 @@ def boot(host: ProgramHost) -> RaftControls:
         connect = connector(host)
         server.meet_groups(Clerk([connect("0")]), connect)
     host.serve(tap.raft, server)
-    return RaftControls(tap.raft, server.kill)
+    return RaftControls(tap.raft, server.kill, tap.apply_ch)

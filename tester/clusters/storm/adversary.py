@@ -16,12 +16,14 @@ from tester.clusters.cluster import Cluster, Task
 from tester.clusters.run import Run
 from tester.clusters.storm import calm
 from tester.clusters.storm.draws import Draws
-from tester.clusters.storm.faults import FAULTS, UPSET_TIMERS, Blow, Lasting, race
+from tester.clusters.storm.faults import FAULTS, UPSET_TIMERS, Blow, Fault, Lasting, fire_timer, race, slow_service
 from tester.clusters.storm.follow_up import FollowUp
 from tester.clusters.storm.late import LateJob, LateMessages
 from tester.clusters.storm.mix import ACTS, Act, Job, Mix
 from tester.clusters.storm.moments import Moment, Moments
 from tester.clusters.storm.small_scenario import SmallDraws, SmallScenario, is_small
+from tester.clusters.storm.streaks import Operation, Streaks
+from tester.clusters.storm.themes import STREAKS, THEMES, ThemeActs
 
 __all__ = ["CLIENTS_BEAR", "Storm"]
 
@@ -30,6 +32,9 @@ __tracebackhide__ = True
 
 CLIENTS_BEAR = frozenset({"disconnect", "cut", "lag", "lose", "pause", "stall"})
 """The faults of clients, unless a test says otherwise. A request that arrives twice would be done twice."""
+
+_FIRST_THEME_ACT = 1 << 16
+"""Above the numbers of the mix's acts."""
 
 
 class Storm:
@@ -49,6 +54,8 @@ class Storm:
         """(job, the place of an actor in its list) -> the task that it has done last."""
         self._is_over = False
         self._end = 0.0
+        self._theme = ""
+        """The theme that has begun, if any."""
         self._stalled: list[str] = []
 
     def rage(
@@ -60,6 +67,8 @@ class Storm:
         pace: float = 1.0,
         until: Callable[[], object] = lambda: False,
         late_at: Collection[str] = (),
+        themes: Sequence[str] = (),
+        theme_work: Mapping[Job, Sequence[Any]] | None = None,
     ) -> None:
         """Disturbs `cluster` for a few seconds, now and then for a minute. At the end no fault is in force.
 
@@ -70,9 +79,12 @@ class Storm:
             pace: by how much the protocol's timeouts are longer than Raft's. The storm is as much slower.
             until: whether the storm may end early.
             late_at: hosts to and from which single messages are held for up to 2 s, even without the fault `lag`.
+            themes: names in `THEMES`. Each takes over one storm in eight, or more if it is named several times.
+                All but `streaks` need the lab's own clusters with a Raft.
+            theme_work: further work, which only themes use, and which they prefer.
 
         Raises:
-            UsageError: there is no such fault or pace, the cluster is older than the storm, or the storm is over.
+            UsageError: there is no such fault, theme or pace, the cluster is older than the storm, or that is over.
         """
         if not cluster.coordinator.disturbance.is_stormy:
             raise UsageError("make the Storm before its cluster")
@@ -83,7 +95,11 @@ class Storm:
         bears = faults if callable(faults) else lambda host: CLIENTS_BEAR & {*faults} if is_clerk(host) else faults
         if unknown := {name for host in cluster.coordinator.hosts for name in bears(host)} - FAULTS.keys():
             raise UsageError(f"there is no fault {listed(sorted(unknown))}; there are {listed(FAULTS)}")
+        possible = list(THEMES) if cluster.rafts else [STREAKS]
+        if unknown := {*themes} - {*possible}:
+            raise UsageError(f"this cluster has no theme {listed(sorted(unknown))}; it has {listed(possible)}")
         self._cluster, self._work, self._bears, self._pace = cluster, work, bears, pace
+        self._theme_work = theme_work or {}
         self._streams = cluster.coordinator.streams
         self._lasting, self._moments = Lasting(cluster), Moments(cluster.journal)
         self._late = LateMessages(cluster, self._lasting, bears, late_at, pace)
@@ -95,7 +111,7 @@ class Storm:
         if self._is_small:
             self._jobs = SmallScenario(cluster, bears, pace).play(work, until)
         else:
-            self._take_steps(cluster, until)
+            self._take_steps(cluster, until, themes)
         while cluster.now < self._end and not until():
             cluster.sleep(min(1, self._end - cluster.now + 1e-6))
         self._is_over = True
@@ -163,20 +179,65 @@ class Storm:
         for check in filter(None, checks):
             check()
 
+    def with_streaks(self, *operations: Operation, total: int, check: Operation = lambda: None) -> bool:
+        """If the storm's theme is `streaks`, repeats each of a few `operations` in the calm. Returns whether it is.
+
+        Args:
+            total: about how many calls all streaks have together.
+            check: is called after each streak, when all servers have applied it and before any other work.
+
+        Raises:
+            UsageError: the storm is not over.
+        """
+        if not self._is_over:
+            raise UsageError("call rage before with_streaks")
+        if self._theme == STREAKS:
+            Streaks(self._cluster, self._bears, self._roles).run(operations, total, check)
+        return self._theme == STREAKS
+
     # -------------------------------------------------------------- steps
 
-    def _take_steps(self, cluster: Cluster, until: Callable[[], object]) -> None:
+    def _take_steps(self, cluster: Cluster, until: Callable[[], object], themes: Sequence[str]) -> None:
         course = self._streams.sub("storm")
         mix = self._draw_mix(course)
         FollowUp(cluster.coordinator, self._borne(), list(self._work), self._pace, self._take).listen()
         cluster.sleep(mix.first_gap)
+        theme = Draws(course.stream("theme")).choice(*themes, *[""] * (8 - len(themes)))
         for step in range(mix.steps):
+            is_due = theme and step == (1 if theme == STREAKS else mix.steps // 4)
+            if is_due and self._happens("theme/work", 0, f"the storm turns to {THEMES[theme]}"):
+                self._take_theme(theme, course.sub("theme"))
+                return
             self._late.step(step)
             for number, act in enumerate(mix.step(step, Draws(course.stream(f"step {step}"))), step * ACTS):
                 self._arm(act, number, course.sub(f"act {number}"))
                 cluster.sleep(act.gap)
             if until():
                 return
+
+    def _take_theme(self, theme: str, streams: Streams) -> None:
+        self._theme = theme
+        if theme == STREAKS:
+            return
+        cluster, random = self._cluster, Draws(streams.stream("acts"))
+        cluster.sleep(max(self._end - cluster.now, 0))
+        self._moments.cancel()
+        self._lasting.end_all()
+        self._work = {**self._theme_work, **self._work}
+        servers = sorted(self._roles(random))
+        leader = partial(self._moments.busiest, group_of(servers[0]))
+        acts = ThemeActs(random, servers, leader, self._bears(servers[0]), list(self._work))
+        for number, act in enumerate(acts.of(theme), _FIRST_THEME_ACT):
+            self._arm(act, number, streams.sub(f"act {number}"))
+            cluster.sleep(act.gap)
+
+    def _roles(self, random: Draws) -> list[str]:
+        """Draws one of the cluster's Rafts, and returns its servers, the leader first; none if there is no Raft."""
+        if not self._cluster.rafts:
+            return []
+        group = random.choice(*self._cluster.rafts).group
+        leader = self._moments.busiest(group)
+        return sorted(random.shuffled(self._cluster.group(group)), key=lambda server: server != leader)
 
     def _borne(self) -> list[str]:
         hosts = [*self._cluster.coordinator.hosts, "c0"]
@@ -222,7 +283,7 @@ class Storm:
         hosts, others = self._victims(act, random, moment)
         if name == "stall":
             self._stalled = hosts
-        fault = race if act.is_race else FAULTS[name]
+        fault = _fault_of(act)
         sentence, begin = fault(Blow(self._cluster, self._lasting, random, hosts, others, act.seconds))
         if hosts and self._happens(name, number, when + sentence):
             for judge in self._cluster.rafts if name in UPSET_TIMERS else ():
@@ -257,6 +318,14 @@ class Storm:
         }[act.aim if servers else "client"]
         if moment is not None and not act.is_elsewhere and (whom := random.below(6)):
             hosts = [moment.peer if whom == 1 and moment.peer else moment.host]
-        hosts = sorted(host for host in hosts if host in able and is_up(host))
+        hosts = sorted(host for host in act.hosts or hosts if host in able and is_up(host))
         peers = cluster.names if not hosts or is_clerk(hosts[0]) else cluster.peers_of(hosts[0])
         return hosts, [server for server in peers if server not in hosts]
+
+
+def _fault_of(act: Act) -> Callable[[Blow], Fault]:
+    if act.is_race:
+        return race
+    if act.is_of_the_service:
+        return slow_service
+    return fire_timer if act.fires_a_timer else FAULTS[str(act.what)]

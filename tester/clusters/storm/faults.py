@@ -13,11 +13,12 @@ from dataclasses import dataclass
 from functools import partial
 
 from labrpc.base.host_names import host_title, is_clerk
+from labrpc.wire.journal import Faulted, Sent
 from tester.base.text import listed, span
 from tester.clusters.cluster import Cluster
 from tester.clusters.storm.draws import Draws
 
-__all__ = ["FAULTS", "UPSET_TIMERS", "Blow", "Lasting", "race"]
+__all__ = ["FAULTS", "UPSET_TIMERS", "Blow", "Fault", "Lasting", "fire_timer", "race", "slow_service"]
 
 Action = Callable[[], object]
 
@@ -38,17 +39,17 @@ class Lasting:
         begin()
         self._counts[key] += 1
         self._ends[key] = end
-        self._cluster.coordinator.spawn_after(round(seconds * 1e9), partial(self._end, key))
+        self._cluster.coordinator.spawn_after(round(seconds * 1e9), partial(self._end, key, self._counts))
 
     def end_all(self) -> None:
         """Ends them now."""
-        self._counts.clear()
+        self._counts = Counter()  # their timers keep the old one, and so end no later fault
         while self._ends:
             self._ends.pop(next(iter(self._ends)))()
 
-    def _end(self, key: Hashable) -> None:
-        self._counts[key] -= 1
-        if not self._counts[key] and key in self._ends:
+    def _end(self, key: Hashable, counts: Counter[Hashable]) -> None:
+        counts[key] -= 1
+        if counts is self._counts and not counts[key] and key in self._ends:
             self._ends.pop(key)()
 
 
@@ -192,11 +193,42 @@ def race(blow: Blow) -> Fault:
     return blow.told(f"at some steps, threads of {{}} stall {span(each)} while they hold no lock"), action
 
 
+def slow_service(blow: Blow) -> Fault:
+    """A kind of stall, for the lab's own programs. Raft goes on, so the state machine falls behind the log."""
+    cluster, each = blow.cluster, blow.random.choice(blow.seconds, blow.random.seconds(0.05, 0.4))
+
+    def begin(host: str) -> None:
+        cluster.journal.append(Faulted(cluster.coordinator.now, "slow service", f"{host} {span(blow.seconds)}"))
+        cluster.spawn(cluster.server(host).call, "slow_down", each, blow.seconds)
+
+    return blow.told(f"the service of {{}} takes {span(each)} for each message of apply_ch,"), blow.for_each(begin)
+
+
 def _hurry(blow: Blow) -> Fault:
     """Timers fire early, and on several hosts together."""
     seconds = blow.random.seconds(0.2, 1.6)
     sentence = f"time jumps {span(seconds)} ahead on {listed(map(host_title, blow.hosts))}"
     return sentence, blow.for_each(partial(blow.cluster.coordinator.disturb, kind="hurry", seconds=seconds))
+
+
+def fire_timer(blow: Blow) -> Fault:
+    """A kind of clock jump that goes no further than needed, so that longer timeouts of the host do not expire."""
+    coordinator, callers = blow.cluster.coordinator, set[str]()
+
+    def note(message: Sent) -> None:
+        if not message.reply_to:
+            callers.add(message.source)
+
+    def jump(host: str, jumps: Sequence[float]) -> None:
+        if jumps and host not in callers and coordinator.is_up(host):
+            coordinator.disturb(host, "hurry", jumps[0])
+            coordinator.spawn_after(1_000_000, partial(jump, host, jumps[1:]))
+
+    def begin(host: str) -> None:
+        blow.cluster.journal.subscribe(note, [Sent])
+        jump(host, (0.25, 0.1, 0.1, 0.15, 0.4, 1.0))
+
+    return f"time jumps ahead on {listed(map(host_title, blow.hosts))} until it sends a request", blow.for_each(begin)
 
 
 FAULTS: dict[str, Callable[[Blow], Fault]] = {

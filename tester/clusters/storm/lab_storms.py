@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
@@ -20,6 +21,8 @@ from tester.clusters.storm.early_puts import early_puts
 from tester.clusters.storm.faults import FAULTS
 from tester.clusters.storm.late import LateJob
 from tester.clusters.storm.mix import Job
+from tester.clusters.storm.streaks import Operation
+from tester.clusters.storm.themes import BACKLOG, COMEBACK, STREAKS, THEMES
 from tester.judge.graded_rules import DISTINCT_RESULTS, RIGHT_COUNT
 
 __all__ = ["KeyWork", "faults_of_store", "job_storm", "kv_storm", "raft_storm", "rsm_storm", "service_storm"]
@@ -29,6 +32,10 @@ __tracebackhide__ = True
 TIME_LIMIT = 400.0
 
 _SIZES = (3, 3, 3, 3, 3, 5, 5, 4)
+
+_MOST_RAFT_STATE = MOST_RAFT_STATES * 1000
+_LONG_KEY = 250
+"""Characters. The shortest streak of requests with such a key has more than `_MOST_RAFT_STATE` bytes."""
 
 
 def raft_storm(
@@ -56,15 +63,35 @@ def raft_storm(
         if random.one_in(2):
             server.ask("be_busy", random.seconds(0.01, 0.6))
 
+    numbers = itertools.count(1_000_000)
+
+    def start_a_new_command() -> None:
+        servers[cluster.next_leader(range(size))].start_surely(next(numbers))
+
+    def start_the_same_command() -> None:
+        servers[cluster.next_leader(range(size))].start_surely(2)
+        cluster.sleep(0.01)
+
+    def start_at_a_follower() -> None:
+        servers[cluster.next_leader(range(size)) - 1].start_surely(next(numbers))
+
+    def agree() -> None:
+        cluster.one(next(numbers), size)
+        if snapshots:
+            cluster.demand_compacted()
+
     servers = [cluster.server(index) for index in range(size)]
     work: dict[Job, Sequence[Any]] = {start_commands: servers} if commands else {get_state: servers}
     if commands and storm.random.one_in(3):
         work[keep_the_service_busy] = servers
-    storm.rage(cluster, work, faults=FAULTS.keys() - (() if crashes else {"crash", "slow disk"}))
+    themes = list(THEMES) if commands else [COMEBACK]
+    storm.rage(cluster, work, faults=FAULTS.keys() - (() if crashes else {"crash", "slow disk"}), themes=themes)
     storm.settle(lambda: cluster.one(0, size) if commands else cluster.next_leader(range(size)))
     if snapshots:
         cluster.demand_compacted()
     storm.without_a_minority(lambda: cluster.one(1, size // 2 + 1) if commands else cluster.one_leader())
+    if storm.with_streaks(start_a_new_command, start_the_same_command, start_at_a_follower, total=72, check=agree):
+        agree()
     demand_rest(cluster)
 
 
@@ -72,7 +99,8 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
     """Part 3B: increments go to any server. Each returns a value that fits those before it."""
     storm = Storm(run)
     size = storm.random.choice(*_SIZES)
-    cluster = build(servers=size, max_raft_state=storm.random.choice(-1, 200, 1000), time_limit=TIME_LIMIT)
+    limit = storm.random.choice(-1, 200, 1000)
+    cluster = build(servers=size, max_raft_state=limit, time_limit=TIME_LIMIT)
     results: list[int] = []
 
     def increment(random: Draws, server: RSMServer) -> None:
@@ -94,10 +122,38 @@ def rsm_storm(build: Callable[..., RSMCluster], run: Run) -> None:
                     server.name,
                 )
 
-    storm.rage(cluster, {increment: [cluster.server(index) for index in range(size)] * 2})
+    def submit_concurrently(random: Draws, server: RSMServer) -> None:
+        if (server.get_state() or (0, False))[1]:
+            tasks, pause = [], random.choice(0, 0.04)
+            for _ in range(random.choice(1, 4, 10)):
+                tasks.append(cluster.spawn(increment, random, server))
+                cluster.sleep(pause)
+            for task in tasks:
+                task.join()
+
+    def submit_an_increment() -> None:
+        results.append(cluster.submit("inc")[1])
+        cluster.assert_count(results[-1], len(results))
+
+    def submit_a_null() -> None:
+        cluster.assert_count(cluster.submit("null")[1], len(results))
+
+    def submit_at_a_follower() -> None:
+        cluster.server((cluster.next_leader(range(size)) + 1) % size).submit_surely("null")
+
+    def check_logs() -> None:
+        submit_a_null()
+        if limit > 0:
+            demand_short_logs(cluster, 2 * 1000)
+
+    servers = [cluster.server(index) for index in range(size)]
+    storm.rage(cluster, {increment: servers * 2}, themes=[*THEMES, COMEBACK], theme_work={submit_concurrently: servers})
     storm.settle(lambda: cluster.submit("null"))
     cluster.wait_for_counter(len(results), size)
     storm.without_a_minority(lambda: cluster.submit("null"))
+    if storm.with_streaks(submit_an_increment, submit_a_null, submit_at_a_follower, total=72, check=check_logs):
+        submit_a_null()
+        cluster.wait_for_counter(len(results), size)
 
 
 def faults_of_store(cluster: Cluster, clerk: Clerk, key: str) -> Collection[str]:
@@ -141,6 +197,36 @@ class KeyWork:
             else:
                 clerk.put(random.choice(*self._keys), "refused", 1_000_000)
 
+    def streaks(self, key: str, missing: str) -> list[Operation]:
+        """One operation for each outcome of a get and of a put, on two keys that nothing else uses."""
+        clerk, version = self.work[self.ask_in_vain][0], 0
+
+        def put_successfully() -> None:
+            nonlocal version
+            if not version:
+                self._keys = [*self._keys, key, missing]
+            clerk.put(key, f"streak-{version}", version)
+            version += 1
+
+        def existing() -> str:
+            if not version:
+                put_successfully()
+            return key
+
+        def get_a_key() -> None:
+            clerk.get(existing())
+
+        def put_at_a_wrong_version() -> None:
+            clerk.put(existing(), "refused", 1_000_000)
+
+        def get_a_missing_key() -> None:
+            clerk.get(missing)
+
+        def put_a_missing_key() -> None:
+            clerk.put(missing, "refused", 1)
+
+        return [put_successfully, get_a_key, put_at_a_wrong_version, get_a_missing_key, put_a_missing_key]
+
     def faults_of_servers(self) -> Collection[str]:
         """See `faults_of_store`."""
         return faults_of_store(self._cluster, self.work[self.ask_in_vain][0], self._keys[0])
@@ -178,9 +264,14 @@ def kv_storm(build: Callable[..., KVCluster], run: Run) -> None:
             holders.clear()
             clerk.lock("lock").release()
 
+    def take_a_free_lock() -> None:
+        lockers[0].lock("lock").acquire()
+        lockers[0].lock("lock").release()
+
     lockers = [cluster.clerk() for _ in range(storm.random.choice(2, 3))]
-    storm.rage(cluster, {**keys.work, hold_the_lock: lockers}, faults=CLIENTS_BEAR)
+    storm.rage(cluster, {**keys.work, hold_the_lock: lockers}, faults=CLIENTS_BEAR, themes=[STREAKS])
     storm.settle()
+    storm.with_streaks(*keys.streaks("streak", "absent"), take_a_free_lock, total=72)
     hold_the_lock(storm.random, lockers[0])
     keys.check()
     keys.check_late_requests(storm)
@@ -192,14 +283,21 @@ def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapsh
     limit = storm.random.choice(300, 1000) if snapshots else -1
     cluster = build(servers=storm.random.choice(*_SIZES), max_raft_state=limit, time_limit=TIME_LIMIT)
     keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(2, 2, 3, 4))
-    storm.rage(cluster, keys.work, faults=keys.faults_of_servers())
+
+    def check_logs() -> None:
+        if snapshots:
+            demand_short_logs(cluster, _MOST_RAFT_STATE)
+
+    themes = [*THEMES, STREAKS if snapshots else BACKLOG]
+    storm.rage(cluster, keys.work, faults=keys.faults_of_servers(), themes=themes)
     clerk = cluster.clerk()
     storm.settle(lambda: clerk.get("a"))
     storm.without_a_minority(lambda: clerk.get("a"))
+    names = (name.ljust(_LONG_KEY if snapshots else 0, "-") for name in ("streak", "absent"))
+    storm.with_streaks(*keys.streaks(*names), total=90, check=check_logs)
     keys.check()
     demand_rest(cluster)
-    if snapshots:
-        demand_short_logs(cluster, MOST_RAFT_STATES * 1000)
+    check_logs()
     keys.check_late_requests(storm)
 
 

@@ -43,6 +43,9 @@ class Act:
         is_race: whether it is a stall where no lock is held.
         is_elsewhere: whether it strikes whom `aim` says, and not the host of its moment.
         is_outage: whether the storm lasts until this fault ends.
+        hosts: if given, it strikes these servers, whatever `aim` says.
+        is_of_the_service: whether it is a stall of the thread that reads `apply_ch`.
+        fires_a_timer: whether it is a clock jump just far enough for the host to send a request.
     """
 
     what: str | Job | None
@@ -55,6 +58,9 @@ class Act:
     is_race: bool = False
     is_elsewhere: bool = False
     is_outage: bool = False
+    hosts: Sequence[str] = ()
+    is_of_the_service: bool = False
+    fires_a_timer: bool = False
 
 
 class Mix:

@@ -13,6 +13,7 @@ from tester.clusters.storm.adversary import CLIENTS_BEAR, Storm
 from tester.clusters.storm.draws import Draws
 from tester.clusters.storm.lab_storms import KeyWork
 from tester.clusters.storm.late import Late
+from tester.clusters.storm.themes import THEMES
 from tester.judge.graded_rules import CHANGE_SUCCEEDS, RIGHT_CONFIGURATION
 
 __all__ = ["Changes", "shard_storm"]
@@ -114,7 +115,14 @@ def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: in
         cluster.change_to(cluster.moved(shards[:1], home))
         return lambda: clerk.get(key)
 
-    storm.rage(cluster, {changes.change_configuration: range(controllers), **keys.work}, faults=bears)
+    def move_the_shard() -> None:
+        cluster.change_to(cluster.moved(shards[:1], cluster.configuration.shards[shards[0]] % groups + 1))
+
+    storm.rage(
+        cluster, {changes.change_configuration: range(controllers), **keys.work}, faults=bears, themes=list(THEMES)
+    )
     storm.settle(finish_changes)
+    streaks = keys.streaks(key_in(shards[0], "streak"), key_in(shards[0], "absent"))
+    storm.with_streaks(*streaks, move_the_shard, total=54, check=move_the_shard)
     keys.check()
     keys.check_late_requests(storm, *storm.random.choice([move_a_shard_and_back], []))

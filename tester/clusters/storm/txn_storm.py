@@ -19,6 +19,7 @@ from tester.clusters.storm.lab_storms import faults_of_store
 from tester.clusters.storm.late import Late
 from tester.clusters.storm.mix import Job
 from tester.clusters.storm.shard_storm import Changes
+from tester.clusters.storm.themes import THEMES
 from tester.clusters.txn_cluster import ClerkDied, TxnCluster
 from tester.clusters.txn_traffic import Bank
 
@@ -59,6 +60,18 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
         clerk.put(missing or keys[0], "in turn", 0 if missing else 1)
         return lambda: [clerk.put(key, "last", clerk.get(key)[1]) for key in keys]
 
+    def transfer() -> None:
+        bank.transfer(cluster.random, bank.clerk)
+
+    def audit() -> None:
+        bank.audit(cluster.random, bank.clerk)
+
+    def commit_at_a_wrong_version() -> None:
+        """One key fits, so there may be something to undo."""
+        right, wrong = cluster.random.sample(bank.accounts, 2)
+        expected = {right: bank.clerk.get(right)[1], wrong: 1_000_000}
+        bank.clerk.commit(expected, dict.fromkeys(expected, "refused"))
+
     def bears(host: str) -> Collection[str]:
         if is_harsh and any(host == clerk.name for clerk in clerks):
             return {*CLIENTS_BEAR, "crash"}
@@ -67,10 +80,11 @@ def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = Fa
     work: dict[Job, Sequence[Any]] = {use_accounts: range(len(clerks))}
     if is_harsh:
         work[changes.change_configuration] = [0]
-    storm.rage(cluster, work, faults=bears)
+    storm.rage(cluster, work, faults=bears, themes=list(THEMES))
     storm.settle()
     bank.check()
     bank.goes_on("commit")
+    storm.with_streaks(transfer, audit, commit_at_a_wrong_version, total=12, check=lambda: bank.goes_on("commit"))
     bank.check()
     storm.with_late_requests(*early_puts(bank.clerk, cluster.clerk, bank.accounts[0]), commit_too_early)
     cluster.assert_linearizable()

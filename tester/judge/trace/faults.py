@@ -167,6 +167,12 @@ FAULTS = (
         ended_by=("end of stall",),
         shown="threads of {0} stall for {rest} before they take a lock",
     ),
+    Fault(
+        "slow service",
+        "the service of {0} is slow for {rest}",
+        has_hosts=True,
+        shown="the service of {0} reads apply_ch slowly for {rest}",
+    ),
     Fault("hurry", "time jumps {rest} ahead on {0}", has_hosts=True, shown="the clock of {0} jumps {rest} ahead"),
     Fault("clock", "the test sets the clock of {detail}", has_hosts=True, shown="the clock of {0} is set: {rest}"),
 )
