@@ -1,6 +1,7 @@
 """Writes generated parts of the pages in docs: the output of runs that they tell, and the reference's line counts.
 
     python docs/stories.py              write all pages (make stories)
+    python docs/stories.py --readme     write only the README
     python docs/stories.py --check      exit with 1 if a page is out of date
     python docs/stories.py --search     for a story whose run now passes: find a new seed, and print it for stories.toml
 
@@ -8,6 +9,7 @@ stories.toml defines each story. A page marks the place of a part with two comme
 
     <!-- story: NAME/BLOCK -->  ...  <!-- end -->
     <!-- lines: 2A -->  ...  <!-- end -->
+    <!-- demo: report -->  ...  <!-- end -->     in the README
 
 The text around a block is written by hand: read it again after runs have changed. A test checks that each time that it
 names, such as `0.1234`, is in a block of its page.
@@ -33,11 +35,12 @@ from typing import Any
 from unittest import mock
 
 from labrpc.base.verdict import Verdict
-from labrpc.errors import InvariantViolation, UsageError
+from labrpc.errors import UsageError
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import GradedTest, graded_test, tests_in
 from tester.instructor import mutants
+from tester.instructor.matrix.report_figures import printed_report
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import Reading
 from tester.report.failures.evidence import Evidence
@@ -60,7 +63,7 @@ WIDTH = 100
 SEEDS = 60
 """How many seeds `--search` tries."""
 
-_PLACE = re.compile(r"(<!-- (story|lines): ([\w./-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
+_PLACE = re.compile(r"(<!-- (story|lines|demo): ([\w./-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
 _COMMENTS = (tokenize.COMMENT, tokenize.NL, tokenize.NEWLINE, tokenize.INDENT, tokenize.DEDENT, tokenize.ENDMARKER)
 
 
@@ -194,10 +197,10 @@ def told(story: Story) -> dict[str, str]:
 
 
 def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: Block) -> str:
-    """What pytest prints of the run, from the verdict to the end of the timeline."""
+    """What `pytest -v` prints of the run, from the verdict to the end of the timeline."""
     folder = f"docs/handouts/programs/{story.name}" if story.is_program else ""
     solution = f" --solution {folder}" if folder else ""
-    command = f"pytest {test.file}::{story.test}{solution} --seed {story.seed}"
+    command = f"pytest {test.file}::{story.test}{solution} --seed {story.seed} -v"
     frames = traceback.extract_tb(error.__traceback__)
     line = max(frame.lineno or 0 for frame in frames if frame.filename.endswith(test.file))
     replay = f"pytest {test.file}::{story.test} --seed {story.seed}{solution}"
@@ -208,13 +211,8 @@ def _report(story: Story, test: GradedTest, run: Run, error: Exception, block: B
             Report.of(Evidence(run, error, story.test, replay), checks_history=False), place=place, notes=code
         )
     lines = text.partition("\nthe logs ")[0].rstrip().splitlines()
-    ends_in = frames[-1].filename
-    in_a_client = type(error) is AssertionError and ends_in.endswith(
-        "labrpc/simulation/event_loop.py"
-    )  # 3.11 forgets where in it
-    if isinstance(error, InvariantViolation) or in_a_client or ends_in.endswith(test.file):
-        # Later symptoms, as many as the machine has time to find; or what pytest says of the test's own assertion.
-        lines.insert(1, "…")
+    # Findings and later symptoms come from a second run, and pytest adds to the test's own assertion.
+    lines.insert(1, "…")
     begins = next(number for number, each in enumerate(lines) if each.startswith("timeline: "))
     head, rows = lines[: begins + 2], lines[begins + 2 :]
     left = ["…"] if len(rows) > (block.rows or 0) else []
@@ -233,7 +231,7 @@ def _shrunk(story: Story, test: GradedTest, ended: Attempt, block: Block) -> str
         ).splitlines()
     begins = next(number for number, each in enumerate(lines) if " remain" in each)
     shown = [line if block.shows(line) else "…" for line in lines[begins:]]
-    return _console(f"pytest {test.file}::{story.test} --seed {story.seed} --shrink", ["…", *shown, "…"])
+    return _console(f"pytest {test.file}::{story.test} --seed {story.seed} --shrink -v", ["…", *shown, "…"])
 
 
 def _rows(reading: Reading, error: Exception, block: Block) -> list[Any]:
@@ -314,6 +312,17 @@ def _functions(node: ast.AST, prefix: str) -> Iterator[tuple[str, ast.FunctionDe
 # ------------------------------------------------------------------ pages
 
 
+def readme() -> dict[Path, str]:
+    """The README -> its text, with the whole report of the demo's failure."""
+    solution = mutants.find(ROOT / mutants.FOLDER, "double-vote").solution(ROOT)
+    test = graded_test("test_many_elections")
+    report = printed_report(solution, test, "--seed=2", planted_in=".raftlab/demo/double-vote")
+    if not report:
+        raise UsageError(f"the demo's mutant passes {test.name} under seed 2")
+    made, page = {"report": f"```text\n{report}\n```\n"}, ROOT / "README.md"
+    return {page: _PLACE.sub(lambda place: _filled(place, made), page.read_text(encoding="utf-8"))}
+
+
 def made_files() -> dict[Path, str]:
     """File -> its text, as the code makes it today: all pages with places, and pictures.
 
@@ -367,12 +376,13 @@ def main() -> int:
     parser = argparse.ArgumentParser(description="Write what tools print into the pages of docs.")
     parser.add_argument("--check", action="store_true", help="compare only")
     parser.add_argument("--search", action="store_true", help="look for seeds only")
+    parser.add_argument("--readme", action="store_true", help="only the README")
     options = parser.parse_args()
     if options.search:
         _search()
         return 0
     changed = 0
-    for file, text in made_files().items():
+    for file, text in (readme() | ({} if options.readme else made_files())).items():
         if not file.exists() or file.read_text(encoding="utf-8") != text:
             changed += 1
             print(f"{file.relative_to(ROOT)} {'is not what its runs show today' if options.check else 'is written'}")

@@ -18,12 +18,13 @@ from tester.engine.graded import graded_tests
 from tester.engine.interrupts import STOPPED
 from tester.instructor import mutants
 from tester.instructor.matrix.kept_results import Known, Results
+from tester.instructor.matrix.measure_reports import with_reports
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.mutant_result import MutantResult
-from tester.instructor.matrix.mutants_page import SURVIVES, page, rates, table
+from tester.instructor.matrix.mutants_page import SURVIVES, page, rates, report_summaries, table
 from tester.instructor.matrix.mutants_request import MutantsRequest
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
-from tester.instructor.matrix.run_missing import run_missing
+from tester.instructor.matrix.run_missing import CONTINUES, run_missing
 from tester.instructor.matrix.schedule_comparison import ScheduleRow, compare, comparison_table
 from tester.instructor.mutants import Mutant
 from tester.parts import PARTS
@@ -31,6 +32,7 @@ from tester.parts import PARTS
 __all__ = ["check_arguments", "command_words", "kill_matrix"]
 
 _RESULTS = Path(".raftlab") / "mutants" / "runs.jsonl"
+_REPORTS = _RESULTS.with_name("reports.json")
 
 
 def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
@@ -46,6 +48,7 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
     chosen = _chosen(folder or root / mutants.FOLDER, names, parts)
     compared = [schedule, *(name for name in SCHEDULES if request.schedules and name != schedule)]
     flags = {"--full": request.full, "--all-parts": request.all_parts, "--schedules": request.schedules}
+    flags["--no-reports"] = request.no_reports
     command = [
         *command_words("mutants", names, parts, request.runs, schedule),
         *(["--folder", folder.name if folder.is_absolute() else str(folder)] if folder else []),
@@ -61,6 +64,12 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
     all_findings = [MutantResult.of(plan, results.known(plan.subject)) for plan in plans]
     by_schedule = {name: [each for each in all_findings if each.schedule == name] for name in compared}
     findings = by_schedule[schedule]
+    if not request.no_reports:
+        try:
+            findings = with_reports(err, root, findings, _REPORTS, workers=request.workers, fresh=request.fresh)
+        except KeyboardInterrupt:
+            say(err, CONTINUES)
+            return STOPPED
     comparison = compare(by_schedule) if request.schedules else []
     if request.as_json is not None:
         request.as_json.write_text(json.dumps(_as_json(findings, comparison), indent=1) + "\n", encoding="utf-8")
@@ -151,11 +160,14 @@ def _print_rates(out: Console, findings: Sequence[MutantResult]) -> None:
     if times:
         text = f"CPU time to the first catch: median {statistics.median(times):.1f} s, longest {max(times):.1f} s"
         say(out, text)
+    if summaries := report_summaries(findings):
+        say(out, str(summaries["all"]))
 
 
 def _as_json(findings: Sequence[MutantResult], comparison: Sequence[ScheduleRow]) -> dict[str, object]:
     return {
         **({"schedules": [row.as_json() for row in comparison]} if comparison else {}),
         "rates": {name: {"mutants": count, "caught": caught} for name, count, caught, _ in rates(findings)},
+        "reports": {name: summary._asdict() for name, summary in report_summaries(findings).items()},
         "mutants": [finding.as_json() for finding in findings],
     }

@@ -6,10 +6,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from msgspec import to_builtins
+
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Options
 from tester.instructor.matrix.kept_results import Known, StoredRun
 from tester.instructor.matrix.planned_runs import PlannedRuns
+from tester.instructor.matrix.report_figures import ReportFigures
 from tester.instructor.mutants import Mutant
 
 __all__ = ["Catch", "MutantResult", "first_catch"]
@@ -33,6 +36,7 @@ class MutantResult:
         full: whether the runs continued after the first failure.
         own: the runs of its part's tests, in their order.
         others: part -> the runs of that part's tests.
+        report: the figures of its first failure's report, if they were measured.
     """
 
     mutant: Mutant
@@ -41,6 +45,7 @@ class MutantResult:
     own: Sequence[StoredRun]
     others: Mapping[str, Sequence[StoredRun]]
     schedule: str = Options.schedule
+    report: ReportFigures | None = None
 
     @classmethod
     def of(cls, plan: PlannedRuns[Mutant], known: Known) -> MutantResult:
@@ -91,6 +96,7 @@ class MutantResult:
                 "rule": catch.verdict.rule,
                 "cpu_s": catch.cpu_s,
             },
+            "report": to_builtins(self.report),
             "tests": {test: {"failed": failed, "first_seed": seed} for test, (failed, seed) in self.tests.items()},
             "other_parts": {
                 part: {test: {"failed": failed, "first_seed": seed} for test, (failed, seed) in tests.items()}

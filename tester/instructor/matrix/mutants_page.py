@@ -10,10 +10,11 @@ from rich.text import Text
 from tester.instructor.markdown import escaped, markdown_table
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.mutant_result import MutantResult
+from tester.instructor.matrix.report_figures import COLUMNS, ReportSummary
 from tester.instructor.matrix.schedule_comparison import MUCH_SOONER, ScheduleRow
 from tester.parts import PARTS
 
-__all__ = ["SURVIVES", "page", "rates", "table"]
+__all__ = ["SURVIVES", "page", "rates", "report_summaries", "table"]
 
 SURVIVES = "survives"
 
@@ -48,13 +49,20 @@ and the harm. Language models collected them in batches, without a look at the t
 changed for a batch:
 
 {rows}
-
-## Whether reports lead to the cause
-
-Two language models read the failure reports of 40 caught mutants, drawn at random, beside the changed code. They were
-not told what the mistake was. By their labels, 37 reports lead to the cause (92 %), 2 lead to a part of it, and 1
-misleads. This is a separate measurement, recorded in commit 08ae9a7.
 """
+
+_REPORTS = """
+## Whether reports cite the faulty line
+
+Each caught mutant's first failure is repeated under pytest, and the default report is measured. It cites the faulty
+line if it has `file:line` of a statement that the mutant changes; for removed code, if it cites the function. Lines are
+counted at {columns} columns, without pytest's summary. A function counts wherever the text has one of its lines, or its
+name with its class.
+
+{rows}
+"""
+
+_REPORT_COLUMNS = "cites", "lines", "functions"
 
 _FIRST_ONLY = (
     "they ran on it, all under seed 1, then all under seed 2, and so on up to {seeds}, until one of them failed."
@@ -87,19 +95,30 @@ def rates(findings: Sequence[MutantResult]) -> list[tuple[str, int, int, int]]:
     ]
 
 
+def report_summaries(findings: Sequence[MutantResult]) -> dict[str, ReportSummary]:
+    """Part or "all" -> the figures of its caught mutants' reports. It is empty if none was measured."""
+    caught = [each for each in findings if each.catch] if _has_reports(findings) else []
+    groups = {name: [each.report for each in caught if name in ("all", each.mutant.part)] for name in (*PARTS, "all")}
+    return {name: ReportSummary.of(reports) for name, reports in groups.items() if reports}
+
+
 def table(findings: Sequence[MutantResult]) -> Table:
     """The findings as a table for the terminal."""
     full = any(finding.full for finding in findings)
+    has_reports = _has_reports(findings)
     shown = Table(box=None, pad_edge=False, header_style="bold")
     for title in ("part", "mutant", *(["seeds"] if full else []), "first", "caught by", "CPU s"):
         shown.add_column(title, no_wrap=title in ("part", "mutant"), overflow="fold")
+    for title in _REPORT_COLUMNS * has_reports:
+        shown.add_column(title)
     for finding in findings:
         catch = finding.catch
         seeds = [f"{finding.seeds_caught} of {finding.runs}"] if full else []
         name = Text(finding.mutant.name, style="" if catch else "bold red")
         first = str(catch.trial.seed) if catch else ""
         tests = Text(_tests(finding)) if catch else Text(SURVIVES, style="bold red")
-        shown.add_row(finding.mutant.part, name, *seeds, first, tests, f"{catch.cpu_s if catch else finding.cpu_s:.1f}")
+        cpu_s = f"{catch.cpu_s if catch else finding.cpu_s:.1f}"
+        shown.add_row(finding.mutant.part, name, *seeds, first, tests, cpu_s, *_report_cells(finding) * has_reports)
     return shown
 
 
@@ -113,13 +132,16 @@ def page(findings: Sequence[MutantResult], measurement: Measurement, comparison:
         how=how,
         rates=markdown_table(["part", "mutants", "caught", "under seed 1 already"], rows),
         measurement=measurement.markdown(),
-        reported=_reported(findings),
+        reported=_reported(findings) + _reports(findings),
     )
+    has_reports = _has_reports(findings)
     for part, title in PARTS.items():
         found = [finding for finding in findings if finding.mutant.part == part]
         if found:
             columns = ["mutant", "misconception", *(["seeds"] if full else []), "caught by", "first"]
-            text += f"\n## {part}: {title}\n\n{markdown_table(columns, map(_row, found))}\n"
+            columns += _REPORT_COLUMNS * has_reports
+            cells = (_row(each) + _report_cells(each) * has_reports for each in found)
+            text += f"\n## {part}: {title}\n\n{markdown_table(columns, cells)}\n"
     return text + (_section(comparison) if comparison else "")
 
 
@@ -133,6 +155,25 @@ def _reported(findings: Sequence[MutantResult]) -> str:
         now = sum(finding.catch is not None for finding in members)
         rows.append((batch, len(members), _share(at_first, len(members)), _share(now, len(members))))
     return _REPORTED.format(count=len(found), rows=markdown_table(titles, rows)) if found else ""
+
+
+def _has_reports(findings: Sequence[MutantResult]) -> bool:
+    return any(finding.report for finding in findings)
+
+
+def _reports(findings: Sequence[MutantResult]) -> str:
+    """The section on the reports; "" if none was measured."""
+    titles = ["reports of", "cite the faulty line", "median lines", "median functions"]
+    rows = [
+        (f"{name}: {it.reports}", _share(it.citing, it.reports), f"{it.median_lines:g}", f"{it.median_functions:g}")
+        for name, it in report_summaries(findings).items()
+    ]
+    return _REPORTS.format(columns=COLUMNS, rows=markdown_table(titles, rows)) if rows else ""
+
+
+def _report_cells(finding: MutantResult) -> list[str]:
+    report = finding.report
+    return ["yes" if report.cites else "no", str(report.lines), str(report.functions)] if report else ["", "", ""]
 
 
 def _section(comparison: Sequence[ScheduleRow]) -> str:

@@ -26,7 +26,9 @@ from tester.engine import code_fingerprint as fingerprint
 from tester.instructor.matrix.kept_results import Known, Results, StoredRun
 from tester.instructor.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests
 
-__all__ = ["run_missing"]
+__all__ = ["CONTINUES", "run_missing"]
+
+CONTINUES = "stopped; the results are kept, and the same command continues from there"
 
 _LIMITS = Limits(wall_s=3600.0, silence_s=600.0, memory=4 << 30)
 """Only for workers that hang: a run ends by its own limit of CPU time, however busy the machine is."""
@@ -74,7 +76,7 @@ def run_missing(
                 progress.skip(left[id(plan)])  # a failure made them needless
                 progress.solution_ended(name_of(plan), describe(plan, results.known(plan.subject)))
     except KeyboardInterrupt:
-        say(err, "stopped; the results are kept, and the same command continues from there")
+        say(err, CONTINUES)
         return False
     seconds, cpu = time.monotonic() - began, _children_cpu() - cpu_began
     say(err, f"{seconds:.0f} s, of which the runs took {cpu:.0f} s of CPU time")

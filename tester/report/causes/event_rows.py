@@ -202,7 +202,7 @@ def _note(note: Note) -> Row | None:
     if note.kind == "boot" and note.value == 1:
         weight = ROUTINE
     span = _span(note.value) if note.kind == "snapshot" else None
-    kind = note.kind if note.kind in ("print", "report") else ""
+    kind = note.kind if note.kind in ("print", "report", "snapshot", "crash", "boot") else ""
     return Row(at, order, host, text.format(note.text), weight, kind, span=span)
 
 

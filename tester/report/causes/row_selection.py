@@ -13,10 +13,11 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from labrpc.base.host_names import group_of, is_clerk
-from labrpc.base.verdict import Verdict
+from labrpc.base.verdict import RULES, Verdict
+from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT
 from tester.report.causes.event_rows import DETAIL, KEY, ROUTINE, Row
 
-__all__ = ["Gap", "between", "names", "near", "quieten_groups", "single_out"]
+__all__ = ["Gap", "between", "names", "near", "quieten_groups", "quieten_raft", "rows_of_events", "single_out"]
 
 _MERGED_NS = 10_000_000
 _MERGED_ROWS = 4
@@ -93,6 +94,35 @@ def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
             row.weight = ROUTINE
 
 
+def quieten_raft(rows: Iterable[Row], verdict: Verdict) -> None:
+    """Marks elections and replication as routine if the verdict is about a service's wrong result.
+
+    What the service sees of Raft stays: snapshots, new leaders, and the commands that the verdict may be about.
+    """
+    is_safety = verdict.rule in RULES and RULES[verdict.rule].kind == "safety"
+    is_of_clerks = is_safety and any(map(is_clerk, verdict.hosts))
+    if not (is_of_clerks or verdict.breaks(DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT)):
+        return
+    for row in rows:
+        if row.cited or row.kind == "snapshot" or (row.term is None and row.span is None):
+            continue
+        if row.weight == KEY:
+            row.weight = DETAIL
+        elif row.kind != "apply" or (is_of_clerks and not names(verdict, row)):
+            row.weight = ROUTINE
+
+
+def rows_of_events(rows: Sequence[Row], events: Sequence[int]) -> list[Row]:
+    """The rows of `events`, in that order; then the crashes and restarts of their hosts between them, latest first."""
+    by_event = {row.arrival: row for row in rows if row.arrival} | {row.order: row for row in reversed(rows)}
+    chosen = {row.order: row for number in events if number and (row := by_event.get(number))}
+    hosts, first, last = {row.actor for row in chosen.values()}, min(chosen, default=0), max(chosen, default=0)
+    for row in reversed(rows):
+        if row.kind in ("crash", "boot") and row.weight == KEY and row.actor in hosts and first < row.order < last:
+            chosen.setdefault(row.order, row)
+    return list(chosen.values())
+
+
 def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
     """Marks the events that the verdict names, and shows them even if they are routine.
 
@@ -123,7 +153,7 @@ def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
 def near(
     rows: Sequence[Row], *, most: int, focus: int | None = None, verdict: Verdict | None = None, loops: bool = False
 ) -> list[Row | Gap]:
-    """Chooses at most `most` rows: those that led up to `focus`, and of the earlier ones those that are cited or key.
+    """Chooses at most `most` rows: those that led up to `focus`, those that are cited, and earlier key rows.
 
     Rows that are equal but for their time are folded into one, unless something cited or key happened between them.
 
@@ -136,7 +166,9 @@ def near(
         row.cited = row.cited or names(verdict, row)
     rows = _folded(rows, loops)
     place = len(rows) if focus is None else bisect_right(rows, focus, key=lambda row: row.at)
-    stop = min(len(rows), place + _AFTER)
+    stop = min(len(rows), place + min(_AFTER, most // 2))
+    later = [number for number in range(stop, len(rows)) if rows[number].cited][: most // 3]
+    most -= len(later)
     if stop <= most:
         chosen = set(range(stop))
     else:
@@ -145,6 +177,7 @@ def near(
         worth = [number for number in early if rows[number].cited]
         worth += [number for number in early if rows[number].weight == KEY and not rows[number].cited]
         chosen.update(worth[: most - len(chosen)])
+    chosen.update(later)
     shown: list[Row | Gap] = []
     hidden: list[Row] = []
     for number, row in enumerate(rows):

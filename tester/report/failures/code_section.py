@@ -1,4 +1,4 @@
-"""The last section of a report: the lines of the code under test that are behind the failure."""
+"""The section of a report that shows the chain of causes: a heading for each place, and its statements."""
 
 from __future__ import annotations
 
@@ -10,52 +10,47 @@ from rich.text import Text
 from labrpc.base.host_names import host_title
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened
-from tester.report.causes.code_behind import CodeLine, EventCode
-from tester.report.timeline.terminal_code import change_text
+from tester.report.causes.chain import ChainLine, Link
 
-__all__ = ["code_lines"]
+__all__ = ["CODE_TITLE", "code_lines"]
 
-_LEGEND = (
-    "> made the event. Its thread ran the lines above it; … ran earlier, and set what they read. → is a new value."
-)
-_MOST_OF_A_CHANGE = 44
+CODE_TITLE = "the code behind it (→ what a line assigned or decided)"
+
+_LEAST_ROOM = 20
 
 
-def code_lines(explained: Sequence[EventCode], width: int) -> Iterator[Text]:
-    """The section's lines."""
-    places = [len(_place(line)) for entry in explained for line in (*entry.earlier, *entry.way)]
-    room = min(max(places, default=0), width // 2)
-    for entry in explained:
-        what = entry.event
-        yield _cut(Text(f"{what.at / 1e9:.4f}  {host_title(what.host)} {_safe(what.text)}", style="bold"), width)
-        for line in (*entry.earlier, *entry.way):
-            yield from _lines(
-                line, ">" if line is entry.way[-1] else "…" if line in entry.earlier else " ", room, width
-            )
-    yield Text(_LEGEND, style="dim")
+def code_lines(chain: Sequence[Link], width: int, *, is_whole: bool = False) -> Iterator[Text]:
+    """The section's lines. A heading or a statement is cut off at `width`, unless `is_whole`."""
+    sites = max((len(line.site) for link in chain for line in link.lines), default=0)
+    room = max(_LEAST_ROOM, width - sites - 4)
+    for link in chain:
+        start, end = f"{link.at / 1e9:.4f}  ", f", in {_safe(link.function)}" if link.function else ""
+        what = f"{host_title(link.host)} {_safe(link.text)}".rstrip()
+        what = what if is_whole else shortened(what, max(_LEAST_ROOM, width - len(start + end)))
+        yield Text.assemble((start, "dim"), (what + end, "bold"))
+        for line in link.lines:
+            for number, row in enumerate(_wrapped(line, room) if is_whole else [_cut(line, room)]):
+                yield Text.assemble((f"  {'' if number else _safe(line.site):<{sites}}  ", "cyan"), row)
 
 
-def _place(line: CodeLine) -> str:
-    return f"{line.statement.site} {line.statement.function.rpartition('.')[2]}"
+def _cut(line: ChainLine, room: int) -> Text:
+    """The outcome gets the room that the code leaves, and at least a third."""
+    code = _safe(line.text)
+    outcome = shortened(_outcome(line), max(room // 3, room - len(code)))
+    return Text.assemble(shortened(code, room - len(outcome)), (outcome, "yellow"))
 
 
-def _lines(line: CodeLine, mark: str, room: int, width: int) -> Iterator[Text]:
-    """A long statement gets a second line, and is cut after that."""
-    code, start = _safe(line.statement.text), f"{_place(line):<{room}}  "
-    did = "" if line.change is None else _safe(change_text(line.change))
-    did = "" if did in code else shortened(did, _MOST_OF_A_CHANGE)
-    left = max(20, width - len(start) - 2)
-    rows = [Text(row) for row in textwrap.wrap(code, left, max_lines=2, placeholder=" …") or [""]]
-    if did and len(rows[-1]) + len(did) + 4 > left:
-        rows.append(Text())
-    rows[-1].append(did and f"{'  ' * bool(rows[-1])}→ {did}", "yellow")
-    yield Text.assemble(f"{mark} ", (start, "cyan"), rows[0])
-    yield from (Text.assemble(" " * (len(start) + 2), row) for row in rows[1:])
+def _wrapped(line: ChainLine, room: int) -> list[Text]:
+    rows, outcome = [Text(row) for row in textwrap.wrap(_safe(line.text), room) or [""]], _outcome(line)
+    if len(rows[-1]) + len(outcome) > room:
+        return [*rows, *(Text(row, "yellow") for row in textwrap.wrap(outcome, room))]
+    rows[-1].append(outcome, "yellow")
+    return rows
 
 
-def _cut(text: Text, width: int) -> Text:
-    text.truncate(width, overflow="ellipsis")
-    return text
+def _outcome(line: ChainLine) -> str:
+    """Empty if it would only repeat the statement, as in `self.voted_for = None`."""
+    return "" if line.text.endswith(line.outcome) else f"  → {_safe(line.outcome)}"
 
 
 def _safe(text: str) -> str:

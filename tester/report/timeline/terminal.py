@@ -25,9 +25,18 @@ from tester.base.text import shortened
 from tester.judge.linearizability import time_of_failure
 from tester.judge.trace.run_elements import RAFT, STORE, Band, Reading, RoleSpan
 from tester.report.causes.event_rows import DETAIL, Row, rows_of
-from tester.report.causes.row_selection import Gap, between, names, near, quieten_groups, single_out
+from tester.report.causes.row_selection import (
+    Gap,
+    between,
+    names,
+    near,
+    quieten_groups,
+    quieten_raft,
+    rows_of_events,
+    single_out,
+)
 
-__all__ = ["LEGEND", "legend", "lines"]
+__all__ = ["LEGEND", "legend", "lines", "lines_of_events"]
 
 LEGEND = "role (F follower, C candidate, L leader, - down) and term of each server"
 
@@ -43,7 +52,8 @@ _MARKS = {
 }
 """Mark -> its explanation, which stands below every timeline that has the mark."""
 
-_MOST_LINES = 54
+_MOST_LINES = 58
+_LEAST_ROWS = 2
 _MOST_TEXT = 160
 """Longer phrases are cut off. The report shows printed lines in full below the timeline."""
 
@@ -71,10 +81,11 @@ def lines(
     verdict: Verdict | None = None,
     marked: Collection[int] = (),
     focus: int | None = None,
+    most_lines: int = _MOST_LINES,
 ) -> Iterator[Text]:
     """The timeline, line by line.
 
-    Without `full`, `start` and `end`, it shows what matters near the failure, in at most 60 lines.
+    Without `full`, `start` and `end`, it shows what matters near the failure, in at most `most_lines`.
 
     Args:
         width: of the terminal, in characters.
@@ -88,27 +99,45 @@ def lines(
     """
     rows = rows_of(reading)
     quieten_groups(rows, verdict)
+    is_near = not full and start is None and end is None
     if verdict is not None:
         focus = time_of_failure(verdict) if focus is None else focus
         single_out(rows, verdict)
+        if is_near:
+            quieten_raft(rows, verdict)
     for row in rows:
         if row.order in marked:
             row.cited, row.weight = True, max(row.weight, DETAIL)
     rows = between(rows, full=full, start=start or 0, end=end, hosts=hosts)
     drawing = _Drawing(reading, width)
-    if full or start is not None or end is not None:
+    if not is_near:
         for row in rows:
             row.cited = row.cited or names(verdict, row)
         yield from drawing.draw(rows)
         return
-    most = _MOST_LINES
+    most = most_lines - 4
     loops = bool(reading.services - {RAFT, STORE})  # nobody knows which messages of other services are routine
     while True:
         drawn = list(drawing.draw(near(rows, most=most, focus=focus, verdict=verdict, loops=loops)))
-        if len(drawn) <= _MOST_LINES + 4 or most <= 4:
+        if len(drawn) <= most_lines or most <= 4:
             break
-        most = max(4, most - (len(drawn) - _MOST_LINES - 4))
+        most = max(4, most - (len(drawn) - most_lines))
     yield from drawn
+
+
+def lines_of_events(reading: Reading, events: Sequence[int], *, width: int, most: int) -> list[Text]:
+    """A timeline of only these events, of which the first matter most. It is empty if none of them has a row.
+
+    It has at most `most` lines, unless two rows take more.
+    """
+    rows, drawing = rows_of_events(rows_of(reading), events)[: max(most, _LEAST_ROWS)], _Drawing(reading, width)
+    while rows:
+        in_order = sorted(rows, key=lambda row: row.order)
+        drawn = list(drawing.draw(in_order))
+        if len(drawn) <= most or len(rows) <= _LEAST_ROWS:
+            return drawn
+        rows.pop()
+    return []
 
 
 class _Drawing:

@@ -9,22 +9,18 @@ import pytest
 import typer
 
 from tester.cli import app
+from tester.engine.graded import graded_test
+from tester.instructor import mutants
+from tester.instructor.matrix.report_figures import printed_report
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
 
-def test_the_failure_in_the_readme_is_the_one_its_seed_gives(run_pytest, monkeypatch, tmp_path):
-    shown = re.search(r"```text\n(server 2 voted.+?)\n```", (ROOT / "README.md").read_text(), re.DOTALL)
-    assert shown is not None
-    monkeypatch.setenv("COLUMNS", "100")
-    solution = plant_mutant("double-vote", tmp_path)
-    result = run_pytest("-k", "test_many_elections", "--seed", "2", "--solution", str(solution))
-    printed = iter([line.rstrip() for line in result.outlines])
-    for line in shown[1].splitlines():
-        if line and not line.lstrip().startswith(
-            ("test  ", "code  ", "replay  ", "to look at: ", "more: ")
-        ):  # those have paths
-            assert line in printed, f"the README's line is not printed, or not there: {line}"
+def test_the_readme_shows_the_whole_report_of_the_demo():
+    solution = mutants.find(ROOT / mutants.FOLDER, "double-vote").solution(ROOT)
+    test = graded_test("test_many_elections")
+    report = printed_report(solution, test, "--seed=2", planted_in=".raftlab/demo/double-vote")
+    assert f"```text\n{report}\n```" in (ROOT / "README.md").read_text(), "run: python docs/stories.py --readme"
 
 
 @pytest.mark.slow

@@ -27,7 +27,7 @@ from tester.engine.first import first
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
 from tester.instructor import mutants
-from tester.instructor.matrix import kill_matrix
+from tester.instructor.matrix import kill_matrix, measure_reports
 from tester.instructor.matrix.kept_results import Results, StoredRun
 from tester.instructor.matrix.mutant_result import MutantResult
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, order
@@ -79,8 +79,8 @@ def only(tmp_path: Path, *names: str) -> str:
     return "--folder=few"
 
 
-def command_line(*arguments: str) -> CommandResult:
-    return CliRunner().invoke(app, ["mutants", *arguments])
+def command_line(*arguments: str, reports: bool = False) -> CommandResult:
+    return CliRunner().invoke(app, ["mutants", *arguments, *["--no-reports"] * (not reports)])
 
 
 def kept() -> list[dict]:
@@ -154,13 +154,24 @@ def test_a_mutant_that_cannot_be_imported_is_not_counted_as_caught(two_tests, tm
     assert "broken cannot be imported, so no test can judge it" in str(result.exception)
 
 
-def test_a_mutant_is_caught_in_a_worker_process():
-    result = command_line("leader-silent-at-first", "--runs", "1", "--workers", "1", "--out", "page.md")
+def test_a_mutant_is_caught_in_a_worker_process_and_its_report_is_measured_once(monkeypatch):
+    command = "leader-silent-at-first", "--runs", "1", "--workers", "1", "--out", "page.md", "--json", "out.json"
+    result = command_line(*command, reports=True)
     assert result.exit_code == 0, result.output
     page = Path("page.md").read_text()
     assert "- **Command:** `tester mutants leader-silent-at-first --runs 1`" in page
     assert "at commit 30b7fed, 20 new mistakes from students' git histories" in page
     assert "part 2A: 1 of 1 caught (100 %)" in result.output
+    data = json.loads(Path("out.json").read_text())
+    report = data["mutants"][0]["report"]
+    assert 10 < report["lines"] == data["reports"]["all"]["median_lines"]
+    assert f"| {report['lines']} | {report['functions']} |\n" in page.partition("## 2A")[2]
+    assert f"median {report['lines']} lines" in result.output
+
+    monkeypatch.setattr(measure_reports, "printed_report", lambda *_: "one line")
+    assert f"median {report['lines']} lines" in command_line(*command, reports=True).output
+    monkeypatch.setattr(measure_reports, "own_sources", dict)  # the lab has changed
+    assert "median 1 lines" in command_line(*command, reports=True).output
 
 
 @pytest.mark.slow
@@ -218,7 +229,7 @@ def test_a_mistake_that_survives_is_named_and_is_exit_code_1(two_tests, tmp_path
     assert "says the same in other words (§5) | “None.” | 0 of 2 | **survives** |  |" in text
     assert "`test_many_elections` 2" in text
     assert str(tmp_path) not in text
-    assert "- **Command:** `tester mutants --runs 2 --folder mistakes --full`\n- **Code:** " in text
+    assert "- **Command:** `tester mutants --runs 2 --folder mistakes --full --no-reports`\n- **Code:** " in text
     again = command_line("--folder", str(mistakes), "--runs", "2", "--full", "--out", str(page), "--fresh")
     assert again.exit_code == 1
     assert page.read_text() == text, "the same runs make the same page"
@@ -301,13 +312,15 @@ def test_schedules_are_compared_on_the_same_mistakes_and_seeds(two_tests, tmp_pa
         assert row["caught"] == sum("verdict" in line for line in firsts)
     page = Path("out.md").read_text()
     assert "## The schedules compared" in page
-    assert "`tester mutants --runs 2 --folder few --schedules`" in page
+    assert "`tester mutants --runs 2 --folder few --schedules --no-reports`" in page
     assert all(f"| {name} | " in page for name in SCHEDULES)
 
     before = len(kept())
     assert command_line("double-vote", few, "--runs", "2", "--schedule", "pct", "--out", "pct.md").exit_code == 0
     assert len(kept()) == before, "that was known"
-    assert "`tester mutants double-vote --runs 2 --schedule pct --folder few`" in Path("pct.md").read_text()
+    assert (
+        "`tester mutants double-vote --runs 2 --schedule pct --folder few --no-reports`" in Path("pct.md").read_text()
+    )
 
 
 def test_what_only_one_schedule_finds_and_what_it_finds_much_sooner():

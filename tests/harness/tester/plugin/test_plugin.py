@@ -103,15 +103,7 @@ def test_a_failing_run_reports_what_failed_when_and_how_to_replay_it(run_pytest,
         r"server \d voted for \d and for \d in term \d+ \(§5\.2: at most one vote per term\) at [\d.]+ s", text
     )
     assert verdict is not None, text
-    for expected in (
-        "seed  ",
-        "virtual time  ",
-        "journal  ",
-        "timeline:",
-        "what happens",
-        "starts an election for term",
-        "votes for",
-    ):
+    for expected in ("seed  ", "rule  one-vote\n", "timeline:", "what happens", "votes for"):
         assert expected in text
     assert "tests/labs/test_2a_election.py:" in text
     assert "Traceback" not in text

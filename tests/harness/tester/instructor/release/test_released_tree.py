@@ -389,7 +389,7 @@ def test_the_failure_in_the_readme_is_the_one_its_seed_gives(lab, tmp_path):
     shown = re.search(r"```text\n(server 2 voted.+?)\n```", (lab / "README.md").read_text(), re.DOTALL)
     assert shown is not None
     solution = plant_mutant("double-vote", tmp_path / "planted")
-    selected = ["-k", "test_many_elections", "--seed", "2", "--solution", str(solution), "--keep-no-failures"]
+    selected = ["-vk", "test_many_elections", "--seed", "2", "--solution", str(solution), "--keep-no-failures"]
     text = run(lab, "-m", "pytest", "-c", "pyproject.toml", "--rootdir", ".", *selected, check=False)
     printed = iter([line.rstrip() for line in text.replace(f" --solution {solution}", "").splitlines()])
     for line in shown[1].splitlines():

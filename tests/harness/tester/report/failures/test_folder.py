@@ -196,5 +196,5 @@ def test_pytest_names_the_history_of_clients(pytester):
             raise AssertionError("wrong")
         """
     )
-    result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "5")
+    result = run_in_process(pytester, "-p", "no:cacheprovider", "--seed", "5", "-v")
     result.stdout.fnmatch_lines(["   history: .raftlab/failures/test_put-seed-5/history.html"])

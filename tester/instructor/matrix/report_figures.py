@@ -1,0 +1,129 @@
+"""Measures the report that pytest prints of a mutant: its length, its functions, and whether it cites the mistake.
+
+The figures come from the printed text alone, so they hold for what a student reads, in any version of the lab.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import statistics
+import subprocess
+import xml.etree.ElementTree as ElementTree
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, NamedTuple
+
+from msgspec import Struct
+
+from tester.engine.graded import GradedTest
+from tester.engine.pytest_command import start_pytest
+from tester.instructor.matrix.faulty_lines import faulty_lines
+from tester.instructor.planted_changes import ChangedSolution
+from tester.judge.trace.source_lines import SourceLines
+from tester.report.failures.report_sections import height
+
+__all__ = ["COLUMNS", "ReportFigures", "ReportSummary", "figures_of", "printed_report"]
+
+COLUMNS = 110
+
+_SITE = re.compile(r'([\w/.-]+\.py)(?::|", line )(\d+)')
+_METHOD = re.compile(r"\w+(?:\.\w+)+")
+_TIMEOUT_S = 300
+
+
+class ReportFigures(Struct, frozen=True):
+    """One report.
+
+    Attributes:
+        cites: whether it cites a changed statement, or a function from which code is removed.
+        lines: its length in a terminal of `COLUMNS`.
+        functions: how many functions of the solution it cites, by `file:line` or as `Class.method`.
+    """
+
+    cites: bool
+    lines: int
+    functions: int
+
+
+class ReportSummary(NamedTuple):
+    """Several reports. A failure that pytest does not repeat counts as a report that cites nothing."""
+
+    reports: int
+    citing: int
+    median_lines: float
+    median_functions: float
+
+    @classmethod
+    def of(cls, reports: Sequence[ReportFigures | None]) -> ReportSummary:
+        known = [each for each in reports if each is not None]
+        lines, functions = [each.lines for each in known], [each.functions for each in known]
+        citing = sum(each.cites for each in known)
+        return cls(len(reports), citing, statistics.median(lines or [0]), statistics.median(functions or [0]))
+
+    def __str__(self) -> str:
+        return (
+            f"{self.citing} of {self.reports} reports cite the faulty line ({100 * self.citing // self.reports} %); "
+            f"median {self.median_lines:g} lines, {self.median_functions:g} functions"
+        )
+
+
+def printed_report(
+    solution: ChangedSolution,
+    test: GradedTest,
+    *options: str,
+    start: Callable[..., subprocess.Popen[Any]] = start_pytest,
+    folder: Path | None = None,
+    planted_in: str = "mine",
+) -> str:
+    """Runs pytest in a temporary lab. Returns the report without pytest's own lines, or "" if the test does not fail.
+
+    Args:
+        start: starts pytest, as `start_pytest` does.
+        folder: has the file of the test, if that is to be another version's.
+        planted_in: the solution's folder in that lab, which the replay command names.
+    """
+    with TemporaryDirectory(prefix="raftlab-report-") as name:
+        lab = Path(name)
+        solution.write(lab / planted_in)
+        shutil.copytree(
+            folder or test.path.parent, (lab / test.file).parent, ignore=shutil.ignore_patterns("__pycache__")
+        )
+        (lab / "pytest.ini").write_text("[pytest]\naddopts = -p no:hypothesispytest\n", encoding="utf-8")
+        arguments = [f"{test.file}::{test.name}", f"--solution={planted_in}", "--junitxml=results.xml", *options]
+        arguments += ["-n0", "--color=no", "--import-mode=importlib", f"--timeout={_TIMEOUT_S}"]
+        env = {**os.environ, "COLUMNS": str(COLUMNS)}
+        if start(arguments, env=env, cwd=lab, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL).wait() != 1:
+            return ""
+        results = lab / "results.xml"
+        return ElementTree.parse(results).findtext(".//failure", "").rstrip() if results.exists() else ""
+
+
+def figures_of(report: str, solution: ChangedSolution) -> ReportFigures:
+    """The figures of the text `report`, which is about `solution`."""
+    sources, faulty = solution.sources(), faulty_lines(solution)
+    lines = SourceLines(sources)
+    sites = {
+        (file, f"{file}:{line}")
+        for path, line in _SITE.findall(report)
+        for file in sources
+        if f"/{path}".endswith(f"/{file}")
+    }
+    functions = {(file, lines[site].function) for file, site in sites if lines[site].function}
+    functions |= _methods(set(_METHOD.findall(report)) - {name for _, name in functions}, sources)
+    cites = any(site in faulty.changed for _, site in sites) or not functions.isdisjoint(faulty.removed_from)
+    return ReportFigures(cites, height(report, COLUMNS), len(functions))
+
+
+def _methods(names: set[str], sources: Mapping[str, str]) -> set[tuple[str, str]]:
+    """(file, name) of each of `names` that is a method."""
+    lines, files = SourceLines(sources), dict[str, str]()
+    for name in names:
+        owner, _, method = name.rpartition(".")
+        for file, text in sources.items():
+            numbers = (text.count("\n", 0, found.start()) + 1 for found in re.finditer(rf"def {method}\(", text))
+            if any(lines[f"{file}:{number}"].function == owner for number in numbers):
+                files.setdefault(name, file)
+    return {(file, name) for name, file in files.items()}

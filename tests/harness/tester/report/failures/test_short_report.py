@@ -1,0 +1,103 @@
+"""The default report fits one screen, and the whole report has the rest. The causes here are made up."""
+
+from __future__ import annotations
+
+import math
+import re
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from labrpc.base.code_rules import NO_DEADLOCK
+from tester.clusters.run import Options, Run
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
+from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.progress import LEADER_IN_TIME
+from tester.report.causes.chain import ChainLine, Finding, Link
+from tester.report.causes.event_rows import rows_of
+from tester.report.clues.clue import Clue
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import Report
+from tester.report.failures.report_text import report_text
+from tester.report.failures.short_report import SCREEN, short_report
+from tester.report.timeline import terminal
+from tests.harness.solutions import plant_mutant
+
+LINE = ChainLine("raft/raft.py:7", f"self.x = {'long + ' * 30}end", "x = 3")
+LINK = Link("2", 0, "Raft.vote", 0, "answers " * 30, (LINE,) * 5)
+
+
+def report_of(test, seed, solution=None):
+    with attempt(graded_test(test), Run(seed, Options(solution=solution))) as made:
+        return Report.of(Evidence(made.run, made.error, test, f"pytest {test}"), checks_history=False)
+
+
+@pytest.fixture(scope="module")
+def report(tmp_path_factory):
+    return report_of("test_many_elections", 2, plant_mutant("double-vote", tmp_path_factory.mktemp("mutant")))
+
+
+def texts(report, columns=110, **causes):
+    """The short report and the whole one."""
+    none = dict.fromkeys(("chain", "findings", "clues", "marked", "behind"), ())
+    report = replace(report, causes=SimpleNamespace(**none | causes))
+    return [render(report, place="test.py:1", columns=columns) for render in (short_report, report_text)]
+
+
+def times(text):
+    return re.findall(r"^[ *] +(\d+\.\d{4})  ", text, re.MULTILINE)
+
+
+@pytest.mark.parametrize("columns", [80, 110])
+def test_a_long_chain_fits_one_screen_and_only_the_whole_report_has_whole_statements(report, columns):
+    short, whole = texts(report, columns, chain=[LINK] * 4, behind=range(1, report.events))
+    assert sum(max(1, math.ceil(len(line) / columns)) for line in short.splitlines()) <= SCREEN
+    assert len(re.findall(r"raft/raft.py:7 .*…  → x = 3\n", short)) == len(re.findall(r" end\b", whole)) == 20
+    assert short.count("in Raft.vote\n") == 4
+    assert {"0.8708", "0.8712"} <= set(times(short)), "the verdict's events come first"
+
+
+def test_the_timeline_has_only_the_rows_of_the_verdict_and_the_chain(report):
+    leads = next(row for row in rows_of(report.reading) if row.text == "leads term 1")
+    short, whole = texts(report, chain=[LINK], behind=[0, leads.order])
+    assert times(short) == [f"{leads.at / 1e9:.4f}", "0.8708", "0.8712"]
+    assert set(times(short)) < set(times(whole))
+
+
+def test_without_a_chain_the_report_shows_the_last_events_and_the_threads(report):
+    short, whole = texts(replace(report, detail="\n".join(f"thread {number}." for number in range(99))))
+    assert times(short)[-2:] == ["0.8708", "0.8712"]
+    assert ["thread 0." in short, "thread 50." in short, "thread 98." in short] == [True, False, True]
+    assert "thread 50." in whole
+
+
+def test_beside_a_chain_only_a_deadlock_shows_the_threads(report):
+    report = replace(report, detail="thread 1 waits")
+    assert report.detail not in texts(report, chain=[LINK])[0]
+    assert report.detail in texts(replace(report, verdict=NO_DEADLOCK.broken("deadlock")), chain=[LINK])[0]
+
+
+@pytest.mark.parametrize("is_cause", [False, True])
+def test_a_finding_that_is_the_cause_replaces_the_clues(report, is_cause):
+    short, whole = texts(report, findings=[Finding("a lost field", is_cause=is_cause)], clues=[Clue("a guess", ())])
+    assert ("a lost field" in short, "a guess" in short) == (True, not is_cause)
+    assert "a lost field" in whole
+    assert "a guess" in whole
+
+
+@pytest.mark.slow
+def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it():
+    reading = report_of("test_service_storm", 1).reading
+    calls = [call for call in reading.calls if call.host in reading.clerks and call.end]
+    early, late = calls[len(calls) // 3], calls[-1]
+
+    def shown(rule):
+        verdict = rule.broken("", early.host, events=(early.end_order, late.end_order), returned_ns=early.end)
+        return "\n".join(line.plain for line in terminal.lines(reading, width=160, verdict=verdict))
+
+    of_raft = re.compile("appends index|commits index|votes for|starts an election")
+    assert of_raft.search(shown(LEADER_IN_TIME))
+    assert not of_raft.search(shown(LINEARIZABLE))
+    assert all(f"*{call.end / 1e9:8.4f}" in shown(LINEARIZABLE) for call in (early, late))
