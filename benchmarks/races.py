@@ -23,7 +23,7 @@ from tester.judge.data_races import describe
 from tester.parts import PARTS
 
 ROOT = Path(__file__).parent.parent
-DESIGNS = ["a-thread-a-call", "many-locks", "store-with-batches"]
+DESIGNS = ["a-thread-a-call", "many-locks", "store"]
 
 app = typer.Typer()
 

@@ -1,7 +1,7 @@
 """Stalls threads at given lines of the code under test, or a few steps later. A hunt aims these stalls at races.
 
-    if reply.term > self.term:       the racing line
-        self.term = reply.term       a stall does harm here, between the check and the act
+    if bid > self.highest:           the racing line
+        self.highest = bid           a stall does harm here, between the check and the act
 
 They are ordinary stalls: the ledger pins them to their threads, so a recorded or shrunk run needs no lines.
 """
