@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable, Sequence
 
-__all__ = ["listed", "seconds", "short_repr", "shortened", "some", "span"]
+__all__ = ["contrasted", "listed", "seconds", "short_repr", "shortened", "some", "span"]
 
 
 def listed(items: Iterable[object]) -> str:
@@ -43,3 +44,15 @@ def short_repr(value: object, most: int = 40) -> str:
     except (RecursionError, ValueError):  # too deep, or a number that is too long to print
         text = f"a {type(value).__name__}"
     return shortened(text if text.isprintable() else text.encode("unicode_escape").decode(), most)
+
+
+def contrasted(one: object, other: object, most: int = 40) -> tuple[str, str]:
+    """Two values as `short_repr` writes them, but cut so that their first difference shows."""
+    first, second = short_repr(one, sys.maxsize), short_repr(other, sys.maxsize)
+    pairs = enumerate(zip(first, second, strict=False))
+    same = next((place for place, (a, b) in pairs if a != b), min(len(first), len(second)))
+    longest, head = max(len(first), len(second)), most // 4
+    if first != second and longest > most and same > most - head:
+        start = min(same - head, longest - (most - head - 1))
+        first, second = (f"{text[:head]}…{text[start:]}" for text in (first, second))
+    return shortened(first, most), shortened(second, most)

@@ -13,7 +13,7 @@ from typing import Any
 from labrpc.base.verdict import Rule
 from labrpc.wire.codec import CodecError, decode_record, encode
 from labrpc.wire.journal import Booted, Saved, Saving, Stopped
-from tester.base.text import short_repr
+from tester.base.text import contrasted, short_repr
 from tester.judge.raft_check import Check, RaftGroup
 from tester.judge.trace.payload_decoding import ApplyMsg
 
@@ -173,9 +173,10 @@ class AppliedLogs(Check):
             return
         known, first = self._agreed.setdefault(index, (data, server))
         if known != data:
+            own, agreed = contrasted(command, decode_record(known))
             text = (
-                f"server {server} applied {short_repr(command)} at index {index}, where server {first} had applied "
-                f"{short_repr(decode_record(known))} (§5.4.3, State Machine Safety)"
+                f"server {server} applied {own} at index {index}, where server {first} had applied "
+                f"{agreed} (§5.4.3, State Machine Safety)"
             )
             self.fail(SAME_COMMAND, text, server, first, index=index, command=short_repr(command))
         elif len(data) <= _SMALL:

@@ -57,13 +57,12 @@ class Convergence(Check):
         for name in names:
             if name not in following:
                 why = f"does not follow server {prefix}{leader}, the leader of term {term}"
+            elif self._applied.lacks(name, index) and name == leader:
+                why = f"has not applied index {index}, which it has committed itself as the leader"
             elif self._applied.lacks(name, index):
                 why = f"has not applied index {index}, which server {prefix}{leader} as the leader has committed"
             else:
                 continue
-            text = (
-                f"after {waited:g} s without a fault or a new command, server {prefix}{name} {why} (§5.3: a leader "
-                "retries until all followers have all entries)"
-            )
+            text = f"after {waited:g} s without a fault or a new command, server {prefix}{name} {why}"
             return CONVERGES.broken(text, prefix + name, prefix + leader, term=term, index=index or None, group=group)
         return None

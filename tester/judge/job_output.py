@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule, Verdict
+from tester.base.text import contrasted
 from tester.programs.mapreduce_jobs import JOBS
 
 __all__ = ["ALL_KEYS", "KEY_ONCE", "OUTPUT_FILES", "RIGHT_LINES", "WHOLE_FILES", "ExpectedOutput"]
@@ -60,7 +61,8 @@ class ExpectedOutput:
             found[key] = name, line
         for key, (name, line) in found.items():
             if line != self._lines[key]:
-                text = f"{name} has the line {line[:80]!r}, but a sequential run gives {self._lines[key]!r}"
+                written, right = contrasted(line, self._lines[key], 80)
+                text = f"{name} has the line {written}, but a sequential run gives {right}"
                 return RIGHT_LINES.broken(text)
         lacking = sorted(self._lines.keys() - found.keys())
         text = f"the output lacks {len(lacking)} of {len(self._lines)} keys, such as {lacking[0]!r}"

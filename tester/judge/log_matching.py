@@ -18,10 +18,7 @@ SAME_PREFIX = Rule(
     "same-prefix", "Logs that agree at an entry agree on all entries before it.", "§5.3", kind="safety", part="2B"
 )
 
-WHY_TERMS_RISE = (
-    "terms never fall along a log (Fig. 2, AppendEntries receiver 3: an entry that conflicts is deleted with all that "
-    "follow it)"
-)
+WHY_TERMS_RISE = "terms never fall along a log (§5.3)"
 
 
 class LogMatching(Check):
@@ -33,7 +30,9 @@ class LogMatching(Check):
         for index, term, command, before, server in self.logs.news:
             if term < before:
                 text = f"server {server} sent an entry of term {term} at index {index}, behind one of term {before}"
-                self.fail(TERMS_RISE, f"{text}, but {WHY_TERMS_RISE}", server, term=term, index=index)
+                is_reached = any(each.said >= before for each in self.servers.values())
+                why = f"but {WHY_TERMS_RISE}" if is_reached else "though no server has reached that term"
+                self.fail(TERMS_RISE, f"{text}, {why}", server, term=term, index=index)
             first = self.logs.entries[index, term]
             if first.command is not command and first.command != command:
                 who = f"servers {first.sender} and {server}" if first.sender != server else f"server {server}"

@@ -9,7 +9,7 @@ import warnings
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-__all__ = ["SourceLines", "Statement"]
+__all__ = ["SourceLines", "Statement", "parsed"]
 
 _GIVEN = ast.Name, ast.Attribute, ast.Constant, type(None)
 
@@ -63,10 +63,12 @@ class SourceLines:
 @functools.lru_cache(maxsize=32)
 def _by_line(source: str) -> dict[int, tuple[ast.stmt, str]]:
     """Line -> the statement that it is part of, and the name of its function."""
-    return {line: (node, name) for node, name in _statements(_parsed(source), "") for line in _own_lines(node)}
+    return {line: (node, name) for node, name in _statements(parsed(source), "") for line in _own_lines(node)}
 
 
-def _parsed(source: str) -> ast.AST:
+@functools.lru_cache(maxsize=32)
+def parsed(source: str) -> ast.AST:
+    """The tree of `source`, which callers must not change; an empty one if it has errors."""
     try:
         with warnings.catch_warnings(action="ignore"):
             return ast.parse(source.removeprefix("\ufeff"))

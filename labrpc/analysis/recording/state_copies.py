@@ -1,0 +1,140 @@
+"""Copies the fields of an object as plain data, which compares equal across hosts. It runs no code under test."""
+
+from __future__ import annotations
+
+import enum
+from collections import Counter, defaultdict, deque
+from dataclasses import dataclass
+from typing import Any
+
+from labrpc.analysis.recording.plain_values import MAPPING, OBJECT, PLAIN, SEQUENCE, SET, TOOL, PlainValues
+
+__all__ = ["Instance", "State", "StateCopier", "is_a"]
+
+State = dict[str, Any]
+"""A field's name, as `Fields` has it -> its value."""
+
+_EXACT = frozenset({bool, int, str, bytes, type(None)})
+_DEEPEST = 10
+_MOST_CONSTANTS = 20_000
+
+
+@dataclass(frozen=True, slots=True)
+class Instance:
+    """The copy of an object. A member of an enum, and a value that is not compared, have only a name."""
+
+    name: str
+    attributes: tuple[tuple[str, Any], ...] = ()
+
+    def __repr__(self) -> str:
+        inside = ", ".join(f"{name}={value!r}" for name, value in self.attributes)
+        return f"{self.name}({inside})" if inside else self.name
+
+
+_NOT_COMPARED = Instance("…")
+
+
+def is_a(value: object, *names: str) -> bool:
+    """Whether `value` is of a class with one of `names`. Each host has its own copy of that class."""
+    return any(each.__name__ in names for each in type(value).__mro__)
+
+
+class StateCopier:
+    """Copies the values of one host. Sequences become tuples. Tools and floats, which are times, are left out."""
+
+    def __init__(self, values: PlainValues) -> None:
+        self.values = values
+        self.work = 0
+        """How many mutable values it has copied."""
+        self._constants: dict[int, Any] = {}
+        """id of a value that cannot change -> its copy."""
+        self._alive: list[object] = []
+        self._open: set[int] = set()
+
+    def fields(self, root: object) -> State:
+        """The fields of `root` and of its parts, not copied. The layers below a service are not its parts."""
+        found: State = {}
+        parts, seen, kind_of = [(type(root).__name__, root)], {id(root)}, self.values.kind
+        for name, part in parts:
+            for attribute, value in self.values.contents(part).items():
+                kind = PLAIN if type(value) in _EXACT else kind_of(value)
+                if kind not in (OBJECT, TOOL):
+                    found[f"{name}.{attribute}"] = value
+                elif kind == OBJECT and id(value) not in seen and len(parts) < 32 and not is_a(value, "Raft", "RSM"):
+                    seen.add(id(value))
+                    own = type(value).__name__
+                    parts.append((f"{name}.{attribute}" if own in dict(parts) else own, value))
+        return found
+
+    def shallow(self, root: object) -> State:
+        """The fields with their outermost containers copied, which is cheap even for a long log."""
+        return {name: it.copy() if type(it) in (list, dict, deque) else it for name, it in self.fields(root).items()}
+
+    def deep(self, root: object) -> State:
+        """The fields, each as a `copy`."""
+        if len(self._alive) > _MOST_CONSTANTS:
+            self._alive, self._constants = [], {}
+        return {name: self.copy(value) for name, value in self.fields(root).items()}
+
+    def copy(self, value: Any) -> Any:
+        """`value` as scalars, tuples, dicts, frozensets and `Instance`s."""
+        cls = type(value)
+        if cls in _EXACT:
+            return value
+        if cls is dict and not value:
+            self.work += 1
+            return {}
+        if id(value) in self._open or len(self._open) > _DEEPEST:
+            return _NOT_COMPARED
+        work, kind = self.work, self.values.kind(value)
+        self._open.add(id(value))
+        try:
+            copy = self._copy_of_kind(value, kind)
+        finally:
+            self._open.remove(id(value))
+        is_frozen = kind == PLAIN or issubclass(cls, tuple) or getattr(vars(cls).get(_PARAMETERS), "frozen", False)
+        if is_frozen and work == self.work:
+            self._constants[id(value)] = copy
+            self._alive.append(value)
+        else:
+            self.work += 1
+        return copy
+
+    def _copy_of_kind(self, value: Any, kind: int) -> Any:
+        if kind == SEQUENCE:
+            return tuple(self._copies(self.values.contents(value)))
+        if kind == MAPPING:
+            items = zip(self._keys(dict.keys(value)), self._copies(dict.values(value)), strict=True)
+            has_defaults = issubclass(type(value), defaultdict | Counter)  # a read may have added an empty item
+            return {key: each for key, each in items if each} if has_defaults else dict(items)
+        if kind == SET:
+            base: Any = set if issubclass(type(value), set) else frozenset
+            return frozenset(self._keys(list(base.__iter__(value))))
+        if kind == OBJECT:
+            contents = self.values.contents(value)
+            copies = self._copies(contents.values())
+            if issubclass(type(value), tuple):
+                return tuple(copies)
+            return Instance(type(value).__name__, tuple(sorted(zip(contents, copies, strict=True))))
+        if issubclass(type(value), enum.Enum):
+            is_scalar = issubclass(type(value), int | str) and type(value._value_) in _EXACT
+            return value._value_ if is_scalar else Instance(str(value._name_))
+        return _NOT_COMPARED
+
+    def _copies(self, values: Any) -> list[Any]:
+        known = self._constants.get
+        return [each if type(each) in _EXACT else known(id(each)) or self.copy(each) for each in values]
+
+    def _keys(self, keys: Any) -> Any:
+        return keys if _EXACT.issuperset(map(type, keys)) else map(_hashable, self._copies(keys))
+
+
+_PARAMETERS = "__dataclass_params__"
+
+
+def _hashable(copy: Any) -> Any:
+    try:
+        hash(copy)
+    except TypeError:
+        return Instance(repr(copy))
+    return copy

@@ -1,0 +1,72 @@
+"""Records where the threads and tasks of a host wait, and since when."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from types import FrameType
+from typing import NamedTuple
+
+from labrpc.analysis.recording.recording import Origin
+from labrpc.hosts.coroutines import waiting_tasks
+from labrpc.hosts.thread_states import site_of
+from labrpc.virtual import diagnosis
+from labrpc.virtual.green_thread import GreenThread
+from labrpc.virtual.host import Host
+
+__all__ = ["ThreadWaits", "Wait"]
+
+
+class Wait(NamedTuple):
+    """A thread or a task at the end of the recording.
+
+    Attributes:
+        origin: its stack, and when it last ran. For a task, that is when its event loop last ran.
+        state: such as "waits for an Event".
+        holder: the thread that holds the lock for which it waits.
+        has_ended: if so, the stack is that of its first wait.
+    """
+
+    origin: Origin
+    state: str
+    holder: Origin | None = None
+    has_ended: bool = False
+
+
+class ThreadWaits:
+    """The threads of one host. `moment` returns the run's time, the number of the host's trail, and its length."""
+
+    def __init__(self, host: Host, moment: Callable[[], tuple[int, int, int]]) -> None:
+        self._host, self._moment = host, moment
+        self._last_ran: dict[int, tuple[int, int, int]] = {}
+        self._ended: list[Wait] = []
+        self.founders: set[int] = set()
+        """The threads that the constructor has started, until their first wait. Only their ends are recorded."""
+
+    def on_pause(self, thread: GreenThread) -> None:
+        self._last_ran[thread.ident] = self._moment()
+        if thread.ident in self.founders and (first := self._of_thread(thread)).stack:
+            self.founders.remove(thread.ident)
+            thread.on_exit.append(lambda: self._on_exit(first))
+
+    def _on_exit(self, first: Origin) -> None:
+        at, trail, step = self._moment()
+        self._ended.append(Wait(Origin(at, first.host, first.thread, first.stack, trail, step), "", has_ended=True))
+
+    def now(self) -> list[Wait]:
+        """All that are in the code under test, the oldest first; then those that have ended."""
+        host, waits, loop = self._host, [], 0
+        for thread in host.threads.values():
+            owner = getattr(thread.wanted_lock, "owner", None)
+            holder = self._of_thread(owner) if isinstance(owner, GreenThread) else None
+            waits.append(Wait(self._of_thread(thread), diagnosis.state(host, thread), holder))
+            loop = thread.ident if thread.runs_loop else loop
+        waits += (Wait(self._origin(loop, name, frames), "waits") for name, frames in waiting_tasks(host))
+        return [each for each in waits if each.origin.stack] + self._ended
+
+    def _of_thread(self, thread: GreenThread) -> Origin:
+        return self._origin(thread.ident, diagnosis.thread_name(thread), diagnosis.server_frames(self._host, thread))
+
+    def _origin(self, ident: int, name: str, frames: list[FrameType]) -> Origin:
+        at, trail, step = self._last_ran.get(ident) or self._moment()
+        stack = tuple(site_of(self._host, frame) for frame in reversed(frames))
+        return Origin(at, self._host.name, name, stack, trail, step)

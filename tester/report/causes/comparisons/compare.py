@@ -1,0 +1,25 @@
+"""Runs the comparisons on a run that has failed."""
+
+from __future__ import annotations
+
+from labrpc.analysis.recording.host import Recorder
+from labrpc.base.verdict import Verdict
+from tester.judge.trace.run_elements import Reading
+from tester.report.causes.chain import Finding
+from tester.report.causes.comparisons.restarts import lost_in_a_restart
+from tester.report.causes.comparisons.source_facts import SourceFacts
+from tester.report.causes.comparisons.state_machines import diverged_replicas, lost_in_a_snapshot
+from tester.report.causes.comparisons.stuck_work import stuck_work
+
+__all__ = ["compare"]
+
+
+def compare(reading: Reading, verdict: Verdict, recorder: Recorder) -> list[Finding]:
+    """Returns at most one finding about state, from the lowest layer that shows a mistake, and one about progress."""
+    seen, source = recorder.observations, SourceFacts(recorder.recording.sources)
+    state = (
+        lost_in_a_restart(verdict, seen, source)
+        or lost_in_a_snapshot(reading, verdict, seen.machines, source)
+        or diverged_replicas(reading, verdict, seen.machines, recorder.recording.changes, source)
+    )
+    return [each for each in (state, stuck_work(reading, verdict, seen.waits(), source)) if each is not None]

@@ -1,0 +1,44 @@
+"""Finds the innermost place at which two copies of a field differ."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from labrpc.analysis.recording.state_copies import Instance
+from tester.base.text import contrasted, short_repr
+
+__all__ = ["ABSENT", "Difference", "difference"]
+
+ABSENT = Instance("absent")
+_SHORT = 32
+
+
+class Difference(NamedTuple):
+    """An expression such as `Store.data['k']`, and its two values as text."""
+
+    path: str
+    one: str
+    other: str
+
+
+def difference(path: str, one: Any, other: Any) -> Difference:
+    """Where the unequal copies `one` and `other` of `path` first differ."""
+    if type(one) is type(other):
+        if type(one) is frozenset:
+            member = min(one ^ other, key=short_repr)
+            return Difference(f"{short_repr(member)} in {path}", str(member in one), str(member in other))
+        if type(one) is tuple and len(one) != len(other):
+            return Difference(f"len({path})", str(len(one)), str(len(other)))
+        ones, others = _items(one), _items(other)
+        is_short = type(one) is tuple and max(len(short_repr(one)), len(short_repr(other))) <= _SHORT
+        for key in () if is_short else {**ones, **others}:
+            if (first := ones.get(key, ABSENT)) != (second := others.get(key, ABSENT)):
+                step = f".{key}" if type(one) is Instance else f"[{short_repr(key, 12 if type(key) is int else 24)}]"
+                return difference(path + step, first, second)
+    return Difference(path, *contrasted(one, other, _SHORT))
+
+
+def _items(copy: Any) -> dict[Any, Any]:
+    if type(copy) is Instance:
+        return dict(copy.attributes)
+    return dict(enumerate(copy)) if type(copy) is tuple else copy if type(copy) is dict else {}

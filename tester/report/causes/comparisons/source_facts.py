@@ -1,0 +1,115 @@
+"""What the source under test says about its fields and threads. Attributes and functions are matched by name."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Collection, Iterator, Mapping
+
+from tester.judge.trace.source_lines import SourceLines, parsed
+
+__all__ = ["SourceFacts", "attribute_of"]
+
+_Function = ast.FunctionDef | ast.AsyncFunctionDef
+_OUTPUT = re.compile(r"_?(d?printf?|debug|info|warning|log|trace|annotate)")
+_ENCODERS = "encode", "dumps", "dump", "pack"
+_MOST_CALLS = 5
+
+
+def attribute_of(field: str) -> str:
+    """`voted_for` of `Raft.voted_for`."""
+    return field.rpartition(".")[2]
+
+
+class SourceFacts:
+    """The files of `sources`, short path -> text. Calls are followed within a package."""
+
+    def __init__(self, sources: Mapping[str, str]) -> None:
+        self._sources, self._lines = sources, SourceLines(sources)
+        self._names: dict[_Function, set[str]] = {}
+        self._definitions: dict[tuple[str, str], list[_Function]] = {}
+
+    def function(self, site: str) -> str:
+        """The name of the function around `site`, without its class."""
+        return attribute_of(self._lines[site].function)
+
+    def place(self, site: str) -> str:
+        """Such as `raft/raft.py:96 in restore`."""
+        return " in ".join(filter(None, (site, self.function(site))))
+
+    def calls(self, site: str, method: str) -> bool:
+        """Whether the statement at `site` uses `method`."""
+        return method in self._lines[site].reads
+
+    def comes_after(self, site: str, name: str) -> bool:
+        """Whether the function at `site` uses `name` in an earlier line."""
+        nodes = (node for each in self._functions(site, self.function(site)) for node in ast.walk(each))
+        return any(_name(it) == name and getattr(it, "lineno", 0) < int(site.rpartition(":")[2]) for it in nodes)
+
+    def is_used(self, attribute: str) -> bool:
+        """Whether any code reads it, other than to change it or to print it. Statistics are not used."""
+        texts = (text for text in self._sources.values() if f".{attribute}" in text)
+        return any(attribute in _used(parsed(text)) for text in texts)
+
+    def encoded(self, site: str) -> set[str]:
+        """The attributes that the function at `site` passes to an encoder, directly or through its variables."""
+        found: set[str] = set()
+        for function in self._functions(site, self.function(site)):
+            nodes = list(ast.walk(function))
+            assignments = (each for each in nodes if isinstance(each, ast.Assign))
+            values = {it.id: each.value for each in assignments for it in each.targets if isinstance(it, ast.Name)}
+            pending: list[ast.AST] = [it for it in nodes if isinstance(it, ast.Call) and _name(it.func) in _ENCODERS]
+            for node in pending:
+                if isinstance(node, ast.Attribute):
+                    found.add(node.attr)
+                elif isinstance(node, ast.Name) and node.id in values:
+                    pending.append(values.pop(node.id))
+                elif isinstance(node, ast.Call | ast.keyword | ast.Tuple | ast.List | ast.Dict):
+                    pending += ast.iter_child_nodes(node)
+        return found
+
+    def distance(self, site: str, names: Collection[str]) -> int | None:
+        """Through how many calls the function at `site` comes to use one of `names`; None if it does not."""
+        level, seen = {self.function(site)}, {"__init__", "start"}  # `start` is mostly that of a thread
+        for calls in range(_MOST_CALLS):
+            seen |= level
+            level = {it for name in level for each in self._functions(site, name) for it in self._names_in(each)}
+            if not level.isdisjoint(names):
+                return calls
+            level -= seen
+        return None
+
+    def _functions(self, site: str, name: str) -> list[_Function]:
+        package = site.rpartition("/")[0]
+        if (package, name) not in self._definitions:
+            texts = (text for path, text in self._sources.items() if path.rpartition("/")[0] == package)
+            found = (each for text in texts if f"def {name}(" in text for each in _functions_in(parsed(text)))
+            self._definitions[package, name] = [each for each in found if each.name == name]
+        return self._definitions[package, name]
+
+    def _names_in(self, function: _Function) -> set[str]:
+        if function not in self._names:
+            self._names[function] = {_name(node) for each in function.body for node in ast.walk(each)} - {""}
+        return self._names[function]
+
+
+def _name(node: ast.AST) -> str:
+    return node.id if isinstance(node, ast.Name) else node.attr if isinstance(node, ast.Attribute) else ""
+
+
+def _functions_in(node: ast.AST) -> Iterator[_Function]:
+    for child in getattr(node, "body", ()):
+        if isinstance(child, _Function):
+            yield child
+        yield from _functions_in(child)
+
+
+def _used(tree: ast.AST) -> Iterator[str]:
+    pending = [tree]
+    for node in pending:
+        if isinstance(node, ast.Expr) and isinstance(call := node.value, ast.Call):
+            pending += () if _OUTPUT.fullmatch(_name(call.func)) else (*call.args, *call.keywords)
+        elif not isinstance(getattr(node, "ctx", None), ast.Store | ast.Del):
+            pending += ast.iter_child_nodes(node)
+            if isinstance(node, ast.Attribute):
+                yield node.attr

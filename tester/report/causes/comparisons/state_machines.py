@@ -1,0 +1,144 @@
+"""Compares the fields of state machines: across a snapshot, and between replicas at the same index.
+
+Only replicated fields count: those that `do_op` changes and that some code reads. A server's number, its waiting
+requests and its statistics may differ.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
+
+from labrpc.analysis.recording.machine_states import MachineState, MachineStates
+from labrpc.analysis.recording.recording import Change, Origin
+from labrpc.base.host_names import host_title
+from labrpc.base.verdict import RULES, Verdict
+from tester.base.text import listed, seconds, short_repr
+from tester.judge.linearizability import time_of_failure
+from tester.judge.trace.clerk_run import ClerkRun
+from tester.judge.trace.run_elements import Message, Reading
+from tester.report.causes.chain import Finding
+from tester.report.causes.comparisons.differences import difference
+from tester.report.causes.comparisons.source_facts import SourceFacts, attribute_of
+
+__all__ = ["diverged_replicas", "lost_in_a_snapshot"]
+
+_INDIRECT = "snapshot", "restore", "vars", "__dict__", "asdict", "dumps"
+"""With these, a method may handle a field without naming it."""
+
+
+class _Loss(NamedTuple):
+    field: str
+    before: MachineState
+    after: MachineState
+
+
+def lost_in_a_snapshot(
+    reading: Reading, verdict: Verdict, states: MachineStates, source: SourceFacts
+) -> Finding | None:
+    """A restore that has not brought a field back.
+
+    It takes one that has led to a wrong refusal, or else the latest on a server of the verdict, or else the latest.
+    """
+    end, differing = time_of_failure(verdict) or reading.end, _field_finder(states, source)
+    losses = [_Loss(field, *pair) for pair in states.restores[::-1] if (field := differing(*pair))]
+    for request, reply in _repeated_and_refused(reading) if losses else ():
+        for loss in losses:
+            if keys := _lost_keys(loss, request, reply):
+                return _describe(loss, keys[0], reply, reading, verdict, source)
+    losses.sort(key=lambda each: (each.after.origin.at > end, each.after.origin.host not in verdict.hosts))
+    return _describe(losses[0], None, None, reading, verdict, source) if losses else None
+
+
+def _repeated_and_refused(reading: Reading) -> Iterator[tuple[Message, Message]]:
+    """The first attempt and the refusal of each repeated put whose value a get has read."""
+    run = ClerkRun(reading)
+    requests = [each for clerk in reading.clerks for each in run.exchanges[clerk]]
+    read = {(it.key, it.value, it.version - 1) for it in requests if not it.is_put and type(it.version) is int}
+    firsts: dict[object, Message] = {}
+    for each in requests:
+        if each.is_put and (put := (each.key, each.value, each.version)) in read:
+            first = firsts.setdefault((each.request.source, put), each.request)
+            if first is not each.request and each.reply is not None and each.error == "VERSION":
+                yield first, each.reply
+
+
+def _lost_keys(loss: _Loss, request: Message, reply: Message) -> list[int | str]:
+    """The values in `request` whose items the answering server has lost between `request` and `reply`."""
+    field, before, after = loss
+    had, has = before.fields[field], after.fields[field]
+    is_between = request.sent < before.origin.at and after.origin.at < reply.sent
+    if not (is_between and after.origin.host == reply.source and type(had) is type(has) is dict):
+        return []
+    return [it for it in request.body.fields.values() if type(it) in (int, str) and had.get(it) != has.get(it)]
+
+
+def _describe(
+    loss: _Loss, key: object, refusal: Message | None, reading: Reading, verdict: Verdict, source: SourceFacts
+) -> Finding:
+    field, before, after = loss
+    which = f"the snapshot of index {after.log_index}" if after.log_index else "a snapshot"
+    text = f"{host_title(after.origin.host)} restored {which} at {seconds(after.origin.at)}"
+    events = _latest(reading, after.origin, ("boot", "snapshot"))
+    if refusal is None:
+        found = difference(field, before.fields[field], after.fields[field])
+        text += f": {found.path} was {found.one} at the snapshot, and is {found.other} now"
+    else:
+        text += ", and then refused a repeated put that had taken effect"
+        events += (refusal.order,)
+    methods, names = {"snapshot": before.origin, "restore": after.origin}, (attribute_of(field), *_INDIRECT)
+    if blind := [name for name, it in methods.items() if source.distance(it.stack[0], names) is None]:
+        leave = "leaves" if len(blind) == 1 else "leave"
+        text += f"; do_op changes {field if refusal else 'it'}, but {listed(blind)} {leave} it out"
+    elif refusal is not None:
+        text += f"; the restore did not bring back {field}[{short_repr(key)}]"
+    return Finding(text, tuple(methods.values()), events, _is_about_the_service(verdict))
+
+
+def diverged_replicas(
+    reading: Reading, verdict: Verdict, states: MachineStates, changes: Sequence[Change], source: SourceFacts
+) -> Finding | None:
+    """The first recorded index after which two replicas differ."""
+    differing = _field_finder(states, source)
+    for _, (one, *others) in sorted(states.replicas.items()):
+        for other in others:
+            if one.origin.trail == other.origin.trail or not (field := differing(one, other)):
+                continue
+            found = difference(field, one.fields[field], other.fields[field])
+            second = (
+                "after its restart" if one.origin.host == other.origin.host else f"on {host_title(other.origin.host)}"
+            )
+            text = (
+                f"replicas first differ at index {one.log_index}: {found.path} is {found.one} on "
+                f"{host_title(one.origin.host)}, and {found.other} {second}"
+            )
+            origins = tuple(_last_change(changes, field, each.origin) for each in (other, one))
+            events = (it for each in (one, other) for it in _latest(reading, each.origin, ("apply",), one.log_index))
+            return Finding(text, origins, tuple(events), _is_about_the_service(verdict))
+    return None
+
+
+def _field_finder(states: MachineStates, source: SourceFacts) -> Callable[[MachineState, MachineState], str]:
+    """Returns a function that finds the first replicated field in which two states differ, or ""."""
+    is_replicated = functools.cache(lambda field: field in states.written and source.is_used(attribute_of(field)))
+
+    def differing(one: MachineState, other: MachineState) -> str:
+        fields = () if one.fields is other.fields else one.fields.items()
+        return next((name for name, it in fields if other.fields.get(name, it) != it and is_replicated(name)), "")
+
+    return differing
+
+
+def _is_about_the_service(verdict: Verdict) -> bool:
+    return verdict.rule not in RULES or not RULES[verdict.rule].part.startswith("2")
+
+
+def _last_change(changes: Sequence[Change], field: str, before: Origin) -> Origin:
+    origins = (each.origin for each in reversed(changes) if each.field == field)
+    return next((it for it in origins if it.trail == before.trail and it.step <= before.step and it.stack), before)
+
+
+def _latest(reading: Reading, before: Origin, kinds: Sequence[str], index: int | None = None) -> tuple[int, ...]:
+    notes = (it for it in reversed(reading.notes) if it.host == before.host and it.at <= before.at)
+    return next(((it.order,) for it in notes if it.kind in kinds and index in (None, it.value)), ())

@@ -1,0 +1,241 @@
+"""Finds the last step that stuck work has reached, and the thread that should take the next one.
+
+    a call --> a leader --> its log --> the followers' logs --> committed --> apply_ch --> do_op --> the answer
+
+The journal shows the step. A thread is known by what its code can do, such as making an `ApplyMsg`, not by its name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
+
+from labrpc.analysis.recording.thread_waits import Wait
+from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN, NO_DEADLOCK, RUN_LIMIT
+from labrpc.base.host_names import group_of, host_title
+from labrpc.base.verdict import RULES, Verdict
+from labrpc.virtual.scheduler import CALL
+from tester.base.text import seconds
+from tester.judge import graded_rules
+from tester.judge.convergence import CONVERGES
+from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
+from tester.judge.trace.message_text import words
+from tester.judge.trace.raft_run import RaftRun
+from tester.judge.trace.run_elements import RAFT, Reading
+from tester.report.causes.chain import Finding
+from tester.report.causes.comparisons.source_facts import SourceFacts
+
+__all__ = ["stuck_work"]
+
+_LONG_NS = 1_000_000_000
+_READS, _APPLIES, _REPLICATES = ("do_op",), ("ApplyMsg", "apply_ch"), ("AppendEntriesArgs",)
+_ELECTS = "RequestVoteArgs", "election_deadline", "uniform"
+"""The names by which the thread for each step is known."""
+
+_OF_RAFT = APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM, graded_rules.SENDS_AGAIN, graded_rules.SUBMIT_SUCCEEDS
+_OF_CALLS = (
+    CALLS_RETURN,
+    RUN_LIMIT,
+    graded_rules.COMMITS_IN_TIME,
+    graded_rules.TASKS_GO_ON,
+    graded_rules.JOB_ENDS,
+    graded_rules.WORKERS_LEAVE,
+)
+
+
+def stuck_work(
+    reading: Reading, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
+) -> Finding | None:
+    """None if the verdict is not about progress, or if nothing is seen to be stuck."""
+    is_progress = verdict.rule in RULES and RULES[verdict.rule].kind == "progress"
+    if not (is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
+        return None
+    end = _EndOfRun(reading, verdict, waits, source)
+    if verdict.breaks(NO_DEADLOCK, ENDS_AFTER_KILL):
+        return next(end.longest_wait(), None)
+    steps = [end.not_applied()]
+    if verdict.breaks(*_OF_RAFT):
+        steps += end.not_replicated(), end.not_elected()
+    if verdict.breaks(*_OF_CALLS):
+        steps.append(end.not_returned())
+    if verdict.breaks(HANDLERS_RETURN, CALLS_RETURN, CONVERGES):
+        steps.append(end.longest_wait())
+    return next(chain(*steps), None)
+
+
+class _EndOfRun:
+    def __init__(
+        self, reading: Reading, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
+    ) -> None:
+        self._reading, self._verdict, self._waits, self._source = reading, verdict, waits, source
+        self._run = RaftRun(reading)
+        self._roles = {each.lane: each for each in reading.roles}
+        self._progress = {each.lane: each for each in reading.progress}
+        down = {name for name, span in self._roles.items() if span.role == "-"}
+        self._hosts = [it for it in dict.fromkeys((*verdict.hosts, *waits)) if it in waits and it not in down]
+        """The hosts that run, those of the verdict first."""
+
+    # -------------------------------------------------------------- steps
+
+    def not_applied(self) -> Iterator[Finding]:
+        """A server that has long known of a committed entry, which its Raft or its service does not take on."""
+        known = {each.lane: each for each in self._reading.progress if self._is_old(each.at)}
+        for host in self._hosts:
+            last = max(self._run.notes(host, "boot", "apply", "snapshot"), key=lambda it: it.order, default=None)
+            if host not in known or (last and not self._is_old(last.at)) or self._is_paused(host):
+                continue
+            committed, applied = known[host].commit_index, self._progress[host].applied_index
+            reader, events = self._thread(host, _READS), (last.order,) if last else ()
+            if reader is not None and self._is_blocked(reader, is_work_due=applied < committed):
+                since = min(reader.origin.at, (last or reader.origin).at)
+                text = f"{host_title(host)} has applied nothing since {seconds(since)}"
+                yield self._finding(f"{text}, though index {committed} is committed", reader, events, is_cause=True)
+            elif applied < committed and not (last and last.kind == "boot" and last.snapshot_size > 0):
+                after = f" after index {applied}" if applied else ""
+                text = f"{host_title(host)} knows that index {committed} is committed"
+                text += f", but has put nothing{after} into apply_ch"
+                yield self._finding(text, self._thread(host, _APPLIES), events)
+
+    def not_replicated(self) -> Iterator[Finding]:
+        """The newest leader, whose last entry a follower lacks, or which has not committed it."""
+        leaders = [it for it in self._servers() if self._roles[it].role == "L" and it in self._progress]
+        if not leaders or self._verdict.breaks(LEADER_IN_TIME, SAME_TERM):
+            return
+        leader = max(leaders, key=lambda each: self._roles[each].term or 0)
+        term, own = self._roles[leader].term or 0, self._progress[leader]
+        sender, index = self._thread(leader, _REPLICATES), min(self._verdict.index or own.last_index, own.last_index)
+        for peer in (each for each in self._servers() if each != leader):
+            appends = self._run.conversations.get((leader, peer, term), [])
+            if not index or any(each.accepted and each.last >= index for each in appends):
+                continue
+            text = f"leader {leader} has index {index}, which {host_title(peer)} has not acknowledged"
+            if not appends or self._is_old(appends[-1].message.sent):
+                since = f"since {seconds(appends[-1].message.sent)}" if appends else f"in term {term}"
+                yield self._finding(f"{text}, and has sent it nothing {since}", sender)
+            answered = next((each for each in reversed(appends) if each.reply is not None), None)
+            if answered is not None and answered.reply is not None and not self._is_old(answered.reply.sent):
+                what = (
+                    f"accepted index {answered.last}"
+                    if answered.accepted
+                    else f"refused what follows {answered.first - 1}"
+                )
+                events = answered.message.order, answered.reply.order
+                yield self._finding(f"{text} (it last {what})", sender, events)
+        if own.commit_index < index:
+            appends = self._run.appends_by_leader.get((leader, term), [])
+            replies = {
+                it.reply.source: it.reply.order for it in appends if it.reply and it.accepted and it.last >= index
+            }
+            text = (
+                f"leader {leader} has not committed index {index}, which {len(replies)} of its followers acknowledged"
+            )
+            yield self._finding(text, sender, tuple(replies.values())[-1:])
+
+    def not_elected(self) -> Iterator[Finding]:
+        """The latest election among the verdict's servers, if none of them leads."""
+        servers = [each for each in self._servers() if each in self._verdict.hosts] or self._servers()
+        rivals = servers if self._verdict.breaks(LEADER_IN_TIME) else self._servers()
+        if not servers or any(self._roles[each].role == "L" for each in rivals):
+            return
+        votes = [each for each in self._run.votes if each.message.source in servers]
+        if not votes:
+            yield self._finding(f"{host_title(servers[0])} has asked for no vote", self._thread(servers[0], _ELECTS))
+            return
+        request, term = votes[-1].message, votes[-1].term
+        own = [each for each in votes if (each.message.source, each.term) == (request.source, term)]
+        asked, granted = {it.message.target for it in own}, {it.message.target for it in own if it.granted}
+        text = (
+            f"the last candidate, {host_title(request.source)} in term {term} at {seconds(own[0].message.sent)}, "
+            f"got {len(granted)} of the {len(asked)} votes that it asked for"
+        )
+        yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
+
+    def not_returned(self) -> Iterator[Finding]:
+        """A call from the test, with its latest request and the handler that has not answered that."""
+        name = f"{CALL}{self._verdict.facts.get('call') or ''}"
+        for host in self._hosts[:1] if self._verdict.breaks(CALLS_RETURN) else self._hosts:
+            wait = next((each for each in self._waits[host] if each.origin.thread.startswith(name)), None)
+            if wait is None:
+                continue
+            title = host_title(host)
+            requests = [it for it in self._run.sent_by(host) if not it.reply_to and it.service != RAFT]
+            answers = [pair for pair in self._run.answers if pair[0].source == host and pair[0].service != RAFT]
+            if answers and (answers[-1][0] is requests[-1] or not self._is_old(answers[-1][1].sent)):
+                request, reply = answers[-1]
+                text = f"{title} last got {words(reply.body, 50)} from {host_title(reply.source)}"
+                yield self._finding(text, wait, (request.order, reply.order))
+            for request in requests[-1:]:
+                handlers = (it for it in self._waits.get(request.target, ()) if it.origin.thread == request.method)
+                if request.arrivals and (handler := next(handlers, None)):
+                    text = f"{host_title(request.target)} has not answered {request.method} of {title}"
+                    yield self._finding(text, handler, (request.order,))
+                text = f"{title} has no answer to its last {request.method}, to {host_title(request.target)}"
+                yield self._finding(text, wait, (request.order,))
+            if own := self._progress.get(host):
+                role = "leads" if self._roles[host].role == "L" else "does not lead"
+                yield self._finding(
+                    f"{title} {role}, and has applied index {own.applied_index} of {own.last_index}", wait
+                )
+            yield self._finding(f"{title} has sent no request", wait)
+
+    def longest_wait(self) -> Iterator[Finding]:
+        """The thread at the verdict's place, or else the one of its host that has not run for the longest time."""
+        waits = [it for host in self._verdict.hosts[:1] for it in self._waits.get(host, ()) if not it.has_ended]
+        for wait in sorted(waits, key=lambda each: (each.origin.stack[0] != self._verdict.place, each.origin.at)):
+            yield self._finding(
+                f"{host_title(wait.origin.host)} has been waiting since {seconds(wait.origin.at)}", wait
+            )
+
+    # -------------------------------------------------------------- hosts and threads
+
+    def _is_old(self, at: int) -> bool:
+        return self._reading.end - at > _LONG_NS
+
+    def _is_paused(self, host: str) -> bool:
+        return any(
+            it.kind in ("pause", "paused") and host in it.hosts and not self._is_old(it.end)
+            for it in self._reading.bands
+        )
+
+    def _servers(self) -> list[str]:
+        """The running servers of the Raft that the verdict is about."""
+        servers = [each for each in self._hosts if each in self._roles]
+        return [each for each in servers if group_of(each) == group_of(servers[0])]
+
+    def _is_blocked(self, reader: Wait, *, is_work_due: bool) -> bool:
+        """Whether the thread that calls `do_op` has ended, or has long waited for something other than a message."""
+        if reader.has_ended or not self._is_old(reader.origin.at):
+            return reader.has_ended
+        site = reader.origin.stack[0]
+        return not self._source.calls(site, "get") and (is_work_due or self._source.comes_after(site, "do_op"))
+
+    def _thread(self, host: str, names: Sequence[str]) -> Wait | None:
+        """The thread whose code is nearest to one of `names`. Of several, the one that has waited longest."""
+        ranked = []
+        for wait in self._waits[host]:
+            is_service = names is not _READS and not wait.origin.stack[-1].startswith("raft/")
+            if is_service or wait.origin.thread.startswith(CALL):
+                continue
+            distances = [it for site in wait.origin.stack if (it := self._source.distance(site, names)) is not None]
+            if distances:
+                ranked.append(((min(distances), wait.has_ended, wait.origin.at), wait))
+        return min(ranked, key=lambda each: each[0])[1] if ranked else None
+
+    def _finding(
+        self, step: str, wait: Wait | None, events: tuple[int, ...] = (), *, is_cause: bool = False
+    ) -> Finding:
+        if wait is None:
+            return Finding(step, (), events)
+        origin, place = wait.origin, self._source.place
+        if wait.has_ended:
+            text = f"its thread in {self._source.function(origin.stack[-1])} ended at {seconds(origin.at)}"
+            return Finding(f"{step}; {text}", (origin,), events, is_cause)
+        who = (
+            origin.thread.replace(CALL, "call of ")
+            if origin.thread.startswith((CALL, "task "))
+            else f"thread {origin.thread}"
+        )
+        text = f"{step}; at {place(origin.stack[0])}, its {who} {wait.state}"
+        if wait.holder is not None and wait.holder.stack and wait.holder != origin:
+            return Finding(f"{text} (at {place(wait.holder.stack[0])})", (wait.holder, origin), events, is_cause)
+        return Finding(text, (origin,), events, is_cause)
