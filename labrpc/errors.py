@@ -13,6 +13,7 @@ __all__ = [
     "InvariantViolation",
     "NoEffect",
     "RunLimitExceeded",
+    "StuckServer",
     "UsageError",
 ]
 
@@ -57,3 +58,11 @@ class HarnessError(Exception):
 
 class HarnessStalled(HarnessError):
     """On the real clock: the harness itself was so late that the test's verdict means nothing."""
+
+
+class StuckServer(AssertionError):
+    """A test has waited for a server in vain. `detail` says where its threads wait."""
+
+    def __init__(self, text: str, detail: str = "") -> None:
+        super().__init__(text)
+        self.detail = detail

@@ -13,7 +13,7 @@ from labrpc import shard_of
 from labrpc.base.host_names import host_title
 from labrpc.base.verdict import Rule, Verdict, callers_place
 from labrpc.errors import CodeFault, UsageError
-from tester.base.text import short_repr
+from tester.base.text import contrasted, short_repr
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import CERTAIN_NO_KEY, ClerkRules
 from tester.judge.control_results import RESULT_TYPES, checked
@@ -288,7 +288,9 @@ class Clerks:
         clerk 3's put('k', 'a', version 0) ended in OK, though the key had version 1; it was answered by server 0
         """
         story, clerk, asked = self.story(), host_of(operation), operation.input
-        clauses = [f"{host_title(clerk)}'s {_ending(operation)}, {why}"]
+        puts = (it.input for it in reversed(self.history) if (it.input.op, it.input.key) == ("put", asked.key))
+        last_put = next((each.value for each in puts), None)
+        clauses = [f"{host_title(clerk)}'s {_ending(operation, last_put)}, {why}"]
         hosts = [clerk]
         if _ended_in(operation, "NO_KEY") and (operation, "MAYBE") in self._retried:
             clauses.append("that is the server's answer, for which the clerk returned MAYBE")
@@ -363,8 +365,8 @@ class Clerks:
         return text, servers, index
 
 
-def _ending(operation: Operation) -> str:
-    """An operation and its result, as the subject and verb of a sentence."""
+def _ending(operation: Operation, expected: object = None) -> str:
+    """An operation and its result, as a clause. A long value shows where it is not `expected`."""
     asked, result = operation.input, operation.output
     if asked.op == "put":
         title = f"put({asked.key!r}, {short_repr(asked.value)}, version {asked.version})"
@@ -373,7 +375,7 @@ def _ending(operation: Operation) -> str:
     if result is None:
         return f"{title} has not ended"
     if asked.op == "get" and result.err == "OK":
-        return f"{title} returned {short_repr(result.value)} (version {result.version})"
+        return f"{title} returned {contrasted(result.value, expected)[0]} (version {result.version})"
     return f"{title} ended in {result.err}"
 
 

@@ -16,12 +16,13 @@ State = dict[str, Any]
 
 _EXACT = frozenset({bool, int, str, bytes, type(None)})
 _DEEPEST = 10
+_PARAMETERS = "__dataclass_params__"
 _MOST_CONSTANTS = 20_000
 
 
 @dataclass(frozen=True, slots=True)
 class Instance:
-    """The copy of an object. A member of an enum, and a value that is not compared, have only a name."""
+    """The copy of an object. A member of an enum has only a name."""
 
     name: str
     attributes: tuple[tuple[str, Any], ...] = ()
@@ -31,7 +32,20 @@ class Instance:
         return f"{self.name}({inside})" if inside else self.name
 
 
-_NOT_COMPARED = Instance("…")
+class _NotCompared:
+    """Equals everything. A throwaway server, for one, has a service's commands without their classes."""
+
+    def __eq__(self, other: object) -> bool:
+        return True
+
+    def __hash__(self) -> int:
+        return 0
+
+    def __repr__(self) -> str:
+        return "…"
+
+
+_NOT_COMPARED = _NotCompared()
 
 
 def is_a(value: object, *names: str) -> bool:
@@ -127,9 +141,6 @@ class StateCopier:
 
     def _keys(self, keys: Any) -> Any:
         return keys if _EXACT.issuperset(map(type, keys)) else map(_hashable, self._copies(keys))
-
-
-_PARAMETERS = "__dataclass_params__"
 
 
 def _hashable(copy: Any) -> Any:

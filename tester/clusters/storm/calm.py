@@ -35,7 +35,7 @@ def converge(cluster: Cluster) -> None:
         if not cluster.wait_until(lambda judge=judge: not judge.convergence.lack(since), within=PATIENCE):  # type: ignore[misc]
             verdict = judge.convergence.lack(since, waited=PATIENCE)
             assert verdict is not None
-            raise verdict.error()
+            raise cluster.coordinator.stuck(verdict)
 
 
 def demand_answers(cluster: Cluster, messages: int) -> None:

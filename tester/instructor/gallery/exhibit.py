@@ -12,7 +12,7 @@ from pathlib import Path
 from rich.text import Text
 
 from labrpc.base.verdict import Verdict
-from labrpc.errors import CodeFault, UsageError
+from labrpc.errors import CodeFault, StuckServer, UsageError
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.first import first
@@ -114,7 +114,7 @@ def replay(entry: GalleryEntry, mutant: Mutant, solution: Path, kept: ShrunkRun)
             test=test,
             kept=kept,
             verdict=Verdict.of(error).text,
-            detail=error.detail if isinstance(error, CodeFault) else "",
+            detail=error.detail if isinstance(error, CodeFault | StuckServer) else "",
             symptoms=later_symptoms(made, within_s=_LATER_S),
             warnings=list(run.warnings),
             left=remaining_text(range(kept.of or len(left)), left),

@@ -11,7 +11,7 @@ from tester.judge.trace.clerk_run import ClerkRun
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Reading
 
-__all__ = ["Clue", "Finder", "JudgedRun", "about"]
+__all__ = ["Clue", "Finder", "JudgedRun", "about", "not_about"]
 
 
 @dataclass(frozen=True)
@@ -47,3 +47,8 @@ Finder = Callable[[JudgedRun], Iterator[Clue]]
 def about(*rules: Rule) -> Callable[[Finder], Finder]:
     """Restricts a finder to the runs that break one of `rules`."""
     return lambda find: wraps(find)(lambda run: find(run) if run.verdict.breaks(*rules) else iter(()))
+
+
+def not_about(*rules: Rule) -> Callable[[Finder], Finder]:
+    """Keeps a finder from the runs that break one of `rules`, which it cannot explain."""
+    return lambda find: wraps(find)(lambda run: iter(()) if run.verdict.breaks(*rules) else find(run))

@@ -11,13 +11,11 @@ from tester.report.clues.clue import Clue, JudgedRun, about
 __all__ = [
     "committed_too_early",
     "entries_nobody_started",
-    "knows_and_does_not_apply",
     "majority_without_effect",
     "never_sent",
 ]
 
 _LATE_NS = 150_000_000
-_LONG_NS = 300_000_000
 _OFTEN = 5
 
 
@@ -127,32 +125,3 @@ def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
                     f"{seconds(append.message.sent)}, for which no call of start had returned that index",
                     (append.message.order,),
                 )
-
-
-def knows_and_does_not_apply(run: JudgedRun) -> Iterator[Clue]:
-    """A server that has an entry, knows that it is committed, and does not apply it."""
-    known: dict[str, tuple[int, int, int, str]] = {}
-    for append in run.appends:
-        reply, leader = append.reply, append.message.source
-        if append.is_snapshot:
-            continue
-        if append.commit > known.get(leader, (0, 0, 0, ""))[0]:
-            at = append.message.sent
-            known[leader] = append.commit, at, append.message.order, f"told the others at {seconds(at)}"
-        index = min(append.commit, append.first - 1)  # it may have taken a part of the entries
-        if reply is not None and append.accepted and index > known.get(reply.source, (0, 0, 0, ""))[0]:
-            text = f"accepted a message of leader {leader} at {seconds(reply.sent)} that says"
-            known[reply.source] = index, reply.sent, reply.order, text
-    for server, (index, at, order, text) in known.items():
-        incarnation = run.incarnation_at(server, order)
-        if incarnation is None or incarnation.end < run.reading.end or run.reading.end - at < _LONG_NS:
-            continue
-        applied = [note for note in run.applied.get(server, []) if note.order >= incarnation.order]
-        last = applied[-1].value if applied else 0
-        if last < index and (not applied or run.reading.end - applied[-1].at > _LONG_NS):
-            since = f"has applied index {last} last, at {seconds(applied[-1].at)}" if applied else "has applied nothing"
-            yield Clue(
-                f"server {server} {text} that index {index} is committed, and {since}: who wakes what applies, and "
-                "does that go on up to the commit index?",
-                (order,),
-            )

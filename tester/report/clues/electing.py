@@ -10,9 +10,10 @@ from tester.base.text import listed, seconds
 from tester.judge.convergence import CONVERGES
 from tester.judge.election_timers import TIMER_RESET
 from tester.judge.graded_rules import QUIET_RESTART, STEADY_TERM
+from tester.judge.log_matching import TERMS_RISE
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.raft_exchanges import Vote
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about, not_about
 
 __all__ = [
     "gave_up_leading",
@@ -129,6 +130,7 @@ def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
         )
 
 
+@not_about(TERMS_RISE)
 def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
     """A server that refuses its vote, though it has given it to nobody and has no better log."""
     if not run.reading.is_whole:

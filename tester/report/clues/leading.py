@@ -8,8 +8,9 @@ from collections.abc import Iterator
 from tester.base.text import seconds
 from tester.judge.applied_commands import SNAPSHOT_STATE
 from tester.judge.graded_rules import FEW_RPCS
+from tester.judge.linearizability import LINEARIZABLE
 from tester.judge.trace.raft_exchanges import METHODS, Append
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun, about, not_about
 
 __all__ = [
     "acknowledged_sent_again",
@@ -61,6 +62,7 @@ def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
         )
 
 
+@not_about(LINEARIZABLE)
 def snapshot_sent_again(run: JudgedRun) -> Iterator[Clue]:
     """A leader that sends a snapshot again and again, though the follower has taken it."""
     for (leader, peer, term), appends in run.conversations.items():

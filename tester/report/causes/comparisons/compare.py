@@ -14,8 +14,14 @@ from tester.report.causes.comparisons.stuck_work import stuck_work
 __all__ = ["compare"]
 
 
-def compare(reading: Reading, verdict: Verdict, recorder: Recorder) -> list[Finding]:
-    """Returns at most one finding about state, from the lowest layer that shows a mistake, and one about progress."""
+def compare(reading: Reading, verdict: Verdict, recorder: Recorder | None) -> list[Finding]:
+    """Returns at most one finding about state, from the lowest layer that shows a mistake, and one about progress.
+
+    Without a recorder, only the last step of stuck work is known.
+    """
+    if recorder is None:
+        stuck = stuck_work(reading, verdict, dict.fromkeys(reading.servers, ()), SourceFacts({}))
+        return [stuck] if stuck else []
     seen, source = recorder.observations, SourceFacts(recorder.recording.sources)
     state = (
         lost_in_a_restart(verdict, seen, source)

@@ -53,9 +53,8 @@ def lost_in_a_snapshot(
 
 def _repeated_and_refused(reading: Reading) -> Iterator[tuple[Message, Message]]:
     """The first attempt and the refusal of each repeated put whose value a get has read."""
-    run = ClerkRun(reading)
-    requests = [each for clerk in reading.clerks for each in run.exchanges[clerk]]
-    read = {(it.key, it.value, it.version - 1) for it in requests if not it.is_put and type(it.version) is int}
+    requests = list(ClerkRun(reading).all())
+    read = {(it.key, it.value, it.version - 1) for it in requests if not it.is_put}
     firsts: dict[object, Message] = {}
     for each in requests:
         if each.is_put and (put := (each.key, each.value, each.version)) in read:

@@ -27,7 +27,7 @@ from tester.report.causes.comparisons.source_facts import SourceFacts
 
 __all__ = ["stuck_work"]
 
-_LONG_NS = 1_000_000_000
+_LONG_NS = 500_000_000
 _READS, _APPLIES, _REPLICATES = ("do_op",), ("ApplyMsg", "apply_ch"), ("AppendEntriesArgs",)
 _ELECTS = "RequestVoteArgs", "election_deadline", "uniform"
 """The names by which the thread for each step is known."""

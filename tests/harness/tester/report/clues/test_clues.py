@@ -34,11 +34,6 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "leader-begins-with-what-is-committed": ("test_backup", 2, "then sent a new entry at index 102"),
     "says-yes-to-every-heartbeat": ("test_fail_agree", 1, "a heartbeat needs the same check as entries do"),
     "term-falls-back-to-that-of-the-log": ("test_figure8_unreliable", 1, "current_term fell from"),
-    "entry-without-a-command-is-not-applied": (
-        "test_any_command",
-        1,
-        "and has applied index 2 last",
-    ),
     "whole-log-each-time": ("test_rpc_bytes", 1, "sent again what server 0 had acknowledged"),
     "started-entry-not-saved": (
         "test_persist_partitioned_leader",

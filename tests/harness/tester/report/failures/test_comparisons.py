@@ -1,0 +1,109 @@
+"""The comparisons for mistakes of omission. Passing runs of correct designs are the oracle for their silence."""
+
+from __future__ import annotations
+
+import sys
+
+import pytest
+
+from tester.base.text import contrasted
+from tester.clusters.run import Options, Plan, Run, Stretch
+from tester.engine.attempt import attempt
+from tester.engine.graded import graded_test
+from tester.instructor import correct_designs
+from tester.judge.saved_first import VOTE_SAVED
+from tester.judge.trace.source_lines import SourceLines
+from tester.report.causes.comparisons.compare import compare
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.report import Report
+from tester.report.failures.second_run import second_run
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import changed_reference, plant_mutant
+
+DO_OP = "    def do_op(self, req: object) -> GetReply | PutReply:\n"
+
+
+def report_of(solution, test, *, records=True):
+    with attempt(graded_test(test), Run(1, Options(solution=solution))) as made:
+        assert made.error is not None
+        recorder = second_run(made).recorder if records else None
+        return Report.of(Evidence(made.run, made.error, test, recorder=recorder), checks_history=False)
+
+
+def statements(report):
+    [finding] = report.causes.findings
+    return [SourceLines(report.recording.sources)[each.stack[0]] for each in finding.origins]
+
+
+def compared(solution, test):
+    """The findings about the state in a run that passes, and what was compared."""
+    plan = Plan(records_code=Stretch(0, 0, sys.maxsize))
+    with attempt(graded_test(test), Run(1, Options(solution=solution), plan=plan)) as made:
+        assert made.error is None
+        reading, recorder = Evidence(made.run, None, test).reading, made.run.code_recorder
+        return compare(reading, VOTE_SAVED.broken("", 0), recorder), recorder.observations
+
+
+@pytest.mark.parametrize(
+    ("mutant", "test", "named", "functions"),
+    [
+        ("vote-not-restored", "test_persist_basic", "Raft.voted_for", ["Raft._restore", "Raft._save_locked"]),
+        ("applier-not-woken", "test_basic_agree", "index 1", ["Raft._next_to_apply"]),
+        pytest.param(
+            "snapshot-misses-versions",
+            "test_snapshot_rpc",
+            "Store._entries[",
+            ["Store.snapshot", "Store.restore"],
+            marks=pytest.mark.slow,
+        ),
+    ],
+)
+def test_a_finding_leads_to_the_functions_that_omit_something(mutant, test, named, functions, tmp_path):
+    report = report_of(plant_mutant(mutant, tmp_path), test)
+    assert [each.function for each in statements(report)] == functions
+    assert named in report.causes.findings[0].text
+
+
+@pytest.mark.slow
+def test_a_wrongly_restored_field_leads_to_its_line_and_leaves_no_clue(tmp_path):
+    changed_reference(tmp_path, "state.last_included_term, state.log", "state.last_included_index, state.log")
+    report = report_of(tmp_path, "test_snapshot_all_crash")
+    assert "Log.last_included_term" in report.causes.findings[0].text
+    lines = SourceLines(report.recording.sources)
+    assert "Raft._restore" in [lines[site].function for site in report.causes.findings[0].origins[0].stack]
+    assert not report.causes.clues
+
+
+@pytest.mark.parametrize("records", [True, False])
+def test_a_stuck_reader_is_shown_where_it_waits(tmp_path, records):
+    line, wait = "        self.last_applied = index\n", "self.raft.get_state()[1] or threading.Event().wait()"
+    changed_reference(tmp_path, line, f"{line}        {wait}\n", "kvraft/rsm.py")
+    report = report_of(tmp_path, "test_rsm_basic", records=records)
+    assert wait in report.detail
+    assert [each.is_cause for each in report.causes.findings] == [records]
+    assert not records or [each.text for each in statements(report)] == [wait]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("use", "findings"), [("assert self.mark >= 0", 1), ("print(self.mark)", 0)])
+def test_replicas_differ_only_in_a_field_that_is_used(tmp_path, use, findings):
+    drawn = f"{DO_OP}        import random\n        self.mark = random.getrandbits(60)\n        {use}\n"
+    found, _ = compared(changed_reference(tmp_path, DO_OP, drawn, "kvraft/store.py"), "test_one_partition")
+    assert ["index 1: Store.mark" in each.text for each in found] == [True] * findings
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("design", ["store-with-batches", "store-with-a-table-of-clients"])
+def test_correct_designs_show_no_difference(design, tmp_path):
+    solution = next(each for each in correct_designs.load_all(ROOT) if each.name == design).plant(ROOT, tmp_path)
+    found, seen = compared(solution, "test_snapshot_recover")
+    assert found == []
+    assert all((seen.rafts.restarts, seen.machines.restores, seen.machines.replicas))
+
+
+def test_two_long_values_are_shown_where_they_differ():
+    for before in range(90):
+        for after in (0, 3, 20, 90):
+            one, other = contrasted(*("x" * before + middle + "y" * after for middle in "AB"))
+            assert ("A" in one, "B" in other) == (True, True)
+            assert max(len(one), len(other)) <= 40
