@@ -1,0 +1,183 @@
+"""Carries the messages of one dialogue, shows each of them to the model, and keeps the transcript."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Literal, NamedTuple
+
+from tester.clusters.run import Run
+from tester.judge.trace.payload_decoding import apply_msg
+from tester.judge.trace.raft_exchanges import INSTALL, VOTE
+from tester.tools.dialogues.forms import fields_of
+from tester.tools.dialogues.habits import PRE_VOTE, Habits, kind_of
+from tester.tools.dialogues.lone_server import LoneServer, Output
+from tester.tools.dialogues.messages import Entry, Request
+from tester.tools.dialogues.model import Model
+from tester.tools.dialogues.peers import Peers
+from tester.tools.dialogues.script import Script
+
+__all__ = ["Call", "Conversation", "Line", "Transcript"]
+
+
+class Line(NamedTuple):
+    """A message that the server gets or sends, or something else that it does or undergoes.
+
+    Attributes:
+        event: its number in the journal.
+        content: the message, or a sentence.
+    """
+
+    event: int
+    at: float
+    kind: Literal["gets", "replies", "sends", "applies", "says", "note"]
+    content: Any
+    peer: int = 0
+
+
+class Transcript:
+    """One dialogue, as far as it has come."""
+
+    def __init__(self) -> None:
+        self.lines: list[Line] = []
+        self.judged: Line | None = None
+        """The line that the model is checking; None while the test waits."""
+        self.answered: set[int] = set()
+        """The events of the server's requests that have got a reply."""
+
+    @property
+    def messages(self) -> int:
+        """How many requests and replies the server was sent."""
+        return sum(line.kind == "gets" for line in self.lines)
+
+
+class Call(NamedTuple):
+    """A request of the server that waits for its reply. `request` is None for a pre-vote."""
+
+    output: Output
+    request: Request | None
+
+
+class Conversation:
+    """The server, its peers and its model. Any method may raise the `AssertionError` of a verdict."""
+
+    def __init__(self, run: Run, script: Script, habits: Habits, transcript: Transcript) -> None:
+        self.server = LoneServer(run, script)
+        self.peers, self.model = Peers(script.size, script.me), Model(script.size, script.me, habits)
+        self._script, self._habits, self._transcript = script, habits, transcript
+        self.calls: list[Call] = []
+        self.misunderstandings = 0
+        """How many requests the test could not answer. The server owes no progress while their number grows."""
+        self._restores_snapshot = False
+
+    def note(self, kind: Any, content: Any, peer: int = 0, output: Output | None = None) -> None:
+        """Adds a line to the transcript. A verdict that follows at once is about this line."""
+        event, at = output[:2] if output else (len(self.server.journal), self.server.now)
+        self._transcript.judged = Line(event, at, kind, content, peer)
+        self._transcript.lines.append(self._transcript.judged)
+
+    def wait(self, seconds: float, until: Callable[[], object] = bool) -> bool:
+        """Lets time pass, and checks what the server does meanwhile. Returns whether `until` has ended the wait."""
+
+        def look() -> object:
+            self._take_outputs()
+            return until()
+
+        return self.server.poll(look, seconds)
+
+    def _take_outputs(self) -> None:
+        server = self.server
+        while server.outputs:
+            output = server.outputs.pop(0)
+            body = output.body
+            self.note("sends" if output.method else "applies", body, output.peer, output)
+            if not output.method:
+                term = None if self._restores_snapshot else fields_of(body).get("snapshot_term")
+                self._restores_snapshot = False
+                self.model.applies(apply_msg(output.payload), term)
+            elif (kind := kind_of(output.method, body)) == PRE_VOTE:
+                self.calls.append(Call(output, None))
+            elif self._understands(kind, fields_of(body)):
+                self.calls.append(Call(output, self.model.requested(output.method, fields_of(body), output.at)))
+            else:
+                self.misunderstandings += 1
+                self.calls.append(Call(output._replace(method=""), None))
+        self._transcript.judged = None
+        while self.calls and server.now > self.calls[0].output.at + self._script.lost_after_ms / 1000:
+            server.answer(self.calls.pop(0).output, None)
+
+    def _understands(self, kind: str, fields: dict[str, Any]) -> bool:
+        form = self._habits.requests.get(kind) if kind in (VOTE, INSTALL) else None
+        return kind in self._habits.readable and (form is None or form.constants.items() <= fields.items())
+
+    def send(self, request: Request) -> bool:
+        """Sends a request of a peer, and checks the reply. Returns False if the solution has no such request."""
+        body = self._habits.request(request)
+        if body is None:
+            return False
+        self._take_outputs()
+        self.note("gets", body, request.sender)
+        output = self.server.call(request.sender, request.method, body)
+        self.note("replies", output and output.body, request.sender, output)
+        line, reply = self._transcript.judged, fields_of(output and output.body)
+        self.model.replied(request, reply, self.server.now)
+        if request.method == VOTE:
+            longest = self._script.lost_after_ms / 1000 + 0.2  # until its own vote requests must have left
+            self.wait(longest, lambda: not self.model.owes_vote(request, reply))
+            if (rule := self.model.owes_vote(request, reply)) and not self.misunderstandings:
+                self._transcript.judged = line
+                reason = "it has voted for no other server in that term, and its own log is no better"
+                self.model.fail(
+                    rule, f"refuses server {request.sender} its vote in term {request.term}, though {reason}"
+                )
+        self._take_outputs()
+        return True
+
+    def answer(self, call: Call) -> None:
+        """Delivers a request of the server to its peer, and sends the reply. Pre-votes are always granted."""
+        self.calls.remove(call)
+        (output, request), body = call, None
+        peer, fields = self.peers.all[output.peer], fields_of(output.body)
+        if request is not None and self._habits.leads:
+            outcome = peer.receive(request)
+            body = self._habits.reply(request.method, outcome, fields, peer)
+            if body is not None:
+                self.model.answered(request, peer.number, peer.term, agrees=outcome == "yes")
+        elif request is None and output.method:
+            body = self._habits.reply(PRE_VOTE, "yes", fields, peer)
+        if body is None:
+            self.misunderstandings += 1
+            self.wait(0.01)  # it may try again at once
+        else:
+            self.note("gets", body, peer.number)
+            self._transcript.answered.add(output.event)
+        self.server.answer(output, body)
+
+    def state(self) -> bool:
+        """Checks `get_state`. Returns whether the server leads."""
+        if not self._habits.has_state:
+            return 0 < self.model.led == self.model.term
+        least = self.model.term
+        term, is_leader = self.server.server(self._script.me).ask("get_state")
+        self.note("says", f"get_state() returns {term, is_leader}")
+        self.model.stated(term, is_leader, least)
+        return bool(is_leader)
+
+    def start(self, command: Any) -> None:
+        """Checks `start`."""
+        least = self.model.term
+        index, term, is_leader = self.server.server(self._script.me).ask("start", command)
+        self.note("note", f"start({command!r}) returns {index, term, is_leader}")
+        if is_leader:
+            self.model.stated(term, is_leader, least)
+            self.model.started(Entry(term, command), index)
+
+    def restart(self) -> None:
+        """Crashes the server, and starts it again."""
+        server = self.server
+        self._take_outputs()
+        server.crash(server.me)
+        self.note("note", "crashes and restarts")
+        self.calls.clear()
+        self._restores_snapshot = bool(server.coordinator.disk(str(server.me)).read_snapshot())
+        self.model.restart(server.now)
+        server.start(server.me)

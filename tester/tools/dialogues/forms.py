@@ -1,0 +1,76 @@
+"""Learns from examples how a solution fills the fields that it has added to a message.
+
+A field is explained if it is constant, or always equals one known fact plus -1, 0 or 1. Its name does not matter.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from labrpc.wire.codec import Record
+
+__all__ = ["Example", "Facts", "Form", "fields_of"]
+
+Facts = Mapping[str, Any]
+Example = tuple[Any, Facts]
+"""A message, and what was known when it was made."""
+
+
+def fields_of(message: object) -> dict[str, Any]:
+    """The fields of a message or a dictionary. Any other value has none."""
+    return message.fields if isinstance(message, Record) else message if isinstance(message, dict) else {}
+
+
+@dataclass
+class Form:
+    """One kind of message.
+
+    Attributes:
+        name: that of its class on the wire; "" for a dictionary.
+        formulas: field -> each (fact, offset) that fits all examples.
+    """
+
+    name: str
+    constants: dict[str, Any] = field(default_factory=dict)
+    formulas: dict[str, list[tuple[str, int]]] = field(default_factory=dict)
+
+    @classmethod
+    def learn(cls, examples: Sequence[Example], given: Collection[str]) -> Form | None:
+        """Explains all fields but the `given` ones. Returns None if an example lacks one of those, or there is none."""
+        rows = [(fields_of(message), facts) for message, facts in examples]
+        if not rows or any(row.keys() != rows[0][0].keys() or not row.keys() >= {*given} for row, _ in rows):
+            return None
+        form = cls(getattr(examples[0][0], "wire_name", ""))
+        for name, first in rows[0][0].items():
+            if name in given:
+                continue
+            if all(row[name] == first for row, _ in rows):
+                form.constants[name] = first
+                continue
+            formulas = [(fact, offset) for fact in rows[0][1] for offset in (0, 1, -1)]
+            form.formulas[name] = [
+                each for each in formulas if all(row[name] == _value(facts, *each) for row, facts in rows)
+            ]
+        return form
+
+    @property
+    def unexplained(self) -> list[str]:
+        """The fields that no formula fits."""
+        return [name for name, formulas in self.formulas.items() if not formulas]
+
+    def make(self, given: Facts, facts: Facts) -> Any:
+        """A message with the `given` fields; None if the examples do not determine the others."""
+        fields = {**given, **self.constants}
+        for name, formulas in self.formulas.items():
+            values = [_value(facts, *each) for each in formulas]
+            if not values or values[0] is NotImplemented or values.count(values[0]) < len(values):
+                return None
+            fields[name] = values[0]
+        return Record(self.name, fields) if self.name else fields
+
+
+def _value(facts: Facts, name: str, offset: int) -> Any:
+    value = facts.get(name, NotImplemented)
+    return value if not offset else value + offset if type(value) is int else NotImplemented

@@ -1,0 +1,303 @@
+"""Learns a solution's `Habits`. Nothing is judged here: a run that fails only teaches less.
+
+    a short run of three servers --> the forms of requests, and what its leader does
+    fixed requests to one server --> the forms of replies, and which handlers are implemented
+
+The runs have a fixed seed, so the habits depend only on the code.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from labrpc.base.code_rules import IS_IMPLEMENTED, NO_SPIN
+from labrpc.base.verdict import Verdict
+from labrpc.wire.journal import Saving, Sent
+from tester.base.text import listed
+from tester.clusters.cluster import Cluster
+from tester.clusters.run import Options, Plan, Run
+from tester.engine.attempt import Attempt, execute
+from tester.engine.run_spec import RunSpec
+from tester.judge.trace.payload_decoding import value_of
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL, METHODS, VOTE
+from tester.tools.dialogues.forms import Example, Form, fields_of
+from tester.tools.dialogues.habits import ENTRY, HEARTBEAT, PRE_VOTE, Habits, entries_of, facts_of, kind_of
+from tester.tools.dialogues.lone_server import PROGRAM, LoneServer
+from tester.tools.dialogues.messages import AGREES, FIELDS, Entry, Request
+from tester.tools.dialogues.peers import Peer
+from tester.tools.dialogues.script import Script
+
+__all__ = ["learn", "run_body"]
+
+_LONGEST_CPU_S = 15.0
+_MOST_EVENTS = 10_000
+_COMMAND = "command"
+_OUTCOMES = {VOTE: ("yes", "stale", "no"), APPEND: ("yes", "stale", "short", "conflict"), INSTALL: ("yes", "stale")}
+_TITLES = {VOTE: "vote requests", HEARTBEAT: "heartbeats", APPEND: "appends", INSTALL: "snapshots"}
+
+
+@dataclass
+class _Test:
+    body: Callable[[Run], object]
+    name: str = "dialogue"
+
+    def attempt(self, run: Run) -> AssertionError | None:
+        try:
+            self.body(run)
+        except AssertionError as error:
+            return error
+        return None
+
+
+def run_body(body: Callable[[Run], object], options: Options, seed: int = 0, plan: Plan | None = None) -> Attempt:
+    """Runs `body` as a test."""
+    return execute(RunSpec(_Test.name, seed, options, plan or Plan(), cpu_s=_LONGEST_CPU_S), _Test(body))
+
+
+def learn(options: Options, part: str) -> Habits:
+    """The habits of the solution in `options`, as far as `part` needs them."""
+    return _Learner(options, part).learn()
+
+
+class _Learner:
+    def __init__(self, options: Options, part: str) -> None:
+        self._options, self._part, self._habits = options, part, Habits()
+        self._requests: dict[str, list[Example]] = defaultdict(list)
+        self._replies: dict[tuple[str, str], list[Example]] = defaultdict(list)
+        self._unreadable: set[str] = set()
+        self._has_own_entries = self._has_saved = self._spins = False
+
+    def learn(self) -> Habits:
+        habits, part = self._habits, self._part
+        habits.has_state = self._is_implemented(lambda run: LoneServer(run, Script()).server(0).ask("get_state"))
+        if not habits.has_state:
+            self._leave_out("get_state", "it is not implemented yet")
+        habits.compacts = part >= "2D"
+        if not self._is_implemented(self._short_run) and habits.compacts:
+            habits.compacts = False
+            self._is_implemented(self._short_run)
+        habits.readable = {*self._requests} - self._unreadable
+        habits.has_log = part >= "2B" and APPEND in habits.readable and not self._has_own_entries
+        for kind in (VOTE, HEARTBEAT, *[APPEND] * (part >= "2B"), *[INSTALL] * (part >= "2D")):
+            if why := self._learn_request(kind):
+                self._leave_out(f"{_TITLES[kind]} to it", why)
+        for method in METHODS:
+            self._learn_replies(method)
+        if form := Form.learn(self._replies[PRE_VOTE, "yes"], ()):
+            habits.replies[PRE_VOTE, "yes"] = form
+        habits.stands = VOTE in habits.readable and (PRE_VOTE not in habits.readable or bool(form))
+        habits.leads = habits.stands and HEARTBEAT in habits.readable and not self._has_own_entries
+        habits.saves = part >= "2C" and self._has_saved
+        self._is_implemented(self._probe_stickiness)
+        self._list_the_rest()
+        return habits
+
+    def _leave_out(self, what: str, why: str) -> None:
+        self._habits.left_out.append(f"{what}: {why}")
+
+    def _list_the_rest(self) -> None:
+        habits = self._habits
+        if not habits.stands:
+            self._leave_out("its candidate and its leader", "a short run showed no election as in Figure 2")
+        elif not habits.leads:
+            self._leave_out("its leader", "a short run showed no leader as in Figure 2")
+        if self._part >= "2C" and not habits.saves:
+            self._leave_out("restarts", "it saves nothing")
+        if habits.has_own_messages:
+            self._leave_out("progress, and whether acknowledged entries are saved", "it has RPCs of its own")
+        if habits.ignores_candidates:
+            self._leave_out("whether it must grant a vote", "it may ignore candidates while it hears a leader")
+        if APPEND in habits.requests and not habits.probes_with_heartbeats:
+            self._leave_out("heartbeats that do not fit its log", "its leader sent none in a short run")
+        if APPEND in habits.requests and APPEND not in habits.stops_short:
+            self._leave_out("appends that end before the leader's log does", "its leader sent none in a short run")
+
+    def _is_implemented(self, body: Callable[[Run], object]) -> bool:
+        """Runs `body`. Returns False if it has reached a function that is not implemented."""
+        if self._spins:  # every further run would take seconds
+            return True
+        with run_body(body, self._options, plan=Plan(most_events=_MOST_EVENTS)) as made:
+            self._has_saved |= any(type(event) is Saving for each in made.run.clusters for event in each.journal)
+            self._spins = made.error is not None and Verdict.of(made.error).breaks(NO_SPIN)
+            return made.error is None or not Verdict.of(made.error).breaks(IS_IMPLEMENTED)
+
+    # -------------------------------------------------------------- requests
+
+    def _short_run(self, run: Run) -> None:
+        """Three times, a follower falls behind, and then catches up under a new leader."""
+        config = {"snapshot_intervals": dict.fromkeys(range(3), 20 * self._habits.compacts)}
+        cluster = Cluster(run, 3, program=PROGRAM, config=config, latency=0.001, stalls="never")
+        sent: list[Sent] = []
+        cluster.journal.subscribe(sent.append, [Sent])
+
+        def leaders() -> list[int]:
+            recent = (each for each in sent[-20:] if each.at > (cluster.now - 0.1) * 1e9 and not each.reply_to)
+            return [int(each.source) for each in recent if each.method != VOTE and each.method in METHODS
+                    and cluster.is_reachable(each.source)]  # fmt: skip
+
+        try:
+            cluster.start_all()
+            for commands in (14, 9, 20, 0):
+                cluster.wait_until(leaders, within=5)
+                cluster.sleep(0.3)
+                cluster.network.heal()
+                cluster.sleep(0.3)
+                if not commands or not cluster.wait_until(leaders, within=2):
+                    return
+                leader = leaders()[-1]
+                cluster.network.disconnect((leader + 1) % 3)
+                for _ in range(commands * (self._part >= "2B")):
+                    cluster.server(leader).ask("start", _COMMAND)
+                cluster.sleep(0.25)
+                cluster.network.heal()
+                cluster.network.disconnect(leader)
+        finally:
+            self._read(sent)
+
+    def _read(self, sent: list[Sent]) -> None:
+        requests: dict[int, tuple[str, dict[str, Any]]] = {}
+        acknowledged: dict[tuple[str, int], int] = defaultdict(int)
+        for event in sent:
+            body = value_of(event.payload)
+            fields = fields_of(body)
+            if not event.reply_to:
+                kind = kind_of(event.method, body)
+                if kind:
+                    requests[event.message] = kind, facts_of(fields)
+                    self._read_request(kind, body)
+                elif event.method in METHODS:
+                    self._unreadable |= {APPEND, HEARTBEAT} if event.method == APPEND else {event.method}
+                else:
+                    self._habits.has_own_messages = True
+                if kind == HEARTBEAT and fields["prev_log_index"] > acknowledged[event.target, fields["term"]]:
+                    self._habits.probes_with_heartbeats = True
+            elif event.reply_to in requests:
+                kind, facts = requests[event.reply_to]
+                example = body, {**facts, "its number": int(event.source)}
+                if kind == PRE_VOTE:
+                    if any(value is True and name not in facts for name, value in fields.items()):
+                        self._replies[kind, "yes"].append(example)
+                elif fields.get(AGREES.get(event.method, "term")):
+                    self._replies[event.method, "yes"].append(example)
+                    key, end = (event.source, facts["term"]), facts.get("last sent", facts.get("last_included_index"))
+                    acknowledged[key] = max(acknowledged[key], end or 0)
+
+    def _read_request(self, kind: str, body: Any) -> None:
+        fields = fields_of(body)
+        paper = {name: value for name, value in fields.items() if any(name in each for each in FIELDS.values())}
+        self._requests[kind].append((body, facts_of(paper)))
+        if kind == INSTALL:
+            state = value_of(fields["data"]) if isinstance(fields["data"], bytes) else None
+            if not (isinstance(state, tuple) and len(state) == 2 and isinstance(state[1], list)):
+                self._unreadable.add(kind)
+        elif kind in (APPEND, HEARTBEAT):
+            entries = entries_of(fields)
+            if entries is None:
+                self._unreadable.add(kind)
+                return
+            self._has_own_entries |= any(entry.command != _COMMAND for entry in entries)
+            for index, entry in enumerate(fields["entries"] or (), fields["prev_log_index"] + 1):
+                self._requests[ENTRY].append((entry, {"index": index}))
+            if fields["leader_commit"] > fields["prev_log_index"] + len(entries):
+                self._habits.stops_short.add(kind)
+
+    def _learn_request(self, kind: str) -> str:
+        """Returns why the test cannot send such requests; "" if it can."""
+        habits = self._habits
+        if kind in self._unreadable or (kind == APPEND and self._has_own_entries):
+            return "its own differ from the paper's"
+        if kind not in self._requests:
+            if kind in (APPEND, INSTALL) or habits.has_own_messages or APPEND in self._requests:
+                return "it sent none in a short run"
+            habits.requests[kind] = Form("RequestVoteArgs" if kind == VOTE else "AppendEntriesArgs")
+            return ""
+        if kind == INSTALL and not habits.has_log:
+            return "they need entries"
+        for each in (ENTRY, APPEND) if kind == APPEND else (kind,):
+            given = Entry._fields if each == ENTRY else FIELDS.get(each, FIELDS[APPEND])
+            form = Form.learn(self._requests[each], given)
+            if form is None or form.unexplained:
+                habits.readable -= {kind} & {VOTE, INSTALL}  # it may be a trial election, or a chunk
+                return f"the test cannot fill in {listed(form.unexplained) if form else 'their fields'}"
+            habits.requests[each] = form
+        return ""
+
+    # -------------------------------------------------------------- replies
+
+    def _learn_replies(self, method: str) -> None:
+        habits, name = self._habits, method.partition(".")[2]
+        kinds = habits.requests.keys() & ({APPEND, HEARTBEAT} if method == APPEND else {method})
+        probed: dict[str, list[Example]] = defaultdict(list)
+        given = ("term", AGREES.get(method, "term"))
+        why = ""
+        if kinds and not all(self._is_implemented(partial(self._probe, method, me, probed)) for me in (0, 1)):
+            why = "it is not implemented yet"
+        elif probed and not any(fields_of(body).keys() >= {*given} for each in probed.values() for body, _ in each):
+            why = f"it is no @rpc that takes the paper's request and returns a reply with {listed(sorted({*given}))}"
+        if why:
+            self._leave_out(name, why)
+            for kind in kinds:
+                del habits.requests[kind]
+        for outcome in _OUTCOMES[method]:
+            if form := Form.learn(probed[outcome] or self._replies[method, outcome], given):
+                habits.replies[method, outcome] = form
+        forms = [habits.replies.get((method, outcome)) for outcome in _OUTCOMES[method][: 4 if habits.has_log else 2]]
+        if method in self._requests and not all(form and not form.unexplained for form in forms):
+            fields = sorted({field for form in forms if form for field in form.unexplained})
+            self._leave_out(
+                f"some replies to its {name}", f"the test cannot fill in {listed(fields) or 'their fields'}"
+            )
+
+    def _probe(self, method: str, me: int, examples: dict[str, list[Example]], run: Run) -> None:
+        """Sends the same requests to the server and to a `Peer`, which says what the server knew at each reply."""
+        server, twin = LoneServer(run, Script(size=5, me=me)), Peer(me)
+        for request in _probes(method, me):
+            body = self._habits.request(request)
+            if body is None:
+                continue
+            outcome, reply = twin.receive(request), server.call(request.sender, request.method, body)
+            answer = reply and reply.body
+            agrees = fields_of(answer).get(AGREES.get(request.method, ""), outcome == "yes")
+            if bool(agrees) == (outcome == "yes"):
+                examples[outcome].append((answer, facts_of(fields_of(body), twin)))
+            elif method == APPEND:
+                return  # the twin's log is no longer the server's
+
+    def _probe_stickiness(self, run: Run) -> None:
+        """Asks for a vote right after a heartbeat. If it cannot send one, a leader is assumed to ignore candidates."""
+        habits, server = self._habits, LoneServer(run, Script())
+        heartbeat, vote = habits.request(Request(APPEND, 1, 1)), habits.request(Request(VOTE, 2, 2))
+        if heartbeat is None or vote is None:
+            habits.ignores_candidates = habits.leads
+            return
+        server.call(1, APPEND, heartbeat)
+        reply = server.call(2, VOTE, vote)
+        if reply and not fields_of(reply.body).get("vote_granted"):
+            habits.ignores_candidates = habits.leads  # one that always refuses has had no leader
+
+
+def _probes(method: str, me: int) -> Iterator[Request]:
+    """Requests with every outcome, in which no two facts are always equal."""
+    log = (Entry(1, _COMMAND),) * (2 + me)
+    for number, term in enumerate((10, 20, 30), 1):
+        if method == APPEND:
+            base, log = log, log + (Entry(term, _COMMAND),) * (2 + number)
+            other = base + (Entry(term + 2, _COMMAND),) * 9
+            yield Request(APPEND, term, 2)
+            yield Request(APPEND, term, 2, log, len(base) * (number > 1), me)
+            yield Request(APPEND, term, 2, log[: number + 1], number, me)
+            yield Request(APPEND, term + 2, 3, other, len(log) + number, me)
+            yield Request(APPEND, term + 2, 3, other, len(base) + 2 + me, me)
+            log = other[: len(base) + 2]
+            yield Request(APPEND, term + 2, 3, log, len(base), me)
+            yield Request(APPEND, term - number, 4)
+            yield Request(APPEND, term - number, 4, base, 1)
+        else:
+            log += (Entry(term - 5, _COMMAND),) * number
+            yield Request(method, term, 2 + me, log)
+            yield Request(method, term, 4 if method == VOTE else 2 + me, log)
+            yield Request(method, term - number, 4, log)

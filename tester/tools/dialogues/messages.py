@@ -1,0 +1,84 @@
+"""Raft's logs and messages as plain values, whatever classes the code under test has for them."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from labrpc.wire.codec import encode
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
+
+__all__ = ["AGREES", "FIELDS", "Entry", "Log", "Request", "last_of", "snapshot_of", "starts_with", "term_at"]
+
+FIELDS = {
+    VOTE: ("term", "candidate_id", "last_log_index", "last_log_term"),
+    APPEND: ("term", "leader_id", "prev_log_index", "prev_log_term", "entries", "leader_commit"),
+    INSTALL: ("term", "leader_id", "last_included_index", "last_included_term", "data"),
+}
+"""The paper's fields of each request."""
+
+AGREES = {VOTE: "vote_granted", APPEND: "success"}
+"""The field of a reply that says yes or no."""
+
+
+class Entry(NamedTuple):
+    """An entry of a log."""
+
+    term: int
+    command: Any
+
+
+Log = tuple[Entry, ...]
+"""All entries from index 1 on, including those that a snapshot has replaced."""
+
+
+def term_at(log: Log, index: int) -> int:
+    """The term of the entry at `index`; 0 at index 0."""
+    return log[index - 1].term if index else 0
+
+
+def last_of(log: Log) -> tuple[int, int]:
+    """(term, index) of the last entry. The log with the greater pair is more up to date (§5.4.1)."""
+    return term_at(log, len(log)), len(log)
+
+
+def starts_with(log: Log, prefix: Log) -> bool:
+    """Whether `log` has all entries of `prefix`."""
+    return log[: len(prefix)] == prefix
+
+
+def snapshot_of(log: Log) -> bytes:
+    """The snapshot that `tester.programs.raft_server` takes when it has applied `log`."""
+    return encode((len(log), [entry.command for entry in log]))
+
+
+class Request(NamedTuple):
+    """A request of any of the three kinds.
+
+    Attributes:
+        log: the sender's log, up to the last entry that the request offers, carries or includes.
+        previous, commit: `prev_log_index` and `leader_commit` of an append.
+    """
+
+    method: str
+    term: int
+    sender: int
+    log: Log = ()
+    previous: int = 0
+    commit: int = 0
+
+    def fields(self) -> dict[str, Any]:
+        """The values of its `FIELDS`."""
+        rest: tuple[Any, ...] = last_of(self.log)[::-1]
+        if self.method == APPEND:
+            rest = self.previous, term_at(self.log, self.previous), self.log[self.previous :], self.commit
+        elif self.method == INSTALL:
+            rest += (snapshot_of(self.log),)
+        return dict(zip(FIELDS[self.method], (self.term, self.sender, *rest), strict=True))
+
+    def fits(self, log: Log) -> bool:
+        """Whether a follower with `log` may accept it (Fig. 2, AppendEntries receiver 2)."""
+        return starts_with(log, self.log[: self.previous])
+
+    def merged(self, log: Log) -> Log:
+        """`log` after it has been accepted (Fig. 2, AppendEntries receiver 3 and 4; Fig. 13, 6 and 7)."""
+        return log if starts_with(log, self.log) else self.log

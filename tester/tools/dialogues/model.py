@@ -1,0 +1,345 @@
+"""Figures 2 and 13 as a model of one server, seen from outside.
+
+The model keeps every state that a correct server could be in, given its messages so far. A message breaks a rule only
+if none of these states allows it. Each check raises `AssertionError` with a verdict. Times are in seconds.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import NoReturn
+
+from labrpc.base.verdict import Rule
+from tester.base.text import short_repr, span
+from tester.judge.answers import NEWER_TERM, VOTE_STAYS
+from tester.judge.applied_commands import APPLY_MSG, IN_ORDER, SAME_COMMAND, SNAPSHOT_AHEAD, SNAPSHOT_STATE
+from tester.judge.commitment import ON_A_MAJORITY
+from tester.judge.election_timers import NEW_TIMEOUT, STARTS_AS_FOLLOWER, TIMER_RESET
+from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_VOTE, TRUE_ROLE
+from tester.judge.following import CONSISTENCY_CHECK, FOLLOWS, KEEPS_ITS_LOG, TELLS_ITS_TERM
+from tester.judge.trace.payload_decoding import ApplyMsg, value_of
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
+from tester.judge.up_to_date import OFFERS_ITS_LOG, UP_TO_DATE
+from tester.tools.dialogues.forms import Facts
+from tester.tools.dialogues.habits import PRE_VOTE, Habits, entries_of
+from tester.tools.dialogues.messages import AGREES, Entry, Log, Request, last_of, snapshot_of, starts_with, term_at
+
+__all__ = ["GRANTS_VOTE", "REPLY_FIELDS", "SENDS_ITS_LOG", "TERM_STAYS", "Model"]
+
+TERM_STAYS = Rule("term-stays", "A server never acts in a term that it has left.", "Fig. 2, receivers 1")
+GRANTS_VOTE = Rule(
+    "grants-vote",
+    "A server whose vote is free grants it to a candidate whose log is up to date.",
+    "Fig. 2, RequestVote receiver 2",
+    kind="progress",
+)
+SENDS_ITS_LOG = Rule("sends-its-log", "A leader's requests agree with its log, which only grows.", "§5.3, Fig. 13")
+REPLY_FIELDS = Rule("reply-fields", "A handler returns a reply with the paper's fields.", "Fig. 2, Fig. 13")
+
+_TOO_SOON = 0.1
+"""No election timeout is that short; the paper's shortest is 0.15 s."""
+
+_UNDER_WAY = 0.03
+"""An election that is seen so soon after a message may have been decided before it."""
+
+
+class Model:
+    """What is known of server `me` in a cluster of `size`."""
+
+    def __init__(self, size: int, me: int, habits: Habits) -> None:
+        self._me, self._majority, self._habits = me, size // 2 + 1, habits
+        self.term = 0
+        """Its term is at least this."""
+        self._saved_term = 0
+        self.highest_term = 0
+        """The highest term that it has been sent."""
+        self._votes: dict[int, int] = {}
+        self._taken_terms: set[int] = set()
+        """Terms in which it may refuse all candidates: it may have stood itself, or it knows the leader."""
+        self.logs: set[Log] = {()}
+        """The logs that it may have. Invariant: this is a subset of `_saved_logs`, and not empty."""
+        self._saved_logs: set[Log] = {()}
+        """The logs that it may have after a crash."""
+        self._refused: list[Request] = []
+        self.acknowledged: dict[int, int] = defaultdict(int)
+        """term -> the last index that it has surely acknowledged to that term's leader."""
+        self._committed: Log = ()
+        """The entries that it can know to be committed."""
+        self._boot(-math.inf)
+
+    def _boot(self, now: float) -> None:
+        self.applied = 0
+        self.due = 0
+        """It must apply the entries up to this index."""
+        self.candidacies: dict[int, Log] = {}
+        """term -> its log as that term's candidate, and then as its leader."""
+        self.led = 0
+        """The last term that it has led."""
+        self._voters: dict[int, set[int]] = defaultdict(lambda: {self._me})
+        self._matches: dict[int, dict[int, int]] = defaultdict(dict)
+        self._former_logs: dict[Log, int] = {}
+        """A log -> the term of the last request that may have replaced it."""
+        self._booted, self._first_term = now, self.term
+        self._reset = -math.inf, 0
+        """When it last had to reset its election timer, and in which term."""
+        self._elections = [-math.inf] * 2
+        self._heard: set[int] = set()
+        """The terms that a request has made it enter."""
+
+    def fail(self, rule: Rule, text: str) -> NoReturn:
+        """Raises the verdict whose sentence goes on with `text`."""
+        raise rule.broken(f"server {self._me} {text}", self._me).error()
+
+    def restart(self, now: float) -> None:
+        """It has crashed, and keeps only what it has promised."""
+        self._taken_terms |= {self.term, self.term + 1, self.highest_term + 1}
+        self.term, self.logs = self._saved_term, set(self._saved_logs)
+        self._boot(now)
+
+    def _may_have(self, logs: Iterable[Log]) -> None:
+        self.logs = set(logs)
+        self._saved_logs |= self.logs
+
+    def _has_saved(self, prefix: Log) -> None:
+        if not self._habits.has_own_messages:
+            self._saved_logs = {log for log in self._saved_logs if starts_with(log, prefix)} | self.logs
+
+    def _its_log(self) -> str:
+        ends = sorted(map(last_of, self.logs))
+        return "its log ends at " + " or ".join(f"index {index} of term {term}" for term, index in ends)
+
+    # -------------------------------------------------------------- follower
+
+    def may_know(self, committed: Log) -> None:
+        """It is told that these entries are committed."""
+        self._committed = max(self._committed, committed, key=len)
+
+    def replied(self, request: Request, reply: Facts, now: float) -> None:
+        """Checks its reply to `request`, but not whether it may refuse a vote."""
+        term, flag = request.term, AGREES.get(request.method)
+        if type(reply.get("term")) is not int or (flag and flag not in reply):
+            self.fail(REPLY_FIELDS, "returns no reply with the paper's fields: is a return missing?")
+        agrees = bool(reply[flag]) if flag else reply["term"] <= term
+        before, self.term = self.term, max(self.term, reply["term"])
+        self.highest_term = max(self.highest_term, term)
+        if term < self.term:
+            if agrees and flag:
+                self.fail(TERM_STAYS, f"accepts a request of term {term}, though it has been in term {self.term}")
+            if reply["term"] <= term:
+                self.fail(TELLS_ITS_TERM, f"answers with term {reply['term']}, though it has been in term {before}")
+            return
+        if agrees or request.method != VOTE or not self._habits.ignores_candidates:
+            self.term = term
+            self._heard.add(term)
+        if agrees and (request.method == VOTE or not self._habits.has_own_messages):
+            self._saved_term = term
+        if request.method == VOTE:
+            if agrees and self._votes.get(term) != request.sender:
+                self._granted(request)
+                self._reset = now, term
+            return
+        self._reset = now, term
+        self._taken_terms.add(term)
+        self._former_logs |= dict.fromkeys(self.logs, term)
+        if agrees:
+            self._accepted(request, reply)
+        else:
+            self._refused_append(request)
+
+    def _vote(self, term: int, candidate: int) -> None:
+        first = self._me if term in self.candidacies and candidate != self._me else self._votes.get(term, candidate)
+        if first != candidate:
+            self.fail(ONE_VOTE, f"votes for server {candidate} in term {term}, after its vote for server {first}")
+
+    def _granted(self, request: Request) -> None:
+        self._vote(request.term, request.sender)
+        self._votes[request.term] = request.sender
+        term, index = last_of(request.log)
+        if all((term, index) < last_of(log) for log in self.logs):
+            self.fail(UP_TO_DATE, f"votes for a log that ends at index {index} of term {term}; {self._its_log()}")
+
+    def owes_vote(self, request: Request, reply: Facts) -> Rule | None:
+        """The rule that `reply` breaks by refusing a vote, unless the server turns out to be a candidate itself."""
+        if reply["vote_granted"] or reply["term"] > request.term or self._habits.ignores_candidates:
+            return None
+        if request.term in self._taken_terms or any(last_of(request.log) < last_of(log) for log in self.logs):
+            return None
+        return {None: GRANTS_VOTE, request.sender: VOTE_STAYS}.get(self._votes.get(request.term))
+
+    def _accepted(self, request: Request, reply: Facts) -> None:
+        previous, end = request.previous, len(request.log)
+        fitting = [log for log in self.logs if request.fits(log)]
+        if not fitting:
+            entry = f"index {previous} of term {term_at(request.log, previous)}"
+            self.fail(CONSISTENCY_CHECK, f"accepts what follows {entry}, which it does not have; {self._its_log()}")
+        ends = {end}
+        if request.method == APPEND:
+            ends |= {each for each in self._ends_named(request, reply) if previous <= each < end}
+        logs = {request._replace(log=request.log[:each]).merged(log) for each in ends for log in fitting}
+        for early in sorted(self._refused, key=lambda each: each.previous):  # it may have kept them for later
+            logs |= {early.merged(log) for log in logs if early.term == request.term and early.fits(log)}
+        if request.method == APPEND and end:
+            self.due = max(self.due, min(request.commit, *ends))
+        elif not any(starts_with(log, request.log) for log in fitting):
+            self.due = max(self.due, end)
+        self._may_have(logs)
+        self._has_saved(request.log[: min(ends)])
+        self.acknowledged[request.term] = max(self.acknowledged[request.term], min(ends))
+
+    def _ends_named(self, request: Request, reply: Facts) -> Iterable[int]:
+        """A field of the student's own may say that the follower has taken only some of the entries."""
+        form = self._habits.replies.get((APPEND, "yes"))
+        for name, value in reply.items():
+            if name == "term" or type(value) is not int or (form and form.constants.get(name) == value):
+                continue
+            formulas = dict(form.formulas.get(name, ())) if form else {}
+            if "last sent" in formulas:
+                yield value - formulas["last sent"]
+            elif "entry count" in formulas or not formulas:
+                yield from (value, value - 1, request.previous + value)
+
+    def _refused_append(self, request: Request) -> None:
+        previous = request.previous
+        self._refused.append(request)
+        if previous < len(self._committed):  # it may have compacted that entry
+            possible = self.logs
+        elif not (possible := {log for log in self.logs if not request.fits(log)}):
+            if not previous:
+                self.fail(FOLLOWS, f"refuses what the leader of term {request.term} sends from the start of the log")
+            entry = f"index {previous} of term {term_at(request.log, previous)}"
+            self.fail(KEEPS_ITS_LOG, f"refuses what follows {entry}, though it must have that entry")
+        self._may_have(possible | {log[: previous - 1] for log in possible if not request.fits(log)})
+
+    # -------------------------------------------------------------- candidate and leader
+
+    def requested(self, method: str, fields: Facts, at: float) -> Request:
+        """Checks a request that it has sent. That may have been made before its latest replies."""
+        term = fields["term"]
+        if method == VOTE:
+            if term not in self.candidacies:
+                self._stands(term, (fields["last_log_term"], fields["last_log_index"]), at)
+            return Request(VOTE, term, self._me, self.candidacies[term][: fields["last_log_index"]])
+        log = self._leads(term)
+        if method == INSTALL:
+            request = Request(INSTALL, term, self._me, log[: max(fields["last_included_index"], 0)])
+        else:
+            fields = {**fields, "entries": entries_of(fields) or ()}
+            previous = fields["prev_log_index"]
+            if not 0 <= previous <= len(log):
+                self.fail(SENDS_ITS_LOG, f"sends what follows index {previous}, but its log ends at index {len(log)}")
+            end = previous + len(fields["entries"])
+            request = Request(APPEND, term, self._me, log[:end], previous, fields["leader_commit"])
+        for name, right in request.fields().items():
+            if fields[name] != right:
+                sent, right = (
+                    short_repr(value_of(each) if name == "data" else each, 80) for each in (fields[name], right)
+                )
+                self.fail(SENDS_ITS_LOG, f"sends {name}={sent}, but by its log that is {right}")
+        self._commits(request.commit, "announces")
+        return request
+
+    def _stands(self, term: int, offer: tuple[int, int], at: float) -> None:
+        self._vote(term, self._me)
+        if term <= self._first_term:
+            self.fail(TERM_STAYS, f"stands for term {term}, though it has started in term {self._first_term}")
+        logs = self.logs | {log for log, until in self._former_logs.items() if until >= term}
+        offered = [log for log in logs if last_of(log) == offer]
+        if not offered:
+            self.fail(OFFERS_ITS_LOG, f"asks for votes with index {offer[1]} of term {offer[0]}; {self._its_log()}")
+        self.candidacies[term], self.term = offered[0], max(self.term, term)
+        self._taken_terms.add(term)
+        if self._habits.has_own_messages or PRE_VOTE in self._habits.readable:
+            return  # a vote request does not show when the timer expired
+        reset, reset_in = self._reset
+        if term > reset_in and _UNDER_WAY < at - reset < _TOO_SOON:
+            self.fail(TIMER_RESET, f"starts an election {span(at - reset)} after it has heard its leader or voted")
+        if at - self._booted < _UNDER_WAY:
+            self.fail(STARTS_AS_FOLLOWER, f"starts an election {span(at - self._booted)} after its restart")
+        if at - self._elections[-2] < _TOO_SOON:
+            self.fail(NEW_TIMEOUT, f"starts three elections within {span(at - self._elections[-2])}")
+        self._elections.append(at)
+
+    def is_elected(self, term: int) -> bool:
+        """Whether it has been sent the votes of a majority."""
+        return len(self._voters[term]) >= self._majority
+
+    def _leads(self, term: int) -> Log:
+        if not self.is_elected(term):
+            votes = len(self._voters[term]) if term in self.candidacies else 0
+            self.fail(
+                MAJORITY, f"acts as the leader of term {term} with {votes} of the {self._majority} votes it needs"
+            )
+        self.led = max(self.led, term)
+        if len(self._voters[term]) == self._majority:  # it has counted its own vote
+            self._saved_term, self._votes[term] = max(self._saved_term, term), self._me
+        return self.candidacies[term]
+
+    def answered(self, request: Request, peer: int, term: int, *, agrees: bool) -> None:
+        """It is sent the reply of `peer`, which is in `term`. Its call may have timed out before."""
+        self.highest_term = max(self.highest_term, term)
+        if agrees and request.method == VOTE:
+            self._voters[request.term].add(peer)
+        elif agrees:
+            log, matches = self.candidacies[request.term], self._matches[request.term]
+            matches[peer] = max(matches.get(peer, 0), len(request.log))
+            index = self._copied(request.term, self._majority - 1)
+            if term_at(log, index) == request.term:  # §5.4.2
+                self.may_know(log[:index])
+
+    def _copied(self, term: int, copies: int) -> int:
+        """The last index that `copies` peers have acknowledged to it in `term`."""
+        return sorted([*self._matches[term].values(), *[0] * copies])[-copies]
+
+    def _commits(self, index: int, verb: str) -> None:
+        if index > len(self._committed):
+            known = f"only the entries up to index {len(self._committed)}" if self._committed else "no entry"
+            self.fail(ON_A_MAJORITY, f"{verb} index {index} as committed, but it can know that of {known} (§5.4.2)")
+        is_own = index > 0 and self._committed[index - 1].term == self.led == self.term
+        if is_own and index > self._copied(self.led, self._majority):  # it has counted its own copy
+            self._has_saved(self._committed[:index])
+
+    # -------------------------------------------------------------- the service
+
+    def stated(self, term: int, is_leader: bool, least: int) -> None:
+        """Checks what `get_state` or `start` says. Before the call its term was at least `least`."""
+        if term < least:
+            rule = NEWER_TERM if least in self._heard else TERM_STAYS
+            self.fail(rule, f"says that it is in term {term}, though it must have entered term {least}")
+        if is_leader:
+            if not self.is_elected(term):
+                self.fail(TRUE_ROLE, f"says that it leads term {term}, in which no majority has voted for it")
+            self._leads(term)
+        if term > self.highest_term:
+            self._taken_terms.add(term)
+        self.term = max(self.term, term)
+
+    def started(self, entry: Entry, index: int) -> None:
+        """Checks the index that `start` has given to `entry`."""
+        log = self.candidacies[entry.term] = (*self.candidacies[entry.term], entry)
+        if index != len(log):
+            self.fail(NEW_INDEX, f"starts a command at index {index}, but its log ended at index {len(log) - 1}")
+        self._may_have([log])
+
+    def applies(self, message: ApplyMsg, snapshot_term: object) -> None:
+        """Checks a message to its service. `snapshot_term` is None for the snapshot that the service reads itself."""
+        index = message.index
+        if index is None:
+            if not message.is_void:
+                self.fail(APPLY_MSG, f"puts {short_repr(message.content)} into apply_ch")
+            return
+        if not message.is_snapshot and index != self.applied + 1:
+            self.fail(IN_ORDER, f"applies index {index}, but index {self.applied + 1} is next")
+        if index < self.applied:
+            self.fail(SNAPSHOT_AHEAD, f"applies a snapshot of index {index} after index {self.applied}")
+        self._commits(index, "applies")
+        self.applied, log = index, self._committed[:index]
+        if not message.is_snapshot:
+            if message.content != log[-1].command:
+                text = f"applies {short_repr(message.content)} at index {index}, where {log[-1].command!r} is committed"
+                self.fail(SAME_COMMAND, text)
+        elif message.content != snapshot_of(log):
+            self.fail(SNAPSHOT_STATE, f"applies a snapshot for index {index} that is not the state at that index")
+        elif snapshot_term not in (None, term := term_at(log, index)):
+            self.fail(SNAPSHOT_STATE, f"applies a snapshot of term {snapshot_term}, but index {index} has term {term}")

@@ -1,0 +1,118 @@
+"""The peers that the test plays: correct Raft servers, which reach each other at once or not at all.
+
+Each move follows Figure 2, so any sequence of moves is a legal history, whatever a shrunk script leaves out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from tester.judge.trace.raft_exchanges import APPEND, INSTALL, VOTE
+from tester.tools.dialogues.messages import Entry, Log, Request, last_of
+
+__all__ = ["Outcome", "Peer", "Peers"]
+
+Outcome = Literal["yes", "stale", "no", "short", "conflict"]
+"""Whether a request is accepted, or why not: its term is old, the vote is refused, the log is too short or differs."""
+
+
+@dataclass
+class Peer:
+    """One peer."""
+
+    number: int
+    term: int = 0
+    voted_for: int | None = None
+    log: Log = ()
+    commit: int = 0
+    leads: bool = False
+
+    def enter(self, term: int) -> None:
+        """Fig. 2, All Servers."""
+        if term > self.term:
+            self.term, self.voted_for, self.leads = term, None, False
+
+    def receive(self, request: Request) -> Outcome:
+        """The receiver implementations of Figures 2 and 13."""
+        if request.term < self.term:
+            return "stale"
+        self.enter(request.term)
+        if request.method == VOTE:
+            if self.voted_for not in (None, request.sender) or last_of(request.log) < last_of(self.log):
+                return "no"
+            self.voted_for = request.sender
+            return "yes"
+        if not request.fits(self.log):
+            return "short" if len(self.log) < request.previous else "conflict"
+        self.log, end = request.merged(self.log), len(request.log)
+        self.commit = max(self.commit, end if request.method == INSTALL else min(request.commit, end))
+        return "yes"
+
+
+class Peers:
+    """All servers of a cluster of at least three, except `me`. They are a majority, so they never need that one."""
+
+    def __init__(self, size: int, me: int) -> None:
+        self.all = {number: Peer(number) for number in range(size) if number != me}
+        self.majority = size // 2 + 1
+        self.candidacies: list[Request] = []
+        """The vote request of each election so far."""
+        self.leaderships: list[Request] = []
+        """Each state that a leader has been in, as an append of its whole log."""
+
+    def starting_at(self, choice: int) -> list[Peer]:
+        """All peers, rotated by `choice` places."""
+        peers = list(self.all.values())
+        return peers[choice % len(peers) :] + peers[: choice % len(peers)]
+
+    @property
+    def leader(self) -> Peer | None:
+        """The peer that leads the newest term."""
+        return max((peer for peer in self.all.values() if peer.leads), key=lambda peer: peer.term, default=None)
+
+    def stand(self, peer: Peer, term: int) -> None:
+        """Has `peer` time out at least once, and until it is a candidate in `term`."""
+        peer.enter(max(term, peer.term + 1))
+        peer.voted_for = peer.number
+        self.candidacies.append(Request(VOTE, peer.term, peer.number, peer.log))
+
+    def elect(self, choice: int, term: int) -> Peer:
+        """Makes the first peer that can win the leader of `term`, or of the first later term that it can win."""
+        peers = self.starting_at(choice)
+        least = sorted(last_of(peer.log) for peer in peers)[self.majority - 1]
+        winner = next(peer for peer in peers if last_of(peer.log) >= least)
+        if winner.leads or winner.voted_for != winner.number or winner.term < term or self._has_led(winner.term):
+            self.stand(winner, term)
+        while not self._wins(winner):
+            self.stand(winner, max(peer.term for peer in peers) + 1)
+        winner.leads = True
+        self._record(winner)
+        return winner
+
+    def _has_led(self, term: int) -> bool:
+        return any(each.term == term for each in self.leaderships)
+
+    def _wins(self, candidate: Peer) -> bool:
+        request, votes = Request(VOTE, candidate.term, candidate.number, candidate.log), 1
+        for peer in self.all.values():
+            if peer is not candidate and votes < self.majority:
+                votes += peer.receive(request) == "yes"
+        return votes >= self.majority
+
+    def write(self, leader: Peer, commands: Iterable[Any]) -> None:
+        """Appends `commands` to the log of `leader`."""
+        leader.log += tuple(Entry(leader.term, command) for command in commands)
+        self._record(leader)
+
+    def replicate(self, leader: Peer, followers: Sequence[Peer]) -> None:
+        """Sends the log of `leader` to `followers`, and commits it if Fig. 2, Leaders, allows that."""
+        request = Request(APPEND, leader.term, leader.number, leader.log, 0, leader.commit)
+        copies = 1 + sum(peer.receive(request) == "yes" for peer in followers if peer is not leader)
+        if copies >= self.majority and last_of(leader.log)[0] == leader.term:
+            leader.commit = len(leader.log)
+            self._record(leader)
+
+    def _record(self, leader: Peer) -> None:
+        self.leaderships.append(Request(APPEND, leader.term, leader.number, leader.log, 0, leader.commit))

@@ -1,0 +1,80 @@
+"""The text that a search of dialogues prints."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labrpc.base.verdict import RULES
+from tester.base.shell_words import command_line, relative
+from tester.base.text import short_repr
+from tester.judge.trace.payload_decoding import value_of
+from tester.tools.dialogues.conversation import Line, Transcript
+from tester.tools.dialogues.forms import fields_of
+from tester.tools.dialogues.habits import entries_of
+from tester.tools.dialogues.search import Finding, Search
+
+__all__ = ["report"]
+
+_MOST_LINES = 30
+_MOST_ENTRIES = 6
+
+
+def report(search: Search, finding: Finding | None, *, shrinks: bool = True) -> str:
+    """What `search` has left out and found. The finding is shrunk and explained here."""
+    effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server, and {search.cpu_s:.1f} CPU seconds"
+    lines = [f"dialogues leave out {each}" for each in search.habits.left_out]
+    if finding is None:
+        return "\n".join([*lines, f"no rule broken in {effort}"])
+    finding = search.explain(search.shrink(finding) if shrinks else finding)
+    script, rule, solution = finding.script, RULES[finding.verdict.rule], search.options.solution
+    replay = ["tester", "dialogues", search.part, "--seed", str(finding.seed), "--runs", "1"]
+    replay += ["--solution", str(relative(solution))] if solution and str(relative(solution)) != "." else []
+    replay += [] if shrinks else ["--no-shrink"]
+    setting = f"server {script.me} of {script.size}"
+    if script.longest_save_ms:
+        setting += f"; a save takes up to {script.longest_save_ms} ms"
+    if script.snapshot_interval and search.habits.compacts:
+        setting += f"; its service takes snapshots at intervals of {script.snapshot_interval}"
+    lines += [f"found after {effort}", "", finding.verdict.text, "", f"{setting}:", *_rows(finding.transcript), ""]
+    lines += [f"{'from' if depth else 'line':>8}  {site}  {text}" for depth, (site, text) in enumerate(finding.code)]
+    lines += [f"    rule  {rule.name}: {rule.claim}{rule.source and f' ({rule.source})'}"]
+    lines += [f"  replay  {command_line(replay)}", "", finding.detail]
+    return "\n".join(lines).rstrip()
+
+
+def _rows(transcript: Transcript) -> list[str]:
+    """Of the requests that got no reply, only the first of each kind and term is shown."""
+    rows, seen, judged = [], set(), transcript.judged
+    for line in sorted(transcript.lines, key=lambda line: line.at):
+        key = line.kind, getattr(line.content, "type_name", ""), repr(fields_of(line.content).get("term"))
+        is_repeat = line.kind == "sends" and key in seen and line.event not in transcript.answered
+        seen.add(key)
+        if line is judged or not (is_repeat or line.kind == "says"):
+            rows.append(f"{'*' if line is judged else ' '}{line.at:7.3f}  {_describe(line)}")
+        if line is judged:
+            break
+    if len(rows) > _MOST_LINES:
+        rows[_MOST_LINES - 10 : -9] = [f"          … {len(rows) - _MOST_LINES + 1} more lines"]
+    return rows
+
+
+def _describe(line: Line) -> str:
+    if line.kind in ("says", "note"):
+        return str(line.content)
+    fields = fields_of(line.content)
+    if line.kind == "applies":
+        unused = "command" if fields.get("snapshot_valid") else "snapshot"
+        fields = {name: value for name, value in fields.items() if not str(name).startswith(unused)}
+    text = ", ".join(f"{name}={_value(name, value)}" for name, value in fields.items())
+    text = f"{getattr(line.content, 'type_name', 'dict')}({text})" if fields else short_repr(line.content)
+    head = {"gets": f"from {line.peer}", "applies": "apply"}.get(line.kind, f"to {line.peer}")
+    return f"{head:>6}  {text}"
+
+
+def _value(name: str, value: Any) -> str:
+    if name == "entries" and (entries := entries_of({name: value})):
+        shown = [f"{short_repr(entry.command)} of term {entry.term}" for entry in entries]
+        if len(shown) > _MOST_ENTRIES:
+            shown[2:-1] = [f"{len(shown) - 3} more"]
+        return f"[{', '.join(shown)}]"
+    return short_repr(value_of(value) or value if isinstance(value, bytes) else value)

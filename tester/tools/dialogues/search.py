@@ -1,0 +1,133 @@
+"""Plays dialogues under one seed after the other, and shrinks the first that fails."""
+
+from __future__ import annotations
+
+import math
+import time
+from dataclasses import dataclass, replace
+
+from labrpc.base.code_rules import IS_IMPLEMENTED
+from labrpc.base.verdict import Verdict
+from tester.clusters.run import Enough, Options, Plan, Stretch
+from tester.engine.interrupts import TIME_LIMIT
+from tester.tools.dialogues.conversation import Transcript
+from tester.tools.dialogues.dialogue import Dialogue
+from tester.tools.dialogues.learning import learn, run_body
+from tester.tools.dialogues.script import Script, draw_script
+from tester.tools.shrink.delta_debugging import Budget, Shrinker
+
+__all__ = ["Finding", "Search"]
+
+_MOST_EVENTS = 30_000
+"""A dialogue with a server that never pauses is given up after so many events."""
+
+_MOST_TRIES = 400
+"""Shrinking is limited by runs and not by time, so that a seed always gives the same report."""
+
+
+@dataclass(frozen=True)
+class Finding:
+    """A dialogue that fails.
+
+    Attributes:
+        detail: a traceback or a list of threads; "" if there is none.
+        code: (file:line, source) of the calls that made the message at fault, the innermost first.
+    """
+
+    seed: int
+    script: Script
+    verdict: Verdict
+    transcript: Transcript
+    detail: str = ""
+    code: tuple[tuple[str, str], ...] = ()
+
+
+class Search:
+    """The dialogues of `part` with the solution in `options`. The constructor learns the solution's habits."""
+
+    def __init__(self, options: Options, part: str) -> None:
+        self._began = time.process_time()
+        self.options, self.part = options, part
+        self.habits = learn(options, part)
+        self.runs = 0
+        self.messages = 0
+        """How many messages the server has been sent in all dialogues."""
+
+    @property
+    def cpu_s(self) -> float:
+        """The CPU time since the search began."""
+        return time.process_time() - self._began
+
+    def find(self, seed: int, runs: int, seconds: float = math.inf) -> Finding | None:
+        """Tries `runs` seeds from `seed` on, while `cpu_s` is below `seconds`. Returns the first failure."""
+        for each in range(seed, seed + runs):
+            self.runs += 1
+            finding = self.play(each, draw_script(each))
+            if finding or self.cpu_s >= seconds:
+                return finding
+        return None
+
+    def play(self, seed: int, script: Script, *, records_code: bool = False) -> Finding | None:
+        """Plays one dialogue. Returns None unless it fails."""
+        transcript, plan = (
+            Transcript(),
+            Plan(most_events=_MOST_EVENTS, records_code=Stretch() if records_code else None),
+        )
+        with run_body(
+            lambda run: Dialogue(run, script, self.habits, transcript).play(), self.options, seed, plan
+        ) as made:
+            self.messages += transcript.messages
+            if made.error is None:
+                return None
+            verdict = Verdict.of(made.error)
+            if isinstance(made.error, Enough) or verdict.breaks(IS_IMPLEMENTED, TIME_LIMIT):
+                if (note := f"the rest of some dialogues: {verdict}") not in self.habits.left_out:
+                    self.habits.left_out.append(note)
+                return None
+            if any(cluster.coordinator.failure for cluster in made.run.clusters):
+                transcript.judged = None  # the simulator has ended the run, and not the model
+            code = []
+            if made.run.code_recorder and transcript.judged:
+                recording = made.run.code_recorder.recording
+                origin = recording.origins.get(transcript.judged.event)
+                for site in origin.stack if origin else ():
+                    file, _, number = site.rpartition(":")
+                    code.append((site, recording.sources[file].split("\n")[int(number) - 1].strip()))
+            return Finding(seed, script, verdict, transcript, getattr(made.error, "detail", ""), tuple(code))
+
+    def explain(self, finding: Finding) -> Finding:
+        """Repeats `finding` to fill in its `code`."""
+        return self.play(finding.seed, finding.script, records_code=True) or finding
+
+    def shrink(self, finding: Finding) -> Finding:
+        """A dialogue that fails in the same way, with as few steps and as simple choices as can be found."""
+        tried: set[Script] = set()
+
+        def fails(script: Script) -> bool:
+            nonlocal finding
+            if script in tried or len(tried) >= _MOST_TRIES:
+                return False
+            tried.add(script)
+            other = self.play(finding.seed, script)
+            if other is None or other.verdict.kind != finding.verdict.kind:
+                return False
+            if other.transcript.messages > finding.transcript.messages:
+                return False
+            finding = other
+            return True
+
+        def leave_out_steps(script: Script) -> None:
+            Shrinker(
+                range(len(script.steps)),
+                lambda kept: fails(replace(script, steps=tuple(script.steps[place] for place in sorted(kept)))),
+                budget=Budget(math.inf, _MOST_TRIES),
+                expected_tries=0,
+            ).shrink()
+
+        before = None
+        while before != finding.script:
+            before = finding.script
+            leave_out_steps(before)
+            while any(map(fails, finding.script.simpler())):
+                pass
+        return finding
