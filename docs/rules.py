@@ -22,6 +22,7 @@ SECTIONS = {
     "Raft: committing and applying": ("tester.judge.commitment", "tester.judge.applied_commands"),
     "Raft: persistence": ("tester.judge.saved_first", "tester.judge.recoverable"),
     "Raft: progress": ("tester.judge.progress", "tester.judge.convergence", "tester.clusters.storm.calm"),
+    "Raft: only in dialogues, which cost no points": ("tester.tools.dialogues.model",),
     "Clerks and stores": ("tester.clusters.clerks", "tester.judge.clerk_rules", "tester.judge.linearizability"),
     "Shards": ("tester.judge.shard_rules",),
     "What single tests check": ("tester.clusters.subjects", "tester.judge.graded_rules"),

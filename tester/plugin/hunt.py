@@ -36,6 +36,9 @@ from tester.plugin.collected_test import PytestTest, is_lab_test
 from tester.plugin.conclusion import conclude, shrunk_file
 from tester.plugin.options import SETTINGS
 from tester.plugin.report import wants_colour
+from tester.tools.dialogues.command import RAFT_PARTS
+from tester.tools.dialogues.report import report
+from tester.tools.dialogues.search import Search
 from tester.tools.hunt.command import HuntRequest
 from tester.tools.hunt.never_ran import never_ran, never_ran_lines
 from tester.tools.hunt.placements import Placements, faults_of
@@ -92,6 +95,9 @@ class HuntUnderPytest:
         what = "hunting" if most is None else f"placing up to {_many(most, 'fault')}"
         _say(f"{what} in {where} for {request.seconds:g} CPU seconds, with --seed {seed}")
         try:
+            if request.has_dialogues and self._dialogues_fail(hunt, parts, seed):
+                session.testsfailed = 1
+                return True
             self._search(hunt)
         except KeyboardInterrupt:
             _say(f"stopped after {_effort(hunt)}")
@@ -133,6 +139,17 @@ class HuntUnderPytest:
         return self._tests[target].name
 
     # -------------------------------------------------------------- the search
+
+    def _dialogues_fail(self, hunt: Hunt, parts: list[str], seed: int) -> bool:
+        """Spends a tenth of the budget on the dialogues of the last of Raft's parts, and reports on them."""
+        part = max({*parts} & {*RAFT_PARTS}, default=None)
+        if part is None:
+            return False
+        search = Search(self._options, part)
+        finding = search.find(seed, sys.maxsize, hunt.seconds / 10)
+        hunt.cpu_s += min(search.cpu_s, hunt.seconds / 10)
+        _say(report(search, finding, shrinks=self._config.option.shrink))
+        return finding is not None
 
     def _search(self, hunt: Hunt) -> None:
         console, pace = Console(stderr=True, no_color=not wants_colour(self._config), highlight=False), LinePace()

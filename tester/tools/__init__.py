@@ -1,1 +1,1 @@
-"""Commands that run a test many times or step by step: hunt, shrink, replay and play."""
+"""Commands that run a test many times or step by step: dialogues, hunt, shrink, replay and play."""

@@ -58,7 +58,9 @@ def test_the_skeleton_says_what_to_write(lab):
 
 
 def test_a_failure_is_found_shrunk_replayed_and_drawn(lab):
-    hunted = windows(lab, "tester", "hunt", "2A", "--solution", "so wrong", "--seed", "1", "--budget", "5s", code=1)
+    hunted = windows(
+        lab, "tester", "hunt", "2A", "--solution", "so wrong", "--seed", "1", "--budget", "5s", "--no-dialogues", code=1
+    )
     assert "voted for" in hunted or "voted_for" in hunted
     report = windows(lab, "pytest", "-k", "many_elections", "--runs", "10", "--seed", "1", "-x", "--solution=so wrong",
                      "-n", "0", code=1)  # fmt: skip

@@ -18,7 +18,7 @@ __all__ = ["RAFT_PARTS", "RUNS", "dialogues", "register"]
 RAFT_PARTS = ("2A", "2B", "2C", "2D")
 
 RUNS = 200
-"""How many dialogues the command and a hunt play."""
+"""How many dialogues the command plays."""
 
 
 def register(app: typer.Typer) -> None:
@@ -51,7 +51,7 @@ def dialogues(
     first = secrets.randbits(32) if seed is None else parse_seed(seed)
     search = Search(Options(solution=solution or nearest_code(Path(), ())), part.upper())
     finding = search.find(first, runs)
-    if finding is None and not search.messages and not search.habits.requests:
+    if finding is None and search.is_pointless:
         reasons = "".join(f"\n  {each}" for each in search.habits.left_out)
         raise UsageError(f"the server takes no request yet; begin with request_vote{reasons}")
     typer.echo(report(search, finding, shrinks=shrink))

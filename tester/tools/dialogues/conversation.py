@@ -82,7 +82,9 @@ class Conversation:
             self._take_outputs()
             return until()
 
-        return self.server.poll(look, seconds)
+        has_ended = self.server.poll(look, seconds)
+        self._transcript.judged = None
+        return has_ended
 
     def _take_outputs(self) -> None:
         server = self.server

@@ -108,7 +108,9 @@ class _Learner:
         if self._part >= "2C" and not habits.saves:
             self._leave_out("restarts", "it saves nothing")
         if habits.has_own_messages:
-            self._leave_out("progress, and whether acknowledged entries are saved", "it has RPCs of its own")
+            self._leave_out("timers, progress, and whether acknowledged entries are saved", "it has RPCs of its own")
+        elif PRE_VOTE in habits.readable:
+            self._leave_out("whether an election starts too early", "it asks for pre-votes")
         if habits.ignores_candidates:
             self._leave_out("whether it must grant a vote", "it may ignore candidates while it hears a leader")
         if APPEND in habits.requests and not habits.probes_with_heartbeats:
@@ -190,6 +192,8 @@ class _Learner:
         fields = fields_of(body)
         paper = {name: value for name, value in fields.items() if any(name in each for each in FIELDS.values())}
         self._requests[kind].append((body, facts_of(paper)))
+        if kind != PRE_VOTE and any(type(value) is int and value < 0 for value in paper.values()):
+            self._unreadable |= {kind} if kind == VOTE else {HEARTBEAT, APPEND, INSTALL}  # it counts from another index
         if kind == INSTALL:
             state = value_of(fields["data"]) if isinstance(fields["data"], bytes) else None
             if not (isinstance(state, tuple) and len(state) == 2 and isinstance(state[1], list)):
@@ -242,6 +246,8 @@ class _Learner:
             self._leave_out(name, why)
             for kind in kinds:
                 del habits.requests[kind]
+        if method == APPEND and APPEND in self._requests and APPEND not in habits.requests:
+            probed["yes"].clear()  # replies to heartbeats on an empty log make every index look constant
         for outcome in _OUTCOMES[method]:
             if form := Form.learn(probed[outcome] or self._replies[method, outcome], given):
                 habits.replies[method, outcome] = form

@@ -50,6 +50,7 @@ class Model:
 
     def __init__(self, size: int, me: int, habits: Habits) -> None:
         self._me, self._majority, self._habits = me, size // 2 + 1, habits
+        self._size = size
         self.term = 0
         """Its term is at least this."""
         self._saved_term = 0
@@ -287,6 +288,7 @@ class Model:
             index = self._copied(request.term, self._majority - 1)
             if term_at(log, index) == request.term:  # §5.4.2
                 self.may_know(log[:index])
+            self.may_know(log[: self._copied(request.term, self._size - 1)])  # an entry on every server is safe too
 
     def _copied(self, term: int, copies: int) -> int:
         """The last index that `copies` peers have acknowledged to it in `term`."""

@@ -58,12 +58,17 @@ class Search:
         """The CPU time since the search began."""
         return time.process_time() - self._began
 
+    @property
+    def is_pointless(self) -> bool:
+        """Whether the server neither takes nor sends a request that the test knows."""
+        return not (self.habits.requests or self.habits.stands)
+
     def find(self, seed: int, runs: int, seconds: float = math.inf) -> Finding | None:
         """Tries `runs` seeds from `seed` on, while `cpu_s` is below `seconds`. Returns the first failure."""
         for each in range(seed, seed + runs):
             self.runs += 1
             finding = self.play(each, draw_script(each))
-            if finding or self.cpu_s >= seconds:
+            if finding or self.cpu_s >= seconds or self.is_pointless:
                 return finding
         return None
 

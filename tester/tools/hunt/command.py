@@ -20,6 +20,7 @@ from tester.engine.find_test import find_test, own_test_files
 from tester.engine.nearest_code import nearest_code
 from tester.engine.pytest_command import run_pytest
 from tester.parts import NAME, PACKAGES, PARTS, packages_of
+from tester.tools.dialogues.command import RAFT_PARTS
 from tester.tools.shrink.command import Solution
 from tester.tools.shrink.delta_debugging import parse_budget
 
@@ -34,6 +35,7 @@ class HuntRequest(msgspec.Struct):
     skips_unwritten: bool
     most_faults: int | None
     watches: bool
+    has_dialogues: bool = False
 
 
 def register(app: typer.Typer) -> None:
@@ -61,6 +63,7 @@ def hunt(
         ),
     ] = None,
     watch: Annotated[bool, typer.Option(help="Aim runs at breaches of Figure 2's invariants, and list them.")] = True,
+    dialogues: Annotated[bool, typer.Option(help="Begin a hunt in 2A to 2D with dialogues with one server.")] = True,
     shrink: Annotated[bool, typer.Option(help="Shrink the finding.")] = True,
     budget: Annotated[str, typer.Option(help="The most time or runs to spend on shrinking: 60s, 200runs.")] = "60s",
 ) -> None:
@@ -86,6 +89,8 @@ def hunt(
     tests = [test for name in where for test in _tests_named(name)] if where else _all_tests(options)
     console = Console()
     request = HuntRequest(seconds, processes, skips_unwritten=not where, most_faults=exhaustive, watches=watch)
+    names_parts = not where or any(name.upper() in RAFT_PARTS for name in where)
+    request.has_dialogues = dialogues and names_parts and exhaustive is None
     arguments = [
         *dict.fromkeys(tests), f"--hunt={msgspec.json.encode(request).decode()}", "--shrink-budget", budget,
         "-p", "raftlab.plain_imports", "-p", "tester.plugin.hunt", "-p", "no:xdist", "-qq", "--no-header",

@@ -231,7 +231,7 @@ def test_the_command_has_the_students_commands_only(lab, helps):
     listed = re.findall(r"^│ ([a-z][\w-]+) ", text, re.MULTILINE)
     assert set(listed) == {
         "check", "check-history", "hunt", "shrink", "replay", "play", "failures", "timeline", "export", "logs",
-        "update",
+        "update", "dialogues",
     }  # fmt: skip
     assert set(helps) == set(listed)
 
@@ -264,13 +264,13 @@ def test_the_sentence_is_the_same_in_other_worlds(lab, world):
 # ------------------------------------------------------------------ once something is written
 
 
-def with_election(lab: Path) -> Path:
+def with_election(lab: Path, bodies: dict[str, str] = ELECTION) -> Path:
     file = lab / "raft" / "raft.py"
     lines = file.read_text().splitlines()
     functions = [node for node in ast.walk(ast.parse(file.read_text())) if isinstance(node, ast.FunctionDef)]
     for node in sorted(functions, key=lambda node: -node.lineno):
-        if node.name in ELECTION:
-            body = ELECTION[node.name].strip("\n").splitlines()
+        if node.name in bodies:
+            body = bodies[node.name].strip("\n").splitlines()
             last = node.body[-1]
             if isinstance(last, ast.Raise):
                 lines[last.lineno - 1 : last.end_lineno] = body
@@ -282,8 +282,22 @@ def with_election(lab: Path) -> Path:
 
 
 @pytest.mark.slow
+def test_who_has_written_only_request_vote_can_check_it_in_dialogues(own):
+    command = "-m", "tester", "dialogues", "--seed", "1", "--runs", "20"
+    assert "begin with request_vote" in run(own, *command, check=False)
+    state = re.sub(r"(?s) *threading.Thread.*(?=\n    def is_newer)", "", ELECTION["__init__"])
+    file = with_election(own, {"__init__": state, "request_vote": ELECTION["request_vote"]}) / "raft" / "raft.py"
+    run(own, *command)
+    file.write_text(file.read_text().replace(" and self.voted_for in (None, args.candidate_id)", ""))
+    printed = run(own, *command, check=False)
+    assert "rule  one-vote" in printed
+    assert "return RequestVoteReply(self.current_term, granted)" in printed
+
+
+@pytest.mark.slow
 def test_who_has_written_2a_passes_2a_and_is_told_of_2b(own):
     with_election(own)
+    run(own, "-m", "tester", "dialogues", "--seed", "1", "--runs", "20")
     found = results(own, "-m", "2A", "--runs", "2", "--seed", "1", "-n", "0")
     assert set(found.values()) == {("", "")}, found
     [(outcome, _)] = results(own, "-k", "test_basic_agree", "--seed", "1").values()

@@ -1,0 +1,110 @@
+"""Dialogues find mistakes of each role, are silent on correct designs, and play only legal histories."""
+
+from __future__ import annotations
+
+import itertools
+import random
+import re
+import shlex
+
+import pytest
+
+from labrpc.wire.codec import Record
+from tester.clusters.run import Options
+from tester.instructor import correct_designs
+from tester.tools.dialogues.forms import Form
+from tester.tools.dialogues.peers import Peers
+from tester.tools.dialogues.search import Search
+from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import run_tester
+from tests.harness.solutions import changed_reference, plant_mutant
+from tests.harness.verdicts import golden
+
+RAFTS = {each.name: each for each in correct_designs.load_all(ROOT) if "2A" in each.parts}
+
+
+@pytest.mark.parametrize("size", [3, 4, 5])
+def test_any_moves_of_the_peers_keep_the_properties_of_figure_3(size):
+    peers, draw, commands = Peers(size, 0), random.Random(size).randrange, itertools.count()
+    for _ in range(100):
+        peers.stand(peers.starting_at(draw(9))[0], draw(9))
+        leader = peers.leader if peers.leader and draw(2) else peers.elect(draw(9), draw(9))
+        peers.write(leader, itertools.islice(commands, draw(3)))
+        peers.replicate(leader, peers.starting_at(draw(9))[draw(3) :])
+    assert len({each.commit for each in peers.leaderships}) > 5
+    for earlier, later in itertools.combinations(sorted(peers.leaderships, key=lambda each: each.term), 2):
+        assert later.log[: earlier.commit] == earlier.log[: earlier.commit]
+        if earlier.term == later.term:
+            assert (later.sender, later.log[: len(earlier.log)]) == (earlier.sender, earlier.log)
+
+
+def test_a_field_is_filled_in_only_if_the_examples_determine_it():
+    examples = [(Record("R", {"term": n, "next": n + 1, "tag": "x"}), {"a": n, "b": n}) for n in (2, 7)]
+    form = Form.learn(examples, ["term"])
+    assert form.make({"term": 1}, {"a": 4, "b": 4}) == Record("R", {"term": 1, "next": 5, "tag": "x"})
+    assert form.make({"term": 1}, {"a": 4, "b": 5}) is None
+    assert Form.learn([(message, {"a": 0}) for message, _ in examples], ["term"]).unexplained == ["next"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("mutant", "part", "rule"),
+    [
+        ("double-vote", "2A", "one-vote"),
+        ("vote-outlives-its-term", "2A", "grants-vote"),
+        ("stale-append-accepted", "2A", "term-stays"),
+        ("heartbeats-do-not-count", "2A", "timer-reset"),
+        ("no-consistency-check", "2B", "consistency-check"),
+        ("candidate-offers-what-is-committed", "2B", "offers-its-log"),
+        ("commit-by-minority", "2B", "on-a-majority"),
+        ("leader-is-no-copy", "2B", "applied-in-time"),
+        ("term-not-restored", "2C", "term-stays"),
+        ("snapshot-of-the-senders-term", "2D", "sends-its-log"),
+        ("snapshot-handed-on-without-its-term", "2D", "snapshot-state"),
+    ],
+)
+def test_a_mutant_breaks_its_rule_and_the_line_is_named(mutant, part, rule, tmp_path):
+    search = Search(Options(solution=plant_mutant(mutant, tmp_path)), part)
+    finding = search.explain(search.find(1, 100))
+    assert finding.verdict.rule == rule
+    assert bool(finding.code) == (rule != "applied-in-time")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", RAFTS)
+def test_a_correct_design_is_not_accused(name, tmp_path):
+    search = Search(Options(solution=RAFTS[name].plant(ROOT, tmp_path)), "2D")
+    assert search.find(1, 6) is None
+    assert search.messages > 30
+    assert search.habits.leads
+
+
+def test_a_field_that_cannot_be_learned_is_named(tmp_path):
+    code, printed = run_tester(
+        "dialogues", "--runs=1", "--seed=1", f"--solution={RAFTS['actor'].plant(ROOT, tmp_path)}"
+    )
+    assert code == 0
+    assert "is_next" in printed
+
+
+def test_a_hunt_begins_with_dialogues_and_their_report_replays(tmp_path, monkeypatch):
+    grant = "granted = self._grant_vote_locked(args)"
+    old_vote = f"old = self.voted_for; {grant} or (old, self.current_term) == (args.candidate_id, args.term)"
+    monkeypatch.chdir(changed_reference(tmp_path, grant, old_vote))
+    code, printed = run_tester("hunt", "2B", "--seed", "1", "--solution", ".")
+    report = printed.partition("CPU seconds\n\n")[2].strip()
+    assert code == 1
+    golden(re.sub(r"py:\d+", "py:N", report))
+    code, again = run_tester(*shlex.split(re.search(r"replay  tester (.*)", report)[1]))
+    assert code == 1
+    assert report in again
+
+
+def test_a_hunt_can_do_without_dialogues():
+    code, printed = run_tester("hunt", "2A", "--seed", "1", "--seconds", "0.01", "--no-dialogues")
+    assert (code, "dialogue" in printed) == (0, False)
+
+
+@pytest.mark.parametrize("arguments", ["3A", "--runs 0", "--seed x", "--solution nowhere"])
+def test_a_bad_argument_is_a_usage_error(arguments):
+    assert run_tester("dialogues", *arguments.split())[0] == 2
