@@ -20,6 +20,12 @@ class Observer(Protocol):
     def builtins(self) -> dict[str, Callable[..., Any]]:
         """The functions that `labrpc.hosts.code.observed_accesses` makes the code under test call."""
 
+    def list_accesses(self, trail: list[Any] | None) -> None:
+        """From now on, appends (the object's `id`, key, whether it writes) of each access to `trail`.
+
+        The key is the name of an attribute or a variable, `(key,)` for an item, or None for a container as a whole.
+        """
+
     def spawned(self, thread: GreenThread) -> None:
         """The running thread, or else the host itself, has started `thread`."""
 

@@ -32,6 +32,8 @@ def _of_attributes(host: Host, memory: Memory) -> Hooks:
     assigned = memory.assigned
 
     def reads(owner: Any, name: str, site: Any) -> Any:
+        if memory.trail is not None:
+            memory.trail.append((id(owner), name, False))
         if name not in assigned or (thread := host.current) is None or (me := thread.observed) is None:
             return owner
         try:
@@ -53,6 +55,8 @@ def _of_attributes(host: Host, memory: Memory) -> Hooks:
 
     def writes(owner: Any, name: str, site: Any) -> Any:
         try:
+            if memory.trail is not None:
+                memory.trail.append((id(owner), name, True))
             if kinds[type(owner)] < OBJECT or (me := memory.running()) is None:
                 return owner
             initializes = site[0] & (INITIALIZES | MARKED) == INITIALIZES
@@ -87,7 +91,10 @@ def _of_names(memory: Memory) -> Hooks:
             try:
                 if (me := memory.running()) is not None:
                     cells = holder.__closure__
-                    access(me, memory.variable(cells[0] if cells else holder.__globals__, name), site)
+                    place = memory.variable(cells[0] if cells else holder.__globals__, name)
+                    if memory.trail is not None:
+                        memory.trail.append((id(place), name, access == memory.write))
+                    access(me, place, site)
             except RecursionError:
                 pass
             return value

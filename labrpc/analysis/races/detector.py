@@ -46,6 +46,9 @@ class Detector:
             self._has_finalizers = True
             self._host.loader.before_each_step(self._memory.shadows.sweep_promptly)
 
+    def list_accesses(self, trail: list[Any] | None) -> None:
+        self._memory.trail = trail
+
     def take_races(self) -> list[Race]:
         findings = self._memory.findings
         new, findings.new = findings.new, []

@@ -43,6 +43,8 @@ class Memory:
         self._host = host
         self.kinds = Kinds(host.is_server_file)
         self.shadows = Shadows()
+        self.trail: list[Any] | None = None
+        """See `Observer.list_accesses`."""
         self._in_class: dict[tuple[type, str], type | None] = {}
         self.assigned: set[str] = set()
         """The names of attributes that may change once their object is shared. Reads of others cannot race."""
@@ -153,8 +155,10 @@ class Memory:
         found: Contents = shadow.get(CONTENTS) or shadow.setdefault(CONTENTS, Contents())
         return found
 
-    def use(self, me: ThreadClock, container: object, mode: int, site: Any) -> Contents:
+    def use(self, me: ThreadClock, container: object, mode: int, site: Any, item: object = None) -> Contents:
         """An access to `container` in one of the modes of `places`."""
+        if self.trail is not None:
+            self.trail.append((id(container), item, mode >= WRITE_ITEM))
         shadow, epoch, locks = self.shadows.by_id.get(id(container)), me.epoch, me.locks
         contents: Contents = (shadow and shadow.get(CONTENTS)) or self.contents(container)
         modes = contents.modes
@@ -212,7 +216,7 @@ class Memory:
                 return
             finally:
                 self._host.end_untimed()
-        contents = self.use(me, container, RESIZE if is_missing and mode == WRITE_ITEM else mode, site)
+        contents = self.use(me, container, RESIZE if is_missing and mode == WRITE_ITEM else mode, site, (key,))
         if contents.is_marked:
             return
         place = contents.items.get(key)

@@ -39,6 +39,12 @@ class Change(Struct, array_like=True, gc=False):
     value: str | None
     items: str
 
+    @property
+    def text(self) -> str:
+        """What it did, such as `voted_for = 2`."""
+        name = self.field.rpartition(".")[2]
+        return self.items or (f"{name} is gone" if self.value is None else f"{name} = {self.value}")
+
 
 class Recording(Struct):
     """One cluster's run.

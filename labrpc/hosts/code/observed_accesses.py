@@ -308,7 +308,7 @@ def _is_scalar(node: ast.expr) -> bool:
         return (
             _is_scalar(node.args[-1])
             if name in ("__stepped__", "__at_variable__")
-            else name in ("len", "range", "__step__", "isinstance")
+            else name in ("len", "range", "__step__", "__ran__", "isinstance")
         )
     return isinstance(node, ast.Constant | ast.Compare | ast.JoinedStr)
 

@@ -14,9 +14,12 @@ import ast
 
 from labrpc.hosts.code.instrument import call_node
 
-__all__ = ["record_lines"]
+__all__ = ["CHANGING_METHODS", "ENTER", "LEAVE", "record_lines"]
 
-_CHANGING_METHODS = frozenset({
+ENTER, LEAVE = "(", ")"
+"""What `__ran__` gets when a function begins and ends. Generators report neither."""
+
+CHANGING_METHODS = frozenset({
     "add", "append", "appendleft", "clear", "difference_update", "discard", "extend", "extendleft", "insert",
     "intersection_update", "move_to_end", "pop", "popitem", "popleft", "remove", "reverse", "rotate", "setdefault",
     "sort", "subtract", "symmetric_difference_update", "update",
@@ -55,17 +58,31 @@ class _Lines(ast.NodeTransformer):
         if node.name != "__del__":
             before, self._is_in_function = self._is_in_function, not isinstance(node, ast.ClassDef)
             node.body = self.generic_visit(ast.Module(node.body, [])).body  # type: ignore[attr-defined]
+            if self._is_in_function and not any(isinstance(it, ast.Yield | ast.YieldFrom) for it in ast.walk(node)):
+                enter, leave = (ast.Expr(call_node("__ran__", node, ast.Constant(it))) for it in (ENTER, LEAVE))
+                first = int(ast.get_docstring(node) is not None)
+                node.body[first:] = [
+                    ast.Try(
+                        [enter, *(node.body[first:] or self._statement(ast.copy_location(ast.Pass(), node.body[0])))],
+                        [],
+                        [],
+                        [leave],
+                    )
+                ]
             self._is_in_function = before
         return node
 
     def _statement(self, node: ast.stmt) -> list[ast.stmt]:
-        if isinstance(node, ast.Global | ast.Nonlocal | ast.Try | ast.Pass):
+        if isinstance(node, ast.Global | ast.Nonlocal | ast.Try):
             return [node]
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):  # a docstring has to stay first
             return [node]
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and _name(node.value) in _HOOKS:
             return [node]
         ran = ast.copy_location(ast.Expr(call_node("__ran__", node, ast.Constant(f"{self._file}:{node.lineno}"))), node)
+        if isinstance(node, ast.While) and not isinstance(node.test, ast.Constant):  # it decides anew in each round
+            node.test = ast.copy_location(ast.BoolOp(ast.Or(), [ran.value, node.test]), node.test)
+            return [node]
         owners = sum(map(_note_owners, _targets(node)))
         if not owners:
             return [ran, node]
@@ -95,7 +112,7 @@ def _note_owners(target: ast.expr) -> int:
 
 def _recorded_call(call: ast.Call) -> ast.expr:
     name = _name(call)
-    if name in _CHANGING_METHODS and isinstance(call.func, ast.Attribute):
+    if name in CHANGING_METHODS and isinstance(call.func, ast.Attribute):
         return call_node("__wrote__", call, call, ast.Constant(_note_owners(call.func)))
     if name in _CHANGING_FUNCTIONS and call.args and not isinstance(call.args[0], ast.Starred):
         call.args[0] = call_node("__owner__", call, call.args[0])

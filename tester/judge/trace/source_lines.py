@@ -9,9 +9,7 @@ import warnings
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-__all__ = ["SourceLines", "Statement", "parsed"]
-
-_GIVEN = ast.Name, ast.Attribute, ast.Constant, type(None)
+__all__ = ["SourceLines", "Statement", "expressions_of", "parsed", "statements_by_line"]
 
 
 class Statement(NamedTuple):
@@ -21,14 +19,12 @@ class Statement(NamedTuple):
         site: of its first line.
         text: on one line.
         reads: the names of the attributes that it reads.
-        decides: whether it is a condition, a loop's head, or returns what it has computed.
     """
 
     site: str
     function: str = ""
     text: str = ""
     reads: frozenset[str] = frozenset()
-    decides: bool = False
 
 
 class SourceLines:
@@ -45,23 +41,21 @@ class SourceLines:
 
     def _read(self, site: str) -> Statement:
         file, _, number = site.rpartition(":")
-        node, function = _by_line(self._sources.get(file, "")).get(int(number) if number.isdigit() else 0, (None, ""))
+        node, function = statements_by_line(self._sources.get(file, "")).get(
+            int(number) if number.isdigit() else 0, (None, "")
+        )
         if node is None:
             return Statement(site)
         own = _own_lines(node)
         lines = self._sources[file].replace("\r\n", "\n").split("\n")[own.start - 1 : own.stop - 1]
         text = " ".join(each.strip() for each in lines if not each.strip().startswith("#"))
-        parts = (part for each in _expressions(node) for part in ast.walk(each) if isinstance(part, ast.Attribute))
+        parts = (part for each in expressions_of(node) for part in ast.walk(each) if isinstance(part, ast.Attribute))
         reads = frozenset(part.attr for part in parts if not isinstance(part.ctx, ast.Store))
-        computes = isinstance(node, ast.Return) and not isinstance(node.value, _GIVEN)
-        decides = computes or (isinstance(node, ast.If | ast.While | ast.For | ast.Match) and text != "while True:")
-        return Statement(
-            f"{file}:{node.lineno}", function, re.sub(r"(?<=[(\[{]) |,? (?=[)\]}])", "", text), reads, decides
-        )
+        return Statement(f"{file}:{node.lineno}", function, re.sub(r"(?<=[(\[{]) |,? (?=[)\]}])", "", text), reads)
 
 
 @functools.lru_cache(maxsize=32)
-def _by_line(source: str) -> dict[int, tuple[ast.stmt, str]]:
+def statements_by_line(source: str) -> dict[int, tuple[ast.stmt, str]]:
     """Line -> the statement that it is part of, and the name of its function."""
     return {line: (node, name) for node, name in _statements(parsed(source), "") for line in _own_lines(node)}
 
@@ -86,10 +80,10 @@ def _statements(node: ast.AST, function: str) -> Iterator[tuple[ast.stmt, str]]:
             yield from _statements(child, function)
 
 
-def _expressions(node: ast.stmt) -> list[ast.expr]:
+def expressions_of(node: ast.stmt) -> list[ast.expr]:
     own = (each.context_expr if isinstance(each, ast.withitem) else each for each in ast.iter_child_nodes(node))
     return [each for each in own if isinstance(each, ast.expr)]
 
 
 def _own_lines(node: ast.stmt) -> range:
-    return range(node.lineno, max([node.lineno, *(each.end_lineno or 0 for each in _expressions(node))]) + 1)
+    return range(node.lineno, max([node.lineno, *(each.end_lineno or 0 for each in expressions_of(node))]) + 1)

@@ -6,20 +6,14 @@ from collections.abc import Collection, Iterator, Sequence
 
 from rich.text import Text
 
-from labrpc.analysis.recording.recording import Change, Recording
+from labrpc.analysis.recording.recording import Recording
 from labrpc.base.host_names import host_title
 from labrpc.errors import UsageError
 from labrpc.virtual.untrusted_child import harmless
 from tester.base.text import shortened, some
 from tester.judge.trace.source_lines import SourceLines
 
-__all__ = ["change_text", "watch_lines"]
-
-
-def change_text(change: Change) -> str:
-    """What `change` did, such as `voted_for = 2`."""
-    name = change.field.rpartition(".")[2]
-    return change.items or (f"{name} is gone" if change.value is None else f"{name} = {change.value}")
+__all__ = ["watch_lines"]
 
 
 def watch_lines(
@@ -40,13 +34,13 @@ def watch_lines(
     changes = [each for each in recording.changes if each.field in wanted and (not hosts or each.origin.host in hosts)]
     changes.sort(key=lambda each: each.origin.at)
     source = SourceLines(recording.sources)
-    room = max(24, min(width // 3, max((len(change_text(each)) for each in changes), default=0)))
+    room = max(24, min(width // 3, max((len(each.text) for each in changes), default=0)))
     for change in changes:
         origin = change.origin
         if origin.at < start or (end is not None and origin.at > end):
             continue
         line = Text(f"{origin.at / 1e9:10.4f}  {host_title(origin.host)}  ")
-        line.append(f"{shortened(harmless(change_text(change), 1000), room):<{room}}  ", "bold")
+        line.append(f"{shortened(harmless(change.text, 1000), room):<{room}}  ", "bold")
         if origin.stack:
             line.append(f"{origin.stack[0]} in {source[origin.stack[0]].function}", "cyan")
             line.append(f", thread {harmless(origin.thread, 100)}", "dim")

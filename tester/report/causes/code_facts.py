@@ -1,0 +1,221 @@
+"""What the source alone says about a statement: the names that it reads and assigns, and what its branches would do."""
+
+from __future__ import annotations
+
+import ast
+import functools
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+from labrpc.hosts.code.recorded_lines import CHANGING_METHODS
+from tester.judge.trace.source_lines import SourceLines, expressions_of, statements_by_line
+
+__all__ = ["Code", "CodeFacts", "Uses", "uses_of"]
+
+_FUNCTIONS = ast.FunctionDef, ast.AsyncFunctionDef
+_EXITS = ast.Return, ast.Continue, ast.Break, ast.Raise
+_COMPUTING = ast.Compare, ast.BinOp, ast.BoolOp, ast.IfExp, ast.Slice, ast.comprehension
+
+
+class Uses(NamedTuple):
+    """What expressions read: each variable with the attribute that is taken of it, or ""; and all names in them."""
+
+    variables: tuple[tuple[str, str], ...]
+    names: frozenset[str]
+
+
+@functools.lru_cache(maxsize=4096)
+def uses_of(*expressions: ast.expr) -> Uses:
+    nodes = [it for each in expressions for it in ast.walk(each)]
+    taken = {it.value: it.attr for it in nodes if isinstance(it, ast.Attribute)}
+    variables = {(it.id, taken.get(it, "")) for it in nodes if isinstance(it, ast.Name) and it.id != "self"}
+    return Uses(tuple(sorted(variables)), frozenset({*taken.values(), *(name for name, _ in variables)}))
+
+
+@dataclass(eq=False)
+class Code:
+    """A statement. `definition` is that of its function; None outside functions."""
+
+    site: str
+    function: str
+    node: ast.stmt
+    definition: ast.FunctionDef | ast.AsyncFunctionDef | None
+
+    @cached_property
+    def file(self) -> str:
+        return self.site.rpartition(":")[0]
+
+    @cached_property
+    def nodes(self) -> list[ast.AST]:
+        """Those of its expressions, without its blocks."""
+        return [it for each in expressions_of(self.node) for it in ast.walk(each)]
+
+    @cached_property
+    def inputs(self) -> tuple[ast.expr, ...]:
+        """Its expressions, without the variables that it only assigns."""
+        own = expressions_of(self.node)
+        stored = (each for each in own if isinstance(each, ast.Name | ast.Tuple) and isinstance(each.ctx, ast.Store))
+        left_out = () if isinstance(self.node, ast.AugAssign) else (*stored, getattr(self.node, "annotation", None))
+        return tuple(each for each in own if each not in left_out)
+
+    @cached_property
+    def assigns(self) -> frozenset[str]:
+        """The local variables that it assigns."""
+        return frozenset(it.id for it in self.nodes if isinstance(it, ast.Name) and isinstance(it.ctx, ast.Store))
+
+    @cached_property
+    def changes(self) -> frozenset[str]:
+        """The attributes that it assigns or changes."""
+        return frozenset(_changed(self.nodes))
+
+    @cached_property
+    def decides(self) -> bool:
+        is_endless = isinstance(getattr(self.node, "test", None), ast.Constant)
+        return isinstance(self.node, ast.If | ast.While | ast.For | ast.AsyncFor | ast.Match) and not is_endless
+
+    @cached_property
+    def computes(self) -> bool:
+        """Whether it does more than pass values on."""
+        return any(isinstance(it, _COMPUTING) for it in self.nodes)
+
+    @cached_property
+    def may_leave(self) -> bool:
+        """Whether one of its blocks may skip what follows it."""
+        return isinstance(self.node, ast.While) or any(isinstance(it, _EXITS) for it in ast.walk(self.node))
+
+    @cached_property
+    def dispatches(self) -> bool:
+        """Whether it only tests a type, or whether there is a value at all."""
+        match getattr(self.node, "test", None):
+            case ast.Call(ast.Name("isinstance")) | ast.Compare(ast.Name(), [ast.Is() | ast.IsNot()], [ast.Constant()]):
+                return True
+        return isinstance(self.node, ast.Match)
+
+    @cached_property
+    def only_checks(self) -> bool:
+        """Whether it is an assertion, or a condition for raising an exception."""
+        return isinstance(self.node, ast.Assert) or (
+            isinstance(self.node, ast.If) and isinstance(self.node.body[0], ast.Raise)
+        )
+
+    @cached_property
+    def is_in_property(self) -> bool:
+        return self.definition is not None and "property" in map(_name, self.definition.decorator_list)
+
+    def contains(self, other: Code) -> bool:
+        return self.node.lineno < other.node.lineno <= (self.node.end_lineno or 0)
+
+    def value_of(self, variable: str) -> ast.expr | None:
+        """The one of several values that it assigns to `variable`; None if all its inputs may matter."""
+        match self.node:
+            case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)):
+                return next(
+                    (it for target, it in zip(targets, values, strict=False) if _name(target) == variable), None
+                )
+        return None
+
+    def argument(self, function: str, parameters: list[str], parameter: str) -> ast.expr | None:
+        """What it passes for `parameter` in its call of `function`."""
+        for call in self.calls.get(function, ()):
+            given = dict(zip(parameters, call.args, strict=False)) | {it.arg or "": it.value for it in call.keywords}
+            return given.get(parameter, call.func)
+        return None
+
+    @cached_property
+    def calls(self) -> dict[str, list[ast.Call]]:
+        found: dict[str, list[ast.Call]] = {}
+        for call in (it for it in self.nodes if isinstance(it, ast.Call)):
+            found.setdefault(_name(call.func), []).append(call)
+        return found
+
+    @cached_property
+    def parameters(self) -> list[str]:
+        """Those of its function."""
+        arguments = ast.iter_child_nodes(self.definition.args) if self.definition else ()
+        return [it.arg for it in arguments if isinstance(it, ast.arg) and it.arg not in ("self", "cls")]
+
+
+class CodeFacts:
+    """The statements of `sources`, short path -> text."""
+
+    def __init__(self, sources: Mapping[str, str]) -> None:
+        self.lines = SourceLines(sources)
+        self.at: dict[str, Code] = {}
+        """The site of any of a statement's lines -> the statement."""
+        self.constants: dict[str, list[Code]] = {}
+        self._fields: dict[str, list[str]] = {}
+        self._functions: dict[str, list[Code]] = {}
+        self._bodies: dict[ast.AST | None, list[Code]] = {}
+        self._may_change: dict[str, frozenset[str]] = {}
+        self._governed: dict[Code, frozenset[str]] = {}
+        for file, text in sources.items():
+            self._add(file, text)
+
+    def _add(self, file: str, text: str) -> None:
+        definitions: dict[str, ast.FunctionDef | ast.AsyncFunctionDef] = {}
+        known: dict[ast.stmt, Code] = {}
+        for line, (node, function) in statements_by_line(text).items():
+            if node not in known:
+                known[node] = code = Code(f"{file}:{node.lineno}", function, node, definitions.get(function))
+                name = function.rpartition(".")[2]
+                if isinstance(node, _FUNCTIONS):
+                    definitions[f"{function}.{node.name}".lstrip(".")] = node
+                elif code.definition is not None:
+                    self._functions.setdefault(name, []).append(code)
+                    self._bodies.setdefault(code.definition, []).append(code)
+                elif function and isinstance(node, ast.AnnAssign):
+                    self._fields.setdefault(name, []).append(_name(node.target))
+                elif isinstance(node, ast.Assign | ast.AnnAssign):
+                    for constant in code.assigns:
+                        self.constants.setdefault(constant, []).append(code)
+            self.at[f"{file}:{line}"] = known[node]
+
+    def body_around(self, code: Code) -> list[Code]:
+        """The statements of the function that has `code`."""
+        return self._bodies.get(code.definition, [])
+
+    def field_value(self, code: Code, field: str) -> ast.expr | None:
+        """What `code` passes for `field`, if it makes a dataclass that has one."""
+        classes = (name for name in code.calls if field in self._fields.get(name, ()))
+        return next((code.argument(name, self._fields[name], field) for name in classes), None)
+
+    def makes_record(self, code: Code) -> bool:
+        return not self._fields.keys().isdisjoint(code.calls)
+
+    def governs(self, decision: Code) -> frozenset[str]:
+        """The attributes that may change or stay, depending on `decision`."""
+        if decision not in self._governed:
+            later = (it for it in self.body_around(decision) if it.node.lineno > decision.node.lineno)
+            self._governed[decision] = self._changed_by(
+                it for it in later if decision.may_leave or decision.contains(it)
+            )
+        return self._governed[decision]
+
+    def _changed_by(self, statements: Iterable[Code]) -> frozenset[str]:
+        found: set[str] = set()
+        for code in statements:
+            found |= code.changes
+            for name in code.calls:
+                if name not in self._may_change:
+                    self._may_change[name] = frozenset()  # against recursion
+                    self._may_change[name] = self._changed_by(self._functions.get(name, ()))
+                found |= self._may_change[name]
+        return frozenset(found)
+
+
+def _changed(nodes: Iterable[ast.AST]) -> Iterator[str]:
+    for node in nodes:
+        if isinstance(node, ast.Attribute) and node.attr in CHANGING_METHODS:
+            node = node.value
+        elif not isinstance(getattr(node, "ctx", None), ast.Store | ast.Del):
+            continue
+        while isinstance(node, ast.Subscript):
+            node = node.value
+        if isinstance(node, ast.Attribute):
+            yield node.attr
+
+
+def _name(node: ast.expr) -> str:
+    return node.attr if isinstance(node, ast.Attribute) else getattr(node, "id", "")

@@ -1,0 +1,184 @@
+"""The edges of a run's dynamic dependence graph: from a value or a step to the steps that have determined it."""
+
+from __future__ import annotations
+
+import ast
+import enum
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from labrpc.analysis.recording.recording import Origin
+from labrpc.analysis.recording.trail import MADE, Received, Trail
+from tester.report.causes.code_facts import CodeFacts, Uses, uses_of
+from tester.report.causes.steps import ANY_ITEM, Frame, Step, Steps
+
+__all__ = ["NO_VALUE", "Dependencies", "Edge", "Question"]
+
+_FARTHEST = 60
+"""How many steps of a frame are searched for conditions."""
+NO_VALUE = ast.Constant(None)
+"""The expression of a question that only asks why its step ran."""
+
+
+class Edge(enum.Enum):
+    """How one step depends on another."""
+
+    LOCAL = "assigned a variable, or passed an argument, that it reads"
+    RESULT = "returned a value that it uses"
+    FIELD = "assigned a field or an item that it reads"
+    MESSAGE = "made a message, a record or a saved state that it reads"
+    CONSTANT = "defines a constant that it reads"
+    CONDITION = "is the condition of its block"
+    PASSED = "is a condition that could have skipped it"
+    CALLER = "called its function, or started its thread"
+    SENDER = "sent the request that it handles"
+    UNCHANGED = "is a condition that has left a field unchanged which it reads"
+    EFFECT = "changed the state in the same call"
+
+
+class Question(NamedTuple):
+    """Why did `step` run, and why had `expression` its value, or the attribute `field` of that?
+
+    Without an `expression`, all inputs of the step matter.
+    """
+
+    step: Step
+    expression: ast.expr | None = None
+    field: str = ""
+
+
+Edges = Iterator[tuple[Edge, Question]]
+
+
+class Dependencies:
+    """The graph of one recorded run. Only the edges that are asked for are worked out."""
+
+    def __init__(self, trails: Sequence[Trail], source: CodeFacts) -> None:
+        self.source = source
+        self.incarnations = [Steps(each, source) for each in trails]
+        self._constants: dict[str, Step] = {}
+        self._edges: dict[Question, dict[Edge, list[Question]]] = {}
+
+    def step_of(self, origin: Origin) -> Step | None:
+        return self.incarnations[origin.trail].before(origin.step, "".join(origin.stack[:1]))
+
+    def of(self, question: Question) -> dict[Edge, list[Question]]:
+        if question not in self._edges:
+            found: dict[Edge, list[Question]] = {}
+            for edge, answer in dict.fromkeys((*self._of_value(question), *self._of_control(question.step))):
+                found.setdefault(edge, []).append(answer)
+            self._edges[question] = found
+        return self._edges[question]
+
+    # -------------------------------------------------------------- values
+
+    def _of_value(self, question: Question) -> Edges:
+        step, expression, field = question
+        if expression is NO_VALUE:
+            return
+        if field and (given := self.source.field_value(step.code, field)) is not None:
+            expression, field = given, ""
+        uses = uses_of(*step.code.inputs if expression is None else [expression])
+        explained: set[str] = set()
+        yield from self._of_accesses(step, uses, field, explained)
+        for variable, attribute in uses.variables:
+            if attribute not in explained and variable not in explained:
+                yield from self._of_variable(
+                    step, variable, field if attribute in step.code.calls else attribute or field
+                )
+        for frame in {it.steps[0].code: it for it in step.callees if it.steps}.values():
+            last = frame.steps[-1]
+            if expression is None or _called_name(frame) in uses.names:
+                if isinstance(last.code.node, ast.Return) or last.code.decides:
+                    yield Edge.RESULT, Question(last, None, field)
+                else:
+                    yield Edge.EFFECT, Question(last)
+
+    def _of_accesses(self, step: Step, uses: Uses, field: str, explained: set[str]) -> Edges:
+        """Adds the names of the attributes and shared variables whose writes it finds to `explained`."""
+        steps, name = step.of, ""
+        for position in step.entries[-_FARTHEST:]:
+            entry = steps.trail[position]
+            if type(entry) is Received:
+                yield from self._made_at(entry.origin, field)
+            if type(entry) is not tuple or entry[1] == MADE:
+                continue
+            owner, key, writes = entry
+            name = key if type(key) is str else name
+            if (name and name not in uses.names) or (writes and key and not isinstance(step.code.node, ast.AugAssign)):
+                continue
+            keys = (key, MADE) if type(key) is str else (None, key or ANY_ITEM)
+            own, other = (steps.last_write(owner, each, position) for each in keys)
+            written = max(own, other)
+            if type(key) is str and other > own:
+                made = steps.trail[other]
+                maker = self.step_of(made.origin) if type(made) is Received else steps.before(other + 1)
+                if maker is not None and self.source.field_value(maker.code, key) is not None:
+                    explained.add(key)
+                    yield Edge.MESSAGE, Question(maker, None, key)
+                    continue
+                written = own
+            if written >= 0 and (writer := steps.before(written + 1)) is not None and writer is not step:
+                explained.add(name)
+                yield Edge.FIELD, Question(writer, writer.code.value_of(name), field)
+            yield from self._unchanged(steps, name, range(written, step.position))
+
+    def _unchanged(self, steps: Steps, attribute: str, since: range) -> Edges:
+        """The last conditions that have kept `attribute` from changing."""
+        for code in steps.statements:
+            if code.decides and attribute in self.source.governs(code):
+                position = steps.last_run(code, since.stop)
+                if position > since.start and (step := steps.before(position + 1)) is not None:
+                    following = step.frame.steps[step.number + 1 : step.number + 2]
+                    if any(code.contains(each.code) for each in following) == code.may_leave:
+                        yield Edge.UNCHANGED, Question(step)
+
+    def _of_variable(self, step: Step, variable: str, field: str) -> Edges:
+        frame, code = step.frame, step.code
+        if any(variable in each.assigns for each in self.source.body_around(code)):
+            for earlier in reversed(frame.steps[: step.number]):
+                if variable in earlier.code.assigns:
+                    yield Edge.LOCAL, Question(earlier, earlier.code.value_of(variable), field)
+                    return
+        if variable not in code.parameters:
+            known = self.source.constants.get(variable, [])
+            for constant in [each for each in known if each.file == code.file] or known[:1]:
+                defining = Step(step.of, constant, Frame(None, 0, None), step.position)
+                yield Edge.CONSTANT, Question(self._constants.setdefault(constant.site, defining))
+        elif frame.caller is not None:
+            given = frame.caller.code.argument(_called_name(frame), code.parameters, variable)
+            yield Edge.LOCAL, Question(frame.caller, given, field)
+        elif frame.received is not None:
+            yield from self._made_at(frame.received.origin, field)
+        elif (starter := _starter(step)) is not None:
+            yield Edge.LOCAL, Question(starter, None, field)
+
+    def _made_at(self, origin: Origin, field: str) -> Edges:
+        if (step := self.step_of(origin)) is not None:
+            yield Edge.MESSAGE, Question(step, None, field)
+
+    # -------------------------------------------------------------- control
+
+    def _of_control(self, step: Step) -> Edges:
+        frame, seen = step.frame, {step.code}
+        for earlier in reversed(frame.steps[max(step.number - _FARTHEST, 0) : step.number]):
+            if (code := earlier.code) in seen:
+                continue
+            seen.add(code)
+            if code.decides:
+                yield Edge.CONDITION if code.contains(step.code) else Edge.PASSED, Question(earlier)
+            elif code.changes or (isinstance(code.node, ast.Expr) and earlier.callees):
+                yield Edge.EFFECT, Question(earlier)
+        if (caller := frame.caller or _starter(step)) is not None:
+            yield Edge.CALLER, Question(caller, NO_VALUE)
+        elif frame.received is not None and (sender := self.step_of(frame.received.origin)) is not None:
+            yield Edge.SENDER, Question(sender, NO_VALUE)
+
+
+def _starter(step: Step) -> Step | None:
+    position = step.of.trail.parents.get(step.frame.thread)
+    return step.of.before(position) if position else None
+
+
+def _called_name(frame: Frame) -> str:
+    return frame.steps[0].code.function.removesuffix(".__init__").rpartition(".")[2]

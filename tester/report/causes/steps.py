@@ -1,0 +1,203 @@
+"""Reads a trail as steps: one for each time that a statement ran, with its call and its accesses.
+
+A thread is read when one of its steps is first asked for.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from functools import cached_property
+from operator import attrgetter
+from typing import Any
+
+from labrpc.analysis.recording.recording import Change, Origin
+from labrpc.analysis.recording.trail import MADE, Received, Trail
+from labrpc.hosts.code.recorded_lines import ENTER, LEAVE
+from tester.report.causes.code_facts import Code, CodeFacts
+
+__all__ = ["ANY_ITEM", "Frame", "Step", "Steps"]
+
+ANY_ITEM = "<any item>"
+_LONGEST_REACTION = 200
+
+
+class Frame:
+    """One call of a function. `received` is the request, if it is a handler."""
+
+    __slots__ = ("caller", "has_returned", "received", "steps", "thread")
+
+    def __init__(self, caller: Step | None, thread: int, received: Received | None) -> None:
+        self.caller, self.thread, self.received = caller, thread, received
+        self.steps: list[Step] = []
+        self.has_returned = False
+
+
+class Step:
+    """One run of a statement.
+
+    Attributes:
+        position, number: its places in the trail and in its frame.
+        entries: the positions of its accesses, changes and received values.
+    """
+
+    __slots__ = ("callees", "code", "entries", "frame", "number", "of", "position")
+
+    def __init__(self, of: Steps, code: Code, frame: Frame, position: int) -> None:
+        self.of, self.code, self.frame, self.position, self.number = of, code, frame, position, len(frame.steps)
+        self.entries: list[int] = []
+        self.callees: list[Frame] = []
+        frame.steps.append(self)
+
+    @property
+    def at(self) -> int:
+        """When its thread's turn began, in ns."""
+        return self.of.trail.turns[self.of.turn_at(self.position)].at
+
+    @property
+    def changes(self) -> list[Change]:
+        return [it for it in map(self.of.trail.__getitem__, self.entries) if type(it) is Change]
+
+    def reads_of_a_message(self, field: str) -> bool:
+        """Whether it reads `field` of a message that its host has received."""
+        trail = self.of.trail
+        reads = ((trail[it][0], it) for it in self.entries if type(trail[it]) is tuple and trail[it][1] == field)
+        made = (self.of.last_write(owner, MADE, position) for owner, position in reads)
+        return any(each >= 0 and type(trail[each]) is Received for each in made)
+
+    def callers(self) -> list[Step]:
+        """Itself, and then the steps that are calling it."""
+        found = [self]
+        while (caller := found[-1].frame.caller) is not None:
+            found.append(caller)
+        return found
+
+
+class Steps:
+    """The steps of one incarnation."""
+
+    def __init__(self, trail: Trail, source: CodeFacts) -> None:
+        self.trail, self._source = trail, source
+        self._starts = [turn.step for turn in trail.turns]
+        self._threads: dict[int, list[Step]] = {}
+        self._owners: dict[int, Step] = {}
+        """The position of an entry -> its step."""
+        self._open: dict[int, list[Frame]] = {}
+
+    def turn_at(self, position: int) -> int:
+        return max(bisect_right(self._starts, position) - 1, 0)
+
+    def before(self, position: int, site: str = "") -> Step | None:
+        """The step that had run last when the trail had this length; if possible the one at `site`."""
+        if not self._starts:
+            return None
+        steps = self.of_thread(self.trail.turns[self.turn_at(position - 1)].thread)
+        number = bisect_left(steps, position, key=attrgetter("position"))
+        if not number:
+            return None
+        last, code = self._owners.get(position - 1, steps[number - 1]), self._source.at.get(site)
+        return next((it for it in steps[number - 1].callers() if it.code is code), last)
+
+    def last_write(self, owner: int, key: object, position: int) -> int:
+        """The position of the last write before `position`; -1 if there is none."""
+        return _last(self._index[0].get((owner, key), []), position)
+
+    def reaction_to(self, origin: Origin) -> list[Step]:
+        """The steps with which a thread has handled the message that was made at `origin`, until its loop repeats."""
+        position = self.last_write(origin.trail, origin.step, len(self.trail))
+        if position < 0:
+            return []
+        steps = self.of_thread(self.trail.turns[self.turn_at(position)].thread)
+        first, found = bisect_left(steps, position, key=attrgetter("position")), []
+        lines = (
+            {it.frame: it.code.node.lineno for it in self._owners[position].callers()}
+            if position in self._owners
+            else {}
+        )
+        for step in steps[first : first + _LONGEST_REACTION]:
+            if step.code.node.lineno <= lines.get(step.frame, 0):
+                break
+            found.append(step)
+        return found
+
+    def received_before(self, step: Step) -> Received | None:
+        """The message that its thread has got earlier in the turn of `step`, or else the request that it handles."""
+        turn = self.trail[self._starts[self.turn_at(step.position)] : step.position]
+        return next((each for each in reversed(turn) if type(each) is Received), step.frame.received)
+
+    def last_run(self, code: Code, position: int) -> int:
+        """As `last_write`, for a statement."""
+        return _last(self._index[1].get(code.site, []), position)
+
+    @cached_property
+    def statements(self) -> list[Code]:
+        """Those that have run."""
+        return [self._source.at[site] for site in self._index[1] if site in self._source.at]
+
+    @cached_property
+    def _index(self) -> tuple[dict[Any, list[int]], dict[str, list[int]]]:
+        writes: dict[Any, list[int]] = {}
+        runs: dict[str, list[int]] = {}
+        for position, entry in enumerate(self.trail):
+            if type(entry) is tuple:
+                if entry[2]:
+                    writes.setdefault(entry[:2], []).append(position)
+                    if type(entry[1]) is tuple:
+                        writes.setdefault((entry[0], ANY_ITEM), []).append(position)
+            elif type(entry) is str:
+                runs.setdefault(entry, []).append(position)
+            elif type(entry) is Received:
+                writes.setdefault((entry.value, MADE), []).append(position)
+                writes.setdefault((entry.origin.trail, entry.origin.step), []).append(position)
+        return writes, runs
+
+    @cached_property
+    def turns(self) -> dict[int, list[range]]:
+        """Thread -> the positions of each of its turns."""
+        found: dict[int, list[range]] = {}
+        for turn, end in zip(self.trail.turns, [*self._starts[1:], len(self.trail)], strict=False):
+            found.setdefault(turn.thread, []).append(range(turn.step, end))
+        return found
+
+    def waiting(self) -> list[Step]:
+        """The step of each thread that has not ended, the latest first."""
+        trail, found = self.trail, []
+        for thread, turns in self.turns.items():
+            parts = [trail[each.start : each.stop] for each in turns]
+            if sum(each.count(ENTER) - each.count(LEAVE) for each in parts) and self.of_thread(thread):
+                found += [step for frame in self._open[thread] for step in frame.steps[-1:]][-1:]
+        return sorted(found, key=lambda step: -step.position)
+
+    def of_thread(self, thread: int) -> list[Step]:
+        if thread not in self._threads:
+            self._threads[thread] = self._read(thread)
+        return self._threads[thread]
+
+    def _read(self, thread: int) -> list[Step]:
+        trail, codes, owners = self.trail, self._source.at, self._owners
+        steps: list[Step] = []
+        stack = self._open[thread] = []
+        step = received = None
+        for position in (each for turn in self.turns[thread] for each in turn):
+            entry = trail[position]
+            if type(entry) is not str:
+                if step is not None:
+                    step.entries.append(position)
+                    owners[position] = step
+                elif type(entry) is Received:
+                    received = entry
+            elif entry == LEAVE:
+                left = stack.pop() if stack else Frame(None, thread, None)
+                step, left.has_returned = left.caller, True
+            else:
+                if entry == ENTER or not stack:  # the recording may begin inside a function
+                    stack.append(Frame(step, thread, received))
+                    if step is not None:
+                        step.callees.append(stack[-1])
+                if entry in codes:
+                    steps.append(step := Step(self, codes[entry], stack[-1], position))
+        return steps
+
+
+def _last(positions: list[int], before: int) -> int:
+    number = bisect_left(positions, before)
+    return positions[number - 1] if number else -1
