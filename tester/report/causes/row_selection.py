@@ -17,7 +17,17 @@ from labrpc.base.verdict import RULES, Verdict
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT
 from tester.report.causes.event_rows import DETAIL, KEY, ROUTINE, Row
 
-__all__ = ["Gap", "between", "names", "near", "quieten_groups", "quieten_raft", "rows_of_events", "single_out"]
+__all__ = [
+    "Gap",
+    "between",
+    "is_about_a_result",
+    "names",
+    "near",
+    "quieten_groups",
+    "quieten_raft",
+    "rows_of_events",
+    "single_out",
+]
 
 _MERGED_NS = 10_000_000
 _MERGED_ROWS = 4
@@ -94,15 +104,21 @@ def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
             row.weight = ROUTINE
 
 
+def is_about_a_result(verdict: Verdict) -> bool:
+    """Whether a service has given a wrong result. Raft's own mistakes break rules of their own before that."""
+    is_safety = verdict.rule in RULES and RULES[verdict.rule].kind == "safety"
+    is_of_clerks = is_safety and any(map(is_clerk, verdict.hosts))
+    return is_of_clerks or verdict.breaks(DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT)
+
+
 def quieten_raft(rows: Iterable[Row], verdict: Verdict) -> None:
     """Marks elections and replication as routine if the verdict is about a service's wrong result.
 
     What the service sees of Raft stays: snapshots, new leaders, and the commands that the verdict may be about.
     """
-    is_safety = verdict.rule in RULES and RULES[verdict.rule].kind == "safety"
-    is_of_clerks = is_safety and any(map(is_clerk, verdict.hosts))
-    if not (is_of_clerks or verdict.breaks(DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT)):
+    if not is_about_a_result(verdict):
         return
+    is_of_clerks = any(map(is_clerk, verdict.hosts))
     for row in rows:
         if row.cited or row.kind == "snapshot" or (row.term is None and row.span is None):
             continue

@@ -125,12 +125,17 @@ def lines(
     yield from drawn
 
 
-def lines_of_events(reading: Reading, events: Sequence[int], *, width: int, most: int) -> list[Text]:
+def lines_of_events(
+    reading: Reading, events: Sequence[int], others: Sequence[int] = (), *, width: int, most: int
+) -> list[Text]:
     """A timeline of only these events, of which the first matter most. It is empty if none of them has a row.
 
-    It has at most `most` lines, unless two rows take more.
+    It has at most `most` lines, unless two rows take more. If there are `others` to show, `events` are marked with *.
     """
-    rows, drawing = rows_of_events(rows_of(reading), events)[: max(most, _LEAST_ROWS)], _Drawing(reading, width)
+    rows = rows_of_events(rows_of(reading), [*events, *others])[: max(most, _LEAST_ROWS)]
+    for row in rows if others else ():
+        row.cited = row.order in events
+    drawing = _Drawing(reading, width)
     while rows:
         in_order = sorted(rows, key=lambda row: row.order)
         drawn = list(drawing.draw(in_order))

@@ -113,7 +113,7 @@ def test_every_mark_is_known():
         "console": {"", "tree", "collected only", "not run", "story", "project", *CLUSTERS},
         "python": {"", "fragment", "file", "not run", "cluster"},
         "diff": {"", "file"},
-        "text": {"", "printed", "file"},
+        "text": {"", "printed", "file", "demo"},
     }
     for block in OWN:
         assert block.mark in marks.get(block.kind, {block.mark}), f"{block} has the comment {block.mark!r}"

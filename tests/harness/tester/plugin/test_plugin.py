@@ -110,8 +110,9 @@ def test_a_failing_run_reports_what_failed_when_and_how_to_replay_it(run_pytest,
 
     replay = re.search(r"replay  pytest (.+)", text)
     assert replay is not None
-    again = run_pytest(*shlex.split(replay.group(1))[1:], tests=shlex.split(replay.group(1))[0])
+    again = run_pytest(*shlex.split(replay.group(1))[1:], "--verbosity=1", tests=shlex.split(replay.group(1))[0])
     assert again.ret == 1
+    assert ("virtual time  " in text, "virtual time  " in again.stdout.str()) == (False, True)
     assert verdict.group(0) in again.stdout.str()
     assert re.search(r"hash (\w+)", text).group(1) == re.search(r"hash (\w+)", again.stdout.str()).group(1)  # type: ignore[union-attr]
 

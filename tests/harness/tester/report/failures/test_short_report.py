@@ -89,7 +89,8 @@ def test_a_finding_that_is_the_cause_replaces_the_clues(report, is_cause):
 
 @pytest.mark.slow
 def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it():
-    reading = report_of("test_service_storm", 1).reading
+    report = report_of("test_service_storm", 1)
+    reading = report.reading
     calls = [call for call in reading.calls if call.host in reading.clerks and call.end]
     early, late = calls[len(calls) // 3], calls[-1]
 
@@ -101,3 +102,9 @@ def test_a_wrong_result_of_a_store_is_shown_in_operations_also_in_those_after_it
     assert of_raft.search(shown(LEADER_IN_TIME))
     assert not of_raft.search(shown(LINEARIZABLE))
     assert all(f"*{call.end / 1e9:8.4f}" in shown(LINEARIZABLE) for call in (early, late))
+
+    verdict = LINEARIZABLE.broken("", late.host, index=1, events=[late.end_order])
+    short, whole = texts(replace(report, verdict=verdict))
+    assert f"*{late.end / 1e9:8.4f}" in short
+    assert len(re.findall(r"c\d+ (?:get|put)\(", short)) == 6
+    assert ("the logs" in short, "the logs" in whole) == (False, True)
