@@ -330,21 +330,24 @@ class Clerks:
         if found is not None:
             story = self.story()
             more, servers, index = self._accounts(found.named, story)
-            more += self._refused_writer(found.culprit)
+            if (put := self._refused_writer(found.culprit)) is not None:
+                more += f"; {host_title(host_of(put))}'s {_ending(put)}, though it has written that value"
             is_refused = any(_ended_in(each, "VERSION") for each in found.named)
             call = None if found.culprit is None else found.culprit.input.op
+            if put is not None and put not in found.named:
+                found = found._replace(named=[*found.named, put])
             verdict = found.verdict(story.reading, more, *servers, index=index, call=call, is_refused=is_refused)
             raise verdict.error(NotLinearizable)
 
-    def _refused_writer(self, get: Operation | None) -> str:
-        """For a verdict: the put whose value `get` has read, if every put of that value was said to be refused."""
+    def _refused_writer(self, get: Operation | None) -> Operation | None:
+        """The put whose value `get` has read, if every put of that value was said to be refused."""
         if get is None or get.input.op != "get" or not _ended_in(get, "OK"):
-            return ""
+            return None
         value = get.input.key, get.output.value
         puts = [it for it in self.history if it.input.op == "put" and (it.input.key, it.input.value) == value]
         if not puts or not all(_ended_in(each, "VERSION") or _ended_in(each, "NO_KEY") for each in puts):
-            return ""
-        return f"; {host_title(host_of(puts[0]))}'s {_ending(puts[0])}, though it has written that value"
+            return None
+        return puts[0]
 
     def _accounts(self, named: list[Operation], story: OperationStory) -> tuple[str, list[str], int | None]:
         """Where in the log each operation took effect, and who answered it: words, servers, the first index."""

@@ -131,6 +131,7 @@ def quieten_raft(rows: Iterable[Row], verdict: Verdict) -> None:
 def rows_of_events(rows: Sequence[Row], events: Sequence[int]) -> list[Row]:
     """The rows of `events`, in that order; then the crashes and restarts of their hosts between them, latest first."""
     by_event = {row.arrival: row for row in rows if row.arrival} | {row.order: row for row in reversed(rows)}
+    by_event |= {row.order: row for row in rows if row.kind == "apply"}  # not the commit that it reveals
     chosen = {row.order: row for number in events if number and (row := by_event.get(number))}
     hosts, first, last = {row.actor for row in chosen.values()}, min(chosen, default=0), max(chosen, default=0)
     for row in reversed(rows):
