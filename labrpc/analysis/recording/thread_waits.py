@@ -24,12 +24,14 @@ class Wait(NamedTuple):
         state: such as "waits for an Event".
         holder: the thread that holds the lock for which it waits.
         has_ended: if so, the stack is that of its first wait.
+        peer: the host that it has called last.
     """
 
     origin: Origin
     state: str
     holder: Origin | None = None
     has_ended: bool = False
+    peer: str = ""
 
 
 class ThreadWaits:
@@ -39,6 +41,7 @@ class ThreadWaits:
         self._host, self._moment = host, moment
         self._last_ran: dict[int, tuple[int, int, int]] = {}
         self._ended: list[Wait] = []
+        self.peers: dict[int, str] = {}
         self.founders: set[int] = set()
         """The threads that the constructor has started, until their first wait. Only their ends are recorded."""
 
@@ -58,7 +61,14 @@ class ThreadWaits:
         for thread in host.threads.values():
             owner = getattr(thread.wanted_lock, "owner", None)
             holder = self._of_thread(owner) if isinstance(owner, GreenThread) else None
-            waits.append(Wait(self._of_thread(thread), diagnosis.state(host, thread), holder))
+            waits.append(
+                Wait(
+                    self._of_thread(thread),
+                    diagnosis.state(host, thread),
+                    holder,
+                    peer=self.peers.get(thread.ident, ""),
+                )
+            )
             loop = thread.ident if thread.runs_loop else loop
         waits += (Wait(self._origin(loop, name, frames), "waits") for name, frames in waiting_tasks(host))
         return [each for each in waits if each.origin.stack] + self._ended

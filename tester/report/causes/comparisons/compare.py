@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from labrpc.analysis.recording.host import Recorder
+from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN
 from labrpc.base.verdict import Verdict
 from tester.judge.trace.run_elements import Reading
 from tester.report.causes.chain import Finding
@@ -28,4 +29,7 @@ def compare(reading: Reading, verdict: Verdict, recorder: Recorder | None) -> li
         or lost_in_a_snapshot(reading, verdict, seen.machines, source)
         or diverged_replicas(reading, verdict, seen.machines, recorder.recording.changes, source)
     )
-    return [each for each in (state, stuck_work(reading, verdict, seen.waits(), source)) if each is not None]
+    waits = seen.waits()
+    if verdict.breaks(CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN):
+        waits = waits | {host: seen.dumps[host] for host in verdict.hosts[:1] if host in seen.dumps}
+    return [each for each in (state, stuck_work(reading, verdict, waits, source)) if each is not None]

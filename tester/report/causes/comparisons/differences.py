@@ -7,9 +7,9 @@ from typing import Any, NamedTuple
 from labrpc.analysis.recording.state_copies import Instance
 from tester.base.text import contrasted, short_repr
 
-__all__ = ["ABSENT", "Difference", "difference"]
+__all__ = ["Difference", "difference"]
 
-ABSENT = Instance("absent")
+_ABSENT = Instance("absent")
 _SHORT = 32
 
 
@@ -23,7 +23,7 @@ class Difference(NamedTuple):
 
 def difference(path: str, one: Any, other: Any) -> Difference:
     """Where the unequal copies `one` and `other` of `path` first differ."""
-    if type(one) is type(other):
+    if type(one) is type(other) and (type(one) is not Instance or one.name == other.name):
         if type(one) is frozenset:
             member = min(one ^ other, key=short_repr)
             return Difference(f"{short_repr(member)} in {path}", str(member in one), str(member in other))
@@ -32,7 +32,7 @@ def difference(path: str, one: Any, other: Any) -> Difference:
         ones, others = _items(one), _items(other)
         is_short = type(one) is tuple and max(len(short_repr(one)), len(short_repr(other))) <= _SHORT
         for key in () if is_short else {**ones, **others}:
-            if (first := ones.get(key, ABSENT)) != (second := others.get(key, ABSENT)):
+            if (first := ones.get(key, _ABSENT)) != (second := others.get(key, _ABSENT)):
                 step = f".{key}" if type(one) is Instance else f"[{short_repr(key, 12 if type(key) is int else 24)}]"
                 return difference(path + step, first, second)
     return Difference(path, *contrasted(one, other, _SHORT))

@@ -103,11 +103,15 @@ class _EndOfRun:
             return
         leader = max(leaders, key=lambda each: self._roles[each].term or 0)
         term, own = self._roles[leader].term or 0, self._progress[leader]
-        sender, index = self._thread(leader, _REPLICATES), min(self._verdict.index or own.last_index, own.last_index)
+        if not self._is_old(elected := self._roles[leader].start):
+            text = f"{host_title(leader)} has led term {term} only since {seconds(elected)}"
+            yield self._finding(text, self._thread(leader, _ELECTS), (self._roles[leader].order,))
+        index = min(self._verdict.index or own.last_index, own.last_index)
         for peer in (each for each in self._servers() if each != leader):
             appends = self._run.conversations.get((leader, peer, term), [])
             if not index or any(each.accepted and each.last >= index for each in appends):
                 continue
+            sender = self._thread(leader, _REPLICATES, peer)
             text = f"leader {leader} has index {index}, which {host_title(peer)} has not acknowledged"
             if not appends or self._is_old(appends[-1].message.sent):
                 since = f"since {seconds(appends[-1].message.sent)}" if appends else f"in term {term}"
@@ -117,7 +121,7 @@ class _EndOfRun:
                 what = (
                     f"accepted index {answered.last}"
                     if answered.accepted
-                    else f"refused what follows {answered.first - 1}"
+                    else f"refused what follows index {answered.first - 1}"
                 )
                 events = answered.message.order, answered.reply.order
                 yield self._finding(f"{text} (it last {what})", sender, events)
@@ -129,7 +133,9 @@ class _EndOfRun:
             text = (
                 f"leader {leader} has not committed index {index}, which {len(replies)} of its followers acknowledged"
             )
-            yield self._finding(text, sender, tuple(replies.values())[-1:])
+            yield self._finding(
+                text, self._thread(leader, _REPLICATES, next(iter(replies), None)), tuple(replies.values())[:1]
+            )
 
     def not_elected(self) -> Iterator[Finding]:
         """The latest election among the verdict's servers, if none of them leads."""
@@ -145,8 +151,8 @@ class _EndOfRun:
         own = [each for each in votes if (each.message.source, each.term) == (request.source, term)]
         asked, granted = {it.message.target for it in own}, {it.message.target for it in own if it.granted}
         text = (
-            f"the last candidate, {host_title(request.source)} in term {term} at {seconds(own[0].message.sent)}, "
-            f"got {len(granted)} of the {len(asked)} votes that it asked for"
+            f"{host_title(request.source)} was the last to ask for votes, in term {term} at "
+            f"{seconds(own[0].message.sent)}, and got {len(granted)} of {len(asked)}"
         )
         yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
 
@@ -192,10 +198,7 @@ class _EndOfRun:
         return self._reading.end - at > _LONG_NS
 
     def _is_paused(self, host: str) -> bool:
-        return any(
-            it.kind in ("pause", "paused") and host in it.hosts and not self._is_old(it.end)
-            for it in self._reading.bands
-        )
+        return any(it.kind == "paused" and host in it.hosts and not self._is_old(it.end) for it in self._reading.bands)
 
     def _servers(self) -> list[str]:
         """The running servers of the Raft that the verdict is about."""
@@ -209,8 +212,8 @@ class _EndOfRun:
         site = reader.origin.stack[0]
         return not self._source.calls(site, "get") and (is_work_due or self._source.comes_after(site, "do_op"))
 
-    def _thread(self, host: str, names: Sequence[str]) -> Wait | None:
-        """The thread whose code is nearest to one of `names`. Of several, the one that has waited longest."""
+    def _thread(self, host: str, names: Sequence[str], peer: str | None = None) -> Wait | None:
+        """The thread whose code is nearest to one of `names`. Of several, that for `peer`, or the longest idle."""
         ranked = []
         for wait in self._waits[host]:
             is_service = names is not _READS and not wait.origin.stack[-1].startswith("raft/")
@@ -218,7 +221,7 @@ class _EndOfRun:
                 continue
             distances = [it for site in wait.origin.stack if (it := self._source.distance(site, names)) is not None]
             if distances:
-                ranked.append(((min(distances), wait.has_ended, wait.origin.at), wait))
+                ranked.append(((min(distances), wait.peer != peer, wait.has_ended, wait.origin.at), wait))
         return min(ranked, key=lambda each: each[0])[1] if ranked else None
 
     def _finding(
