@@ -3,14 +3,24 @@
 from __future__ import annotations
 
 import base64
+import itertools
 import json
 import zlib
 from html.parser import HTMLParser
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
-__all__ = ["HOSTILE", "IN_LIGHT_AND_DARK", "Page", "assert_loads_nothing", "data_of", "settle"]
+__all__ = [
+    "HOSTILE",
+    "IN_LIGHT_AND_DARK",
+    "Page",
+    "assert_loads_nothing",
+    "chart_texts",
+    "data_of",
+    "overlaps",
+    "settle",
+]
 
 HOSTILE = {
     "end of script": "</script><script>alert(1)</script>",
@@ -78,3 +88,49 @@ def settle(page: Any) -> None:
         """() => new Promise((done) =>
             requestAnimationFrame(() => requestAnimationFrame(() => setTimeout(done, 200))))"""
     )
+
+
+class ChartText(NamedTuple):
+    """A text on the chart, and the box of its ink in the chart's px."""
+
+    text: str
+    left: float
+    top: float
+    right: float
+    bottom: float
+
+
+_TEXTS = """async () => {
+    const frames = () => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
+    await frames();
+    const chart = document.getElementById("chart");
+    const [c, drawing] = [chart.getContext("2d"), CanvasRenderingContext2D.prototype];
+    let texts = [];
+    c.clearRect = (...box) => { texts = []; drawing.clearRect.apply(c, box); };
+    c.fillText = (text, x, y) => {
+        const ink = c.measureText(text);
+        texts.push([text.trim(), x - ink.actualBoundingBoxLeft, y - ink.actualBoundingBoxAscent,
+            x + ink.actualBoundingBoxRight, y + ink.actualBoundingBoxDescent]);
+        drawing.fillText.call(c, text, x, y);
+    };
+    chart.dispatchEvent(new WheelEvent("wheel", { altKey: true })); // scrolls by nothing
+    await frames();
+    delete c.fillText;
+    delete c.clearRect;
+    return texts;
+}"""
+
+
+def chart_texts(page: Any) -> list[ChartText]:
+    """All texts of the chart's next frame. The browser measures them, not the page's own code."""
+    return [ChartText(*each) for each in page.evaluate(_TEXTS) if each[0]]
+
+
+def overlaps(texts: list[ChartText]) -> list[tuple[str, str]]:
+    """The pairs that share more than one px in both directions. The browser rounds each box outwards."""
+    assert texts
+    return [
+        (a.text, b.text)
+        for a, b in itertools.combinations(texts, 2)
+        if min(a.right, b.right) - max(a.left, b.left) > 1 and min(a.bottom, b.bottom) - max(a.top, b.top) > 1
+    ]

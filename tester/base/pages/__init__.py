@@ -9,6 +9,7 @@ A page is a single file that loads nothing. The scripts of a chart page form one
     elements.js     the page's data, elements, keys and buttons
     canvas.js       colours, the theme, shapes and clipped text
     chart.js        lanes over a time axis: the view, the axis, names, the overview, the tooltip. Start reading here.
+    labels.js       places the chart's texts, so that no two overlap
     chart_input.js  pointer, wheel, pinch and keys
     operations.js   bars of operations, and their linearization points
 """

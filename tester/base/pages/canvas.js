@@ -36,13 +36,18 @@ function toggleTheme() {
 
 // -------------------------------------------------------------- shapes
 
+let clipBox = null; // [left, top, right, bottom] of the `within` that is running
+
 /** Runs `drawing`, of which only what is inside a box is seen. */
 function within(c, left, top, wide, high, drawing) {
   c.save();
   c.beginPath();
   c.rect(left, top, wide, high);
   c.clip();
+  const outer = clipBox;
+  clipBox = [left, top, left + wide, top + high];
   drawing();
+  clipBox = outer;
   c.restore();
 }
 
@@ -102,23 +107,14 @@ const cross = (px, py, arm) => [[px - arm, py - arm, px + arm, py + arm], [px + 
 // -------------------------------------------------------------- text
 
 const FONT = getComputedStyle(document.body).fontFamily;
+let textSize = 0; // px
 
 /** Chooses how the next texts are written and measured. */
 function setText(c, colour, size, weight = 400, align = "left") {
   c.fillStyle = colour;
   c.font = `${weight} ${size}px ${FONT}`;
   c.textAlign = align;
-}
-
-/** Writes a text with a rim in the background's colour, so that it can be read over lines. */
-function rimmedText(c, text, px, py, background = colours.page) {
-  c.lineWidth = 3.5;
-  c.lineJoin = "round";
-  c.strokeStyle = background;
-  c.globalAlpha = 0.85;
-  c.strokeText(text, px, py);
-  c.globalAlpha = 1;
-  c.fillText(text, px, py);
+  textSize = size;
 }
 
 const widths = new Map(); // font and text -> width, because measuring is slow

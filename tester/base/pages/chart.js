@@ -148,9 +148,13 @@ function move(px, lanesPx = 0) {
   showPlaces(from + by, to + by);
 }
 
+function scrollToLane(lane) {
+  view.top = Math.max(Math.min(view.top, lane.top), AXIS + lane.top + lane.height - height);
+}
+
 /** Scrolls to a time and a lane, and zooms in if something that lasts for `length` would be too small to read. */
 function reveal(time, lane = null, length = 0) {
-  if (lane) view.top = Math.max(Math.min(view.top, lane.top), AXIS + lane.top + lane.height - height);
+  if (lane) scrollToLane(lane);
   const [[from, to], place] = [placesInView(), placeOfTime(time)];
   const size = !view.knots && length > 0 && to - from > length * 30 ? length * 10 : to - from;
   if (size === to - from && place >= from + size * 0.05 && place <= to - size * 0.1) showPlaces(from, to);
@@ -167,6 +171,7 @@ const draw = oncePerFrame(() => {
   for (const lane of visible) fillBox(c, laneColour(lane), 0, laneTop(lane), width, lane.height);
   page.draw(c, visible);
   drawMoreLanes(c);
+  drawLabels(c);
   if (view.box) fillBox(c, colours.cursor, view.box[0], AXIS, view.box[1] - view.box[0], height - AXIS, 0.15);
   if (overview.clientHeight) drawOverview(context(overview), overview.clientHeight);
 });
@@ -189,7 +194,7 @@ function drawAxis(c, label, leastStep = 0) {
     const text = label(time, step);
     if (!text || px < gutter) continue;
     drawLines(c, colours.line, 1, [[px, AXIS - 5, px, height]]);
-    if (px - 30 > gutter && px + 34 < width) c.fillText(text, px, AXIS / 2 - 1);
+    if (px - 30 > gutter && px + 34 < width) labelAt(c, text, [[px, AXIS / 2 - 1]]);
   }
   return step;
 }
@@ -218,7 +223,7 @@ function ticksAtKnots() {
 function drawNames(c, visible, title, drawName) {
   fillBox(c, colours.page, 0, 0, gutter, AXIS);
   setText(c, colours.soft, 11);
-  c.fillText(title, 12, AXIS / 2 - 1);
+  labelAt(c, title, [[12, AXIS / 2 - 1]]);
   within(c, 0, AXIS, gutter, height - AXIS, () => {
     for (const lane of visible) {
       fillBox(c, laneColour(lane), 0, laneTop(lane), gutter, lane.height);
@@ -240,10 +245,7 @@ function drawMoreLanes(c) {
   if (!below) return;
   const text = `▾ ${below} more`;
   setText(c, colours.text, 11, 600);
-  fillRound(c, colours.panel, 8, height - 22, textWidth(c, text) + 12, 18, 9);
-  stroke(c, colours.line, 1);
-  c.fillStyle = colours.text;
-  c.fillText(text, 14, height - 12.5);
+  labelAt(c, text, [[14, height - 12.5]], { rank: RANK.frame, plate: { fill: colours.panel, edge: colours.line } });
 }
 
 /** Draws the page's overview, dims what is out of view, and frames the rest. */

@@ -39,11 +39,20 @@ class SourceLines:
             self._known[site] = self._read(site)
         return self._known[site]
 
+    def function(self, site: str) -> str:
+        """The name of the function at `site`. It costs less than the whole statement."""
+        return self._node(site)[1]
+
+    def line_numbers(self, site: str) -> range:
+        """The lines of the statement at `site`; only its own line if no statement is known there."""
+        node = self._node(site)[0]
+        return range(_line_of(site), _line_of(site) + 1) if node is None else _own_lines(node)
+
+    def _node(self, site: str) -> tuple[ast.stmt | None, str]:
+        return statements_by_line(self._sources.get(site.rpartition(":")[0], "")).get(_line_of(site), (None, ""))
+
     def _read(self, site: str) -> Statement:
-        file, _, number = site.rpartition(":")
-        node, function = statements_by_line(self._sources.get(file, "")).get(
-            int(number) if number.isdigit() else 0, (None, "")
-        )
+        file, (node, function) = site.rpartition(":")[0], self._node(site)
         if node is None:
             return Statement(site)
         own = _own_lines(node)
@@ -52,6 +61,11 @@ class SourceLines:
         parts = (part for each in expressions_of(node) for part in ast.walk(each) if isinstance(part, ast.Attribute))
         reads = frozenset(part.attr for part in parts if not isinstance(part.ctx, ast.Store))
         return Statement(f"{file}:{node.lineno}", function, re.sub(r"(?<=[(\[{]) |,? (?=[)\]}])", "", text), reads)
+
+
+def _line_of(site: str) -> int:
+    number = site.rpartition(":")[2]
+    return int(number) if number.isdigit() else 0
 
 
 @functools.lru_cache(maxsize=32)

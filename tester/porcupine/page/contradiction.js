@@ -68,6 +68,7 @@ function drawCycle(c) {
     const barb = (turn) => [x1, toY, x1 - 10 * Math.cos(angle + turn), toY - 10 * Math.sin(angle + turn)];
     drawLines(c, colours.bad, 2, [barb(0.45), barb(-0.45)]);
     setText(c, colours.bad, 12, 700, "center");
-    rimmedText(c, edge, (x0 + 2 * bendX + x1) / 4, (fromY + 2 * bendY + toY) / 4);
+    const [px, py] = [(x0 + 2 * bendX + x1) / 4, (fromY + 2 * bendY + toY) / 4];
+    labelAt(c, edge, [0, -14, 14].map((by) => [px, py + by]), { rank: RANK.callout, rim: colours.page });
   });
 }

@@ -20,7 +20,7 @@ function drawHistory(c, visible) {
     drawCycle(c);
   });
   drawNames(c, visible, "client", (lane) => {
-    c.fillText(clipped(c, clients[lane.number], gutter - 24), 12, barTop(lane) + BAR / 2);
+    labelBetween(c, clients[lane.number], 12, gutter - 12, barTop(lane) + BAR / 2);
   });
 }
 
@@ -53,7 +53,7 @@ function drawTexts(c, shown) {
     const { text, symbol, isStrong } = look(operation);
     const whole = symbol + letterOf(operation) + data.texts[state.part.text[operation]];
     setText(c, colours[text], 12, isStrong ? 600 : 400);
-    c.fillText(clipped(c, whole, room), from, barTop(laneOf(operation)) + BAR / 2 + 0.5);
+    labelBetween(c, whole, from, from + room, barTop(laneOf(operation)) + BAR / 2 + 0.5);
   }
 }
 
@@ -88,7 +88,7 @@ function drawOrder(c) {
     if (marked || at > numberedTo) {
       const label = String(i + 1);
       setText(c, marked ? colours.text : colours.soft, 10.5, marked ? 700 : 500, "center");
-      rimmedText(c, label, at, y + 11, laneColour(laneOf(operation)));
+      labelAt(c, label, [[at, y + 11]], { rank: marked ? RANK.strong : RANK.plain, rim: laneColour(laneOf(operation)) });
       numberedTo = at + 3 + textWidth(c, label) / 2;
     }
   }

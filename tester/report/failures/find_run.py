@@ -12,6 +12,7 @@ Every command that looks at a run names it so, and reads it by `load`.
 from __future__ import annotations
 
 import contextlib
+import json
 import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -31,7 +32,8 @@ from labrpc.wire.journal import Journal
 from tester.base.terminal_excerpt import clipped
 from tester.base.text import some
 from tester.report.failures.changed_sources import SourceFile, note_on_changes
-from tester.report.failures.folder import FOLDER, JOURNAL, RECORDING, Failure, failure_in, kept
+from tester.report.failures.folder import CAUSE, FOLDER, JOURNAL, RECORDING, Failure, failure_in, kept
+from tester.report.timeline.page_cause import NO_CAUSE, PageCause
 
 __all__ = ["KeptRun", "find_run", "hosts_named", "load", "period_ns"]
 
@@ -54,6 +56,14 @@ class KeptRun:
             return msgspec.msgpack.decode(data, type=Recording)
         except (OSError, msgspec.MsgspecError):
             return None
+
+    def cause(self) -> PageCause:
+        """What its report has found of the cause. It is empty if the file is missing or cannot be read."""
+        try:
+            data = (self.folder / CAUSE).read_bytes() if self.failure else b""
+            return msgspec.convert(json.loads(data), PageCause)
+        except (OSError, ValueError, msgspec.MsgspecError):
+            return NO_CAUSE
 
     def changes(self) -> str:
         """A note that names the files under test which have changed since the run; "" if none is known to."""

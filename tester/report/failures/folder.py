@@ -7,6 +7,7 @@
         timeline.html     the run as a page
         run.journal       its events, for `labrpc.wire.journal.Journal.read`
         run.recording     the fields of the code under test and the lines behind the events
+        cause.json        the chain, findings, data races and clues, for pages that are made later
         files/            what hosts wrote into files: server-0/2-debug.log is of server 0's second start
         disk/             on the real clock, if a disk lost what it had reported durable: its files
         history.jsonl     what clients asked and were told, for `tester check-history`; history.html draws it
@@ -18,6 +19,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import json
 import re
 import shutil
 from collections.abc import Mapping
@@ -41,14 +43,26 @@ from tester.porcupine import visualize
 from tester.report.failures.changed_sources import SourceFile
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
-from tester.report.failures.report_page import report_page
+from tester.report.failures.report_page import page_cause, report_page
 
-__all__ = ["FOLDER", "JOURNAL", "MOST_KEPT", "RECORDING", "Failure", "Kept", "failure_in", "keep", "kept", "write_run"]
+__all__ = [
+    "CAUSE",
+    "FOLDER",
+    "JOURNAL",
+    "MOST_KEPT",
+    "RECORDING",
+    "Failure",
+    "Kept",
+    "failure_in",
+    "keep",
+    "kept",
+    "write_run",
+]
 
 FOLDER = Path(".raftlab") / "failures"
 """Below the folder that pytest calls its root."""
 
-JOURNAL, RECORDING = "run.journal", "run.recording"
+JOURNAL, RECORDING, CAUSE = "run.journal", "run.recording", "cause.json"
 MOST_KEPT = 100
 _MOST_FILES = 1000
 
@@ -160,6 +174,8 @@ def write_run(folder: Path, evidence: Evidence, report: Report, title: str | Non
         visualize(*report.history, folder / "history.html", time_unit="ns")
     if report.recording is not None:
         (folder / RECORDING).write_bytes(msgspec.msgpack.encode(report.recording))
+    if report.verdict is not None:  # msgspec's encoder refuses lone surrogates, which the code's values may have
+        (folder / CAUSE).write_text(json.dumps(msgspec.to_builtins(page_cause(report))), encoding="ascii")
     _keep_files(folder / "files", cluster.coordinator.written_files())
     page = report_page(report, title)
     (folder / "timeline.html").write_text(page, encoding="utf-8", newline="\n")

@@ -4,8 +4,14 @@ from __future__ import annotations
 
 from tester.report.failures.report import Report
 from tester.report.timeline.html_page import page_html
+from tester.report.timeline.page_cause import PageCause
 
-__all__ = ["report_page"]
+__all__ = ["page_cause", "report_page"]
+
+
+def page_cause(report: Report) -> PageCause:
+    """What the page shows of the cause."""
+    return PageCause.of(report.causes, report.races)
 
 
 def report_page(report: Report, title: str | None = None) -> str:
@@ -20,8 +26,6 @@ def report_page(report: Report, title: str | None = None) -> str:
         verdict=report.verdict,
         facts={name: fact for name, fact in facts.items() if fact},
         operations_verdict=report.history,
-        clues=[clue.text for clue in report.causes.clues],
-        marked=report.causes.marked,
+        cause=page_cause(report),
         recording=report.recording,
-        behind=report.causes.behind,
     )

@@ -68,8 +68,9 @@ def show_timeline(
     verdict = failure.verdict if failure else None
     if html is not None:
         facts = {"note": note} if (note := found.changes()) else {}
+        cause, recording = found.cause(), found.recording()
         try:
-            write_page(reading, html, title=found.title, verdict=verdict, facts=facts, recording=found.recording())
+            write_page(reading, html, title=found.title, verdict=verdict, facts=facts, cause=cause, recording=recording)
         except OSError as error:
             raise UsageError(f"cannot write {html}: {error.strerror or error}") from None
         out.print(Text(f"{html} shows {found.title}"), soft_wrap=True)

@@ -23,6 +23,7 @@ from tester.judge.recoverable import OF_SAVES
 from tester.judge.trace.run_elements import Reading
 from tester.porcupine.linearization_info import LinearizationInfo
 from tester.porcupine.model import Model, NondeterministicModel
+from tester.report.timeline.page_cause import NO_CAUSE, PageCause, cause_of
 from tester.report.timeline.page_code import code_of
 from tester.report.timeline.page_data import data_of
 
@@ -30,7 +31,8 @@ __all__ = ["page_html", "timeline_parts", "write_page"]
 
 _SCRIPTS = (
     "data.js", "view.js", "lanes.js", "annotation_bars.js", "lock_bars.js", "operations.js", "arrows.js", "drawing.js",
-    "shard_bands.js", "tooltips.js", "events.js", "panel.js", "logs.js", "code.js", "search.js", "page.js",
+    "shard_bands.js", "tooltips.js", "events.js", "cause_marks.js", "cause_chain.js", "axis.js", "panel.js", "logs.js",
+    "code.js", "search.js", "page.js",
 )  # fmt: skip
 """The scripts that show one run, in their order. Together they are the body of `showRun(data)`."""
 
@@ -47,32 +49,30 @@ def page_html(
     verdict: Verdict | None = None,
     facts: Mapping[str, str] = MappingProxyType({}),
     operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
-    clues: Sequence[str] = (),
-    marked: Sequence[int] = (),
+    cause: PageCause = NO_CAUSE,
     recording: Recording | None = None,
-    behind: Sequence[int] = (),
 ) -> str:
     """The whole page as text, with its styles, scripts and data.
 
     Args:
         title: names the run, for example by its test.
-        verdict: what a failed run ended with; None: the run passed. The page opens just before the return of the
-            operation that it blames, or else before the end of the run.
+        verdict: what a failed run ended with; None: the run passed. The page opens on the events that it names,
+            and on those of `cause`.
         facts: more about the run, such as its seed and the command that replays it.
         operations_verdict: the model, and what the checker found out about the clerks' operations. The page then shows
             the order in which they took effect, or the operation that has no place in any order.
-        clues, marked: what else tells about the cause, and the numbers of the events that show it.
-        recording, behind: the fields and lines of the code under test, and the events whose lines are offered first.
+        cause: the chain, findings, data races and clues.
+        recording: the fields and lines of the code under test.
     """
     verdict_at = None if verdict is None else min(time_of_failure(verdict) or reading.end, reading.end)
     named = frozenset(verdict.events if verdict else ())
     data = data_of(reading, verdict_at=verdict_at, named=named, operations_verdict=operations_verdict)
-    data |= {"cause": sorted({*named, *marked}), "behind": behind, "code": code_of(recording, data["hosts"])}
+    data |= {"cause": cause_of(cause, verdict, recording), "code": code_of(recording, data["hosts"])}
     data["is_about_saves"] = verdict is not None and verdict.breaks(*OF_SAVES)
     is_illegal = operations_verdict is not None and operations_verdict[1].explanation
     is_news = is_illegal and not (verdict is not None and verdict.breaks(LINEARIZABLE, SERIALIZABLE))
     history = f"The clerks' history is not linearizable: {data['order']['explanation']}" if is_news else ""
-    body, css, js = timeline_parts(title, verdict.text if verdict else "", history, clues, facts)
+    body, css, js = timeline_parts(title, verdict.text if verdict else "", history, cause.clues, facts)
     return chart_page(title, body, css=css, js=join([js, Markup("showRun(await pageData());")]), data=data)
 
 
@@ -98,6 +98,6 @@ def timeline_parts(
     run = Markup(f"function showRun(data) {{\n{source('tester.report.timeline', *_SCRIPTS)}\n}}\n")
     return (
         body,
-        source("tester.report.timeline", "page.css", "insides.css"),
+        source("tester.report.timeline", "page.css", "insides.css", "cause.css"),
         join([source("tester.report.timeline", "state.js"), run]),
     )

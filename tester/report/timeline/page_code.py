@@ -47,7 +47,7 @@ def code_of(recording: Recording | None, hosts: Sequence[str]) -> dict[str, Any]
         "changes": changes,
         "origins": origins,
         "places": rows,
-        "sites": [[site.rpartition(":")[0], int(site.rpartition(":")[2]), source[site].function] for site in sites.all],
+        "sites": [[site.rpartition(":")[0], int(site.rpartition(":")[2]), source.function(site)] for site in sites.all],
         "sources": {file: recording.sources.get(file, "") for file in sorted(files)},
         "texts": texts.all,
     }

@@ -13,6 +13,7 @@ from tester.judge.trace import message_text
 from tester.judge.trace.run_elements import Reading
 from tester.report.causes.find_causes import Causes, find_causes
 from tester.report.clues.find_clues import find_clues
+from tester.report.timeline.page_cause import PageCause, cause_of
 from tester.report.timeline.page_code import code_of
 from tester.report.timeline.page_data import data_of
 from tester.tools.play.session import Session
@@ -35,8 +36,7 @@ def view_of(session: Session) -> dict[str, Any]:
     run |= {
         "is_live": True,
         "span": [reading.begin - margin, now + margin],
-        "cause": [*(verdict.events if verdict else ()), *causes.marked],
-        "behind": causes.behind,
+        "cause": cause_of(PageCause.of(causes), verdict, recorder.recording),
         "code": code_of(_recent(recorder.recording, reading), run["hosts"]),
     }
     coordinator = cluster.coordinator

@@ -51,9 +51,7 @@ function drawIntervalText(c, interval, [left, right, follows], top) {
   const room = Math.min(follows, right + 260) - left - 9;
   if (room < 16) return;
   setText(c, colours["interval-text"], 11);
-  const text = clipped(c, intervalText(interval), room);
-  c.fillText(text, left + 5, top + INTERVAL / 2 - 0.5);
-  if (text) textBoxes.push([left, top, left + 8 + textWidth(c, text), top + INTERVAL - 2]);
+  labelBetween(c, intervalText(interval), left + 5, left + 5 + room, top + INTERVAL / 2 - 0.5);
 }
 
 /** The interval there, the latest if several are; -1 if there is none. */

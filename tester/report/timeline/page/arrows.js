@@ -4,6 +4,8 @@ const MOST_ARROWS = 2200;
 const MOST_LABELLED = 200;
 const LOST_WIDTH = 12; // px, at least: most messages are lost at once
 const LOST_HEIGHT = 42; // px, at most
+const BEYOND_THE_END = 0.07; // of the view's width
+const LABEL_GAP = "\u2009"; // a thin space, so that neighbours do not read as one label
 
 let drawn = []; // the messages of the last picture
 let inView = 0;
@@ -37,6 +39,9 @@ function scattered(number) {
   return (mixed ^ (mixed >>> 15)) >>> 0;
 }
 
+/** A marked message that is still under way is drawn up to its target, beyond the end of the run. */
+const isOutlasting = (message) => messages.state[message] === UNDERWAY && markedMessages.has(message);
+
 /** The ends of a message's line in px; null if one of its lanes is not there. */
 function lineOf(message) {
   const [from, to] = [messages.from[message], messages.to[message]];
@@ -46,6 +51,7 @@ function lineOf(message) {
   const x0 = x(messages.sent[message]);
   let x1 = x(messages.end[message]);
   if (messages.state[message] === ARRIVED) return [x0, y0, x1, y1];
+  if (isOutlasting(message)) return [x0, y0, x1 + (width - gutter) * BEYOND_THE_END, y1];
   const high = Math.sign(y1 - y0) * Math.min(Math.abs(y1 - y0) * 0.55, LOST_HEIGHT); // what was lost does not get there
   if (messages.state[message] === LOST && x1 - x0 < LOST_WIDTH) x1 = x0 + LOST_WIDTH;
   return [x0, y0, x1, y0 + high];
@@ -65,18 +71,19 @@ function drawMessages(c) {
     if (!looks.has(look)) looks.set(look, []);
     looks.get(look).push(message);
   }
-  c.globalAlpha = chosen.size ? dim * 0.35 : dim;
+  c.globalAlpha = dim * (chosen.size ? 0.35 : marks.some((mark) => isInView(mark.at)) ? 0.45 : 1);
   for (const [look, rows] of [...looks].sort((a, b) => rank(a[0]) - rank(b[0]))) {
     drawLook(c, rows, colours[KINDS[look >> 1]], look % 2 === 1 && !crowded, crowded ? 0.8 : 1.2, !crowded);
   }
   c.globalAlpha = 1;
-  const labelled = drawn.length <= MOST_LABELLED ? drawn : [];
-  if (!chosen.size) drawLabels(c, [...labelled].sort((a, b) => labelRank(a) - labelRank(b)));
+  const isPlain = (message) => !markedMessages.has(message) && !answered.includes(message);
+  const labelled = drawn.length <= MOST_LABELLED ? drawn.filter(isPlain) : [];
+  if (!chosen.size) labelMessages(c, labelled.sort((a, b) => labelRank(a) - labelRank(b)));
   for (const message of chosen) {
     if (laneOf[messages.from[message]] === null || laneOf[messages.to[message]] === null) continue;
     drawLook(c, [message], colours[KINDS[messages.kind[message]]], messages.request[message] >= 0, 2.6, true);
   }
-  drawLabels(c, [...chosen], true);
+  labelMessages(c, [...chosen].filter(isPlain), true);
 }
 
 /** Where there is no room for all labels, requests go first, and heartbeats and what was lost last. */
@@ -96,7 +103,7 @@ function drawLook(c, rows, colour, dashed, thick, withHeads) {
     const line = lineOf(message);
     if (!line) continue;
     lines.push(line);
-    if (messages.state[message] === ARRIVED) heads.push(line);
+    if (messages.state[message] === ARRIVED || isOutlasting(message)) heads.push(line);
     else if (messages.state[message] === LOST) losses.push(line);
     for (const at of messages.again.get(message) || []) { // a duplicate
       lines.push([line[0], line[1], x(at), line[3]]);
@@ -132,41 +139,27 @@ function drawLosses(c, lines, thick) {
 
 const labelOf = (message) => texts[messages.label[message]];
 
-/** What messages say, beside their lines, wherever no other text is. */
-function drawLabels(c, rows, always = false) {
-  setText(c, colours.text, 11, always ? 600 : 400);
-  const taken = [...textBoxes];
+/** What messages say, beside their lines. Only a strong label may cover a role or an operation. */
+function labelMessages(c, rows, isStrong = false) {
   for (const message of rows) {
     const line = lineOf(message);
     if (!line) continue;
+    setText(c, colours[KINDS[messages.kind[message]]], 11, isStrong ? 600 : 400);
     const lost = messages.state[message] === LOST ? ` ✗ ${texts[messages.lost[message]]}` : "";
-    const text = labelOf(message) + lost;
-    const wide = textWidth(c, text);
-    for (const share of [0.5, 0.3, 0.7, 0.15, 0.85]) {
-      const left = line[0] + (line[2] - line[0]) * share + 5;
-      const y = line[1] + (line[3] - line[1]) * share;
-      if (left < gutter + 2 || left + wide > width - 4 || y < AXIS + 8) continue;
-      const box = [left - 3, y - 7, left + wide + 3, y + 7];
-      const free = !taken.some((other) => overlap(box, other)) && !overRole(box);
-      if (!free && !(always && share === 0.85)) continue;
-      taken.push(box);
-      c.fillStyle = colours[KINDS[messages.kind[message]]];
-      rimmedText(c, text, left, y);
-      break;
-    }
+    const text = LABEL_GAP + labelOf(message) + lost + LABEL_GAP;
+    const spots = (isStrong ? [4, -4 - textWidth(c, text)] : [4]).flatMap((by) => [0.5, 0.3, 0.7, 0.15, 0.85]
+      .map((share) => [line[0] + (line[2] - line[0]) * share + by, line[1] + (line[3] - line[1]) * share]));
+    const clear = spots.filter(([, y]) => !isOverBar(y, 7, isStrong ? 0 : MARKS));
+    const options = { rank: isStrong ? RANK.strong : RANK.aside, rim: colours.page };
+    labelAt(c, text, isStrong ? [...clear, ...spots] : clear, options);
   }
 }
 
-const overlap = (a, b) => a[0] <= b[2] && b[0] <= a[2] && a[1] <= b[3] && b[1] <= a[3];
-
-/** Whether a box would hide the role of a server, or a clerk's operation. */
-function overRole(box) {
+/** Whether a text within `half` px of `y` would hide a clerk's operation, or a server's role or the px `below` it. */
+function isOverBar(y, half, below = 0) {
   return lanes.some((lane) => {
-    if (lane.host < 0) return false;
     const top = laneTop(lane) + (isServer(lane.host) ? 3 : (CLERK - BAR) / 2);
-    const bottom = laneTop(lane) + lane.height;
-    if (hasFaults && isServer(lane.host) && box[3] > bottom - FAULTS && box[1] < bottom) return true;
-    return box[3] > top && box[1] < top + (isServer(lane.host) ? ROLE + MARKS : BAR);
+    return lane.host >= 0 && y + half > top && y - half < top + (isServer(lane.host) ? ROLE + below : BAR);
   });
 }
 
@@ -187,7 +180,7 @@ function chosenMessages() {
 function messageAt(px, py) {
   let best = -1;
   let distance = 6; // px
-  for (const message of [...chosenMessages(), ...drawn]) {
+  for (const message of [...chosenMessages(), ...markedMessages, ...answered, ...drawn]) {
     const line = lineOf(message);
     if (!line) continue;
     const off = fromLine(px, py, line);

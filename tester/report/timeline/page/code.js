@@ -1,6 +1,7 @@
 // The fields of the code under test at the cursor, and the source of the line that made a value or an event.
 
-const code = data.code ?? { changes: [], origins: {}, texts: [] };
+const code = data.code ?? { changes: [], origins: {}, texts: [], places: [], sources: {} };
+const sources = { ...code.sources, ...cause.sources };
 const [AT, HOST, FIELD, VALUE, ITEMS, PLACE] = [0, 1, 2, 3, 4, 5]; // the columns of a change
 const TURN = SECOND / 2000; // changes that are closer than this count as one turn of their host
 
@@ -70,8 +71,6 @@ listen(element("fields"), "click", ({ target: { dataset } }) => {
 
 // -------------------------------------------------------------- source
 
-const eventsBehind = data.behind.map((order) => events.order.lastIndexOf(order)).filter((event) => event >= 0);
-
 /** The number in the journal of the event that made a thing. */
 const orderOf = ({ type, row }) => ({ message: messages.order, note: notes.order, call: calls.endOrder })[type]?.[row];
 
@@ -93,25 +92,25 @@ function asked() {
     }));
     return [`${hostName(state.field.host)} at ${seconds(change[AT], 1000)} s: ${what}`, change[PLACE], buttons];
   }
-  const thing = state.kept ?? (eventsBehind.length ? thingOf(eventsBehind.at(-1)) : null);
+  const lastNamed = marks.findLast((mark) => mark.kind === "named");
+  const thing = state.kept ?? (lastNamed ? thingOf(lastNamed.event) : null);
   const event = thing && orderOf(thing) in code.origins ? events.order.lastIndexOf(orderOf(thing)) : -1;
-  const buttons = eventsBehind.map((each) =>
-    choice(`${hosts[events.host[each]]} ${eventText(each).slice(0, 26)}`, () => goTo(each), "behind the verdict"));
-  if (event < 0) return ["click on a value, a message, a save or an apply", null, buttons];
+  if (event < 0) return ["click on a value, a message, a save or an apply", null, []];
   const what = `${hostName(events.host[event])} at ${seconds(events.at[event], 1000)} s ${eventText(event)}`;
-  return [what, code.origins[orderOf(thing)], buttons];
+  return [what, code.origins[orderOf(thing)], []];
 }
 
 function fillCode() {
-  element("code-section").hidden = !data.code;
+  element("code-section").hidden = !data.code && !cause.chain.length;
   if (element("code-section").offsetParent === null) return;
+  if (shownStop()) return void showStop(shownStop());
   const [what, place, buttons] = asked();
   const [thread, ...stack] = code.places[place] ?? [];
   const frames = stack.map((site, nth) => {
     const [file, line, name] = code.sites[site];
     const button = choice(nth ? `called by ${name}` : `${file}:${line} in ${name}`, () => {
       for (const each of frames) each.setAttribute("aria-pressed", String(each === button));
-      showSource(file, line);
+      showSource([{ file, first: line, last: line }]);
     }, `${file}:${line}`);
     return button;
   });
@@ -121,15 +120,48 @@ function fillCode() {
   frames[0]?.click();
 }
 
-const SOURCE_AROUND = 40; // lines
+function showStop(stop) {
+  const files = [...new Set(stop.lines.map(({ file }) => file))].join(", ");
+  element("code-of").textContent = stopText(stop);
+  element("code-choices").replaceChildren(node("b", stop.function), files && ` in ${files}`);
+  showSource(stop.lines);
+}
 
-function showSource(file, line) {
-  const first = Math.max(1, line - SOURCE_AROUND);
-  const lines = code.sources[file].split(/\r?\n/).slice(first - 1, line + SOURCE_AROUND);
-  const items = lines.map((text, nth) => around("li", node("b", first + nth), text));
-  const [list, here] = [element("code"), items[line - first]];
-  list.replaceChildren(...items);
-  if (!here) return;
-  here.className = "here";
-  list.scrollTop = here.offsetTop - list.offsetTop - list.clientHeight * 0.6;
+const SOURCE_AROUND = 40; // lines
+const MOST_BETWEEN = 3; // lines between two highlighted statements; more are folded
+
+const sourceLine = (number, text) => around("li", node("b", number), text);
+
+function folded(items) {
+  if (items.length <= MOST_BETWEEN) return items;
+  const fold = sourceLine("⋮", choice(`${items.length} lines`, () => fold.replaceWith(...items)));
+  return [fold];
+}
+
+/** The lines of one file around its `statements`. If the page lacks the file, only the statements. */
+function sourceItems(file, statements) {
+  const lines = sources[file]?.split(/\r?\n/) ?? [];
+  const range = (first, last) => lines.slice(first - 1, last).map((text, nth) => sourceLine(first + nth, text));
+  const items = range(Math.max(1, statements[0].first - SOURCE_AROUND), statements[0].first - 1);
+  let next = statements[0].first;
+  for (const { first, last, text = "", outcome } of statements) {
+    const own = lines[first - 1] === undefined ? [sourceLine(first, text)] : range(Math.max(first, next), last);
+    for (const item of own) item.className = "here";
+    items.push(...folded(range(next, first - 1)), ...own);
+    if (outcome) items.at(-1).append(node("mark", outcome));
+    next = Math.max(next, last + 1);
+  }
+  return [...items, ...range(next, next + SOURCE_AROUND)];
+}
+
+/** Shows the source around `statements`, each { file, first, last, text, outcome }, and highlights them. */
+function showSource(statements) {
+  const list = element("code");
+  const inFile = (file) => statements.filter((each) => each.file === file).sort((a, b) => a.first - b.first);
+  const files = [...new Set(statements.map(({ file }) => file))];
+  list.replaceChildren(...files.flatMap((file) => sourceItems(file, inFile(file))));
+  const here = [...list.querySelectorAll(".here")];
+  if (!here.length) return;
+  const spare = list.clientHeight - (here.at(-1).offsetTop + here.at(-1).offsetHeight - here[0].offsetTop);
+  list.scrollTop = here[0].offsetTop - list.offsetTop - Math.max(0, spare) * 0.6;
 }

@@ -4,15 +4,15 @@ const isMarked = (type, row) =>
   [state.hovered, state.kept].some((thing) => thing && thing.type === type && thing.row === row);
 
 function drawRun(c, visible) {
-  textBoxes = [];
   const step = drawAxis(c, (time, apart) => (time < 0 ? "" : `${seconds(time, apart)} s`));
   if (view.to > END) fillBox(c, colours.line, x(END), AXIS, width - x(END), height, 0.5); // nothing is after the end
   within(c, 0, AXIS, width, height - AXIS, () => groupBands.forEach((band) => drawGroupBand(c, band)));
   inLanes(c, () => drawLanes(c, visible));
-  drawTimeLine(c, data.verdict_at, colours.bad, 3);
+  drawTimeLine(c, data.verdict_at, colours.bad, marks.length ? 1 : 3);
   drawTimeLine(c, state.cursor, colours.cursor, 1.4);
-  const cursorTag = drawTag(c, state.cursor, colours.cursor, `${seconds(state.cursor, step / 100)} s`, null);
-  drawTag(c, data.verdict_at, colours.bad, "✗ verdict", cursorTag);
+  inLanes(c, () => drawCause(c));
+  drawTag(c, state.cursor, colours.cursor, `${seconds(state.cursor, step / 100)} s`);
+  drawTag(c, data.verdict_at, colours.bad, "✗ verdict");
   drawNames(c, visible, "", (lane) => drawName(c, lane));
   sayInView();
 }
@@ -61,20 +61,12 @@ function drawTimeLine(c, time, colour, thick) {
   drawLines(c, colour, thick, [[px, AXIS - 6, px, height]]);
 }
 
-/** Draws a tag for a time into the axis, beside the tag at `other` if they would overlap; its [left, right] in px. */
-function drawTag(c, time, colour, text, other) {
-  if (!isInView(time)) return null;
-  setText(c, colour, 11, 700);
-  const wide = textWidth(c, text) + 10;
-  let left = clamp(x(time) - wide / 2, gutter, width - wide);
-  if (other && left < other[1] + 2 && left + wide > other[0] - 2) {
-    const after = time > state.cursor && other[1] + 2 + wide < width;
-    left = after || other[0] - 2 - wide < gutter ? other[1] + 2 : other[0] - 2 - wide;
-  }
-  fillRound(c, colour, left, 3, wide, 18, 4);
-  c.fillStyle = colours.page;
-  c.fillText(text, left + 5, 12.5);
-  return [left, left + wide];
+/** Draws a tag into the axis, as near to its time as other tags allow. */
+function drawTag(c, time, colour, text) {
+  if (!isInView(time)) return;
+  setText(c, colours.page, 11, 700, "center");
+  const spots = Array.from({ length: 100 }, (_, nth) => [x(time) + nth * (nth % 2 ? -2 : 2), 12]);
+  labelAt(c, text, spots, { rank: RANK.frame, plate: { fill: colour } });
 }
 
 /** Draws a ring around the note or call that is selected or under the pointer. */
@@ -102,8 +94,8 @@ function drawName(c, lane) {
   const top = laneTop(lane);
   if (lane.host < 0) setText(c, colours.soft, 12);
   const y = isServer(lane.host) ? top + 3 + ROLE / 2 + 0.5 : top + lane.height / 2;
-  c.fillText(lane.host < 0 ? "network" : clipped(c, hostName(lane.host), gutter - 18), 12, y);
-  if (isServer(lane.host)) drawStanding(c, lane, top);
+  labelBetween(c, lane.host < 0 ? "network" : hostName(lane.host), 12, gutter - 6, y);
+  if (isServer(lane.host) && lane.height >= TWO_ROWS) drawStanding(c, lane, top);
   if (lane.host >= 0 && lane.host === state.lane) fillBox(c, colours.cursor, 0, top + 1, 4, lane.height - 2);
 }
 
@@ -112,10 +104,11 @@ function drawStanding(c, lane, top) {
   const at = progressAt(lane.host, state.cursor);
   if (!role || !role.role) return;
   setText(c, colours.soft, 11);
-  c.fillText(role.role === "-" ? "down" : `${role.role} · term ${role.term}`, 12, top + 3 + ROLE + 8);
+  const row = (text, nth) => labelBetween(c, text, 12, gutter, top + 3 + ROLE + 8 + nth * 15);
+  row(role.role === "-" ? "down" : `${role.role} · term ${role.term}`, 0);
   if (!at || role.role === "-" || !hasLog || lane.height < 78) return;
-  c.fillText(`last ${at.last}`, 12, top + 3 + ROLE + 23);
-  if (lane.height > 88) c.fillText(`commit ${at.commit}`, 12, top + 3 + ROLE + 38);
+  row(`last ${at.last}`, 1);
+  if (lane.height > 88) row(`commit ${at.commit}`, 2);
 }
 
 // -------------------------------------------------------------- overview
@@ -147,8 +140,9 @@ function overviewStrip(high) {
 
 function drawWholeRun(c, high) {
   c.drawImage(overviewStrip(high), 0, 0, width, high);
-  const marks = new Set(hitEvents.map((event) => Math.round(overviewX(events.at[event]))));
-  for (const px of marks) fillBox(c, colours.hit, px - 0.75, high - 9, 1.5, 9);
+  const hits = new Set(hitEvents.map((event) => Math.round(overviewX(events.at[event]))));
+  for (const px of hits) fillBox(c, colours.hit, px - 0.75, high - 9, 1.5, 9);
+  for (const mark of marks) markOverview(c, colours[MARK_LOOKS[mark.kind].line], 1.5, mark.at);
   if (data.verdict_at !== null) markOverview(c, colours.bad, 2, data.verdict_at);
   markOverview(c, colours.cursor, 1.5, state.cursor);
 }

@@ -71,6 +71,7 @@ function thingOf(event) {
 
 function eventShown(event) {
   const host = events.host[event];
+  if (markedEvents.has(event)) return !hiddenHosts.has(host);
   switch (events.type[event]) {
     case SENT: case ARRIVAL: case LOSS: return messageShown(events.row[event]);
     case NOTE: return noteShown(events.row[event]) && !hiddenHosts.has(host);

@@ -8,8 +8,6 @@ const ROLES = {
   "": { word: "up" }, // in a run without messages of Raft
 };
 
-let textBoxes = []; // px, where texts are in the lanes, so that labels of messages do not cover them
-
 function hatch(c, left, top, wide, high, colour, gap) {
   const lines = [];
   for (let px = left - (left % gap) - high; px < left + wide; px += gap) lines.push([px, top + high, px + high, top]);
@@ -58,14 +56,11 @@ function drawRoleTexts(c, lane) {
     if (room < 7 || !all.role[i]) continue;
     const { role, term } = { role: all.role[i], term: all.term[i] };
     const down = role === "-";
-    setText(c, colours.text, 12, role === "F" || down ? 500 : 700);
+    setText(c, colours[ROLES[role].text], 12, role === "F" || down ? 500 : 700);
     const long = down ? "down" : `${role} · term ${term}`;
     const short = down ? "-" : `${role}${term}`;
-    const text = [long, short, role].find((each) => textWidth(c, each) <= room);
-    if (!text) continue;
-    if (down) fillBox(c, laneColour(lane), left + 3, middle - 7, textWidth(c, text) + 6, 14);
-    c.fillStyle = colours[ROLES[role].text];
-    c.fillText(text, left + 5, middle);
+    const rim = down ? laneColour(lane) : colours[ROLES[role].fill];
+    labelBetween(c, long, left + 5, left + 5 + room, middle, { shorter: [short, role], rim });
   }
 }
 
@@ -98,7 +93,6 @@ function progressRoom(lane) {
 }
 
 const hasGroups = bands.some((band) => band.groups.length);
-const hasFaults = hasGroups || bands.some((band) => band.hosts.length);
 
 function drawProgress(c, lane, [low, high]) {
   const all = progress[lane.host];
@@ -133,11 +127,11 @@ function drawProgress(c, lane, [low, high]) {
     trace(values, true);
     stroke(c, colours[colour], thick);
   }
-  drawIndexTexts(c, all, steps, y, top, bottom);
+  drawIndexTexts(c, lane, all, steps, y, top, bottom);
 }
 
 /** Writes the last index where it changes, if there is room, and the commit index if it differs. */
-function drawIndexTexts(c, all, steps, y, top, bottom) {
+function drawIndexTexts(c, lane, all, steps, y, top, bottom) {
   setText(c, colours.soft, 10);
   let room = gutter;
   let before = -1;
@@ -146,9 +140,8 @@ function drawIndexTexts(c, all, steps, y, top, bottom) {
     if (last === before || px < room || last === 0) continue;
     const text = all.commit[i] === last ? `${last}` : `${last}, commit ${all.commit[i]}`;
     const level = clamp(y(last) - 2, top + 8, bottom - 1); // of the text's baseline
-    rimmedText(c, text, px + 3, level - 3);
+    labelAt(c, text, [[px + 3, level - 3]], { rank: RANK.aside, rim: laneColour(lane) });
     room = px + 12 + textWidth(c, text);
-    textBoxes.push([px, level - 9, room, level + 2]);
     before = last;
   }
 }
@@ -169,7 +162,6 @@ function drawFaults(c, lane) {
   const server = isServer(lane.host);
   const top = laneTop(lane);
   const strip = top + lane.height - FAULTS - 1;
-  let textFrom = gutter;
   const one = (start, end, text, whole) => {
     const [left, right] = visibleEnds(start, end);
     if (right < gutter || left > width) return;
@@ -178,12 +170,8 @@ function drawFaults(c, lane) {
     if (whole && wide > 3) hatch(c, left, top + 3 + ROLE, wide, lane.height - 3 - ROLE, colours["fault-fill"], 9);
     fillBox(c, colours.fault, left, server ? strip + FAULTS - 1.5 : top + lane.height - 3, wide, 2);
     setText(c, colours.fault, 10.5, 600);
-    const from = Math.max(left + 3, textFrom);
-    const room = right - from - 3;
-    if (server && room > 26) {
-      const label = clipped(c, text, room);
-      c.fillText(label, from, strip + FAULTS / 2 - 1);
-      textFrom = from + textWidth(c, label) + 12;
+    if (server && wide > 32 && lane.height >= TWO_ROWS) {
+      labelBetween(c, text, left + 3, right - 3, strip + FAULTS / 2 - 1, { rim: laneColour(lane) });
     }
   };
   for (const band of runBands) {
@@ -208,7 +196,7 @@ function drawNetwork(c, lane) {
     const wide = Math.max(right - left, 2);
     drawEdgedBar(c, colours["fault-fill"], colours.fault, left, y, wide, BAND - 2);
     setText(c, colours.fault, 11, 600);
-    if (wide > 22) c.fillText(clipped(c, bandText(band), wide - 8), left + 6, y + BAND / 2 - 1);
+    if (wide > 22) labelBetween(c, bandText(band), left + 6, right - 2, y + BAND / 2 - 1);
   }
   drawMarks(c, runNotes, picked(notes.at, runNotes), top + rowEnds.length * BAND + BAND / 2 - 1);
 }
@@ -262,8 +250,8 @@ function drawMarks(c, rows, ats, y) {
     const topic = kind === "annotate" && notes.topic[note] ? `${texts[notes.topic[note]]}: ` : "";
     const before = report ? from - 14 - gutter : 0; // most reports are at the end of a run, with room only on the left
     const text = clipped(c, topic + texts[notes.text[note]], Math.min(Math.max(before, after), 420));
-    const leftwards = textWidth(c, text) > after;
-    c.fillText(text, leftwards ? from - 14 - textWidth(c, text) : left, y + 0.5);
+    const start = textWidth(c, text) > after ? from - 14 - textWidth(c, text) : left;
+    labelBetween(c, text, start, start + textWidth(c, text) + 1, y + 0.5, { rim: colours.page });
   }
 }
 
@@ -272,7 +260,8 @@ function drawSign(c, kind, px, y) {
   if (kind === "apply") return fillDot(c, colours[colour], px, y, 2.4);
   const strong = (WEIGHT[kind] || 0) > 1;
   setText(c, colours[colour], strong ? 12 : 10.5, strong ? 700 : 500, "center");
-  return c.fillText(sign, px, y + 0.5);
+  const spots = (strong ? [0, 6, 12] : [0, 3]).map((by) => [px + by, y + 0.5]);
+  return labelAt(c, sign, spots, { rank: strong ? RANK.strong : RANK.sign });
 }
 
 /** The test's calls on a server: a tick where each begins. */
@@ -291,7 +280,8 @@ function drawServerCalls(c, lane) {
 }
 
 /** Where notes are in a host's lane. */
-const marksY = (lane) => laneTop(lane) + (isServer(lane.host) ? 3 + ROLE + MARKS / 2 : CLERK - 4);
+const marksY = (lane) =>
+  laneTop(lane) + (isServer(lane.host) ? Math.min(3 + ROLE + MARKS / 2, lane.height - 1) : CLERK - 2);
 
 const noteY = (note) => {
   const lane = notes.host[note] < 0 ? lanes[0] : laneOf[notes.host[note]];

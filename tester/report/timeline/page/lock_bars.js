@@ -25,8 +25,8 @@ function drawLocks(c, lane) {
     drawEdgedBar(c, colours.l, colours["l-edge"], left, top, right - left, HOLD - 3, isMarked("hold", hold));
     setText(c, colours["l-text"], 11);
     const shared = locks.shared[hold] ? locks.shared[hold].map(x) : [right, right];
-    const room = Math.min(right, shared[0]) - Math.max(left, gutter);
-    if (room > 24) c.fillText(clipped(c, lockText(hold), room - 8), Math.max(left, gutter) + 5, top + HOLD / 2 - 1);
+    const [from, to] = [Math.max(left, gutter), Math.min(right, shared[0])];
+    if (to - from > 24) labelBetween(c, lockText(hold), from + 5, to - 3, top + HOLD / 2 - 1);
     if (locks.shared[hold]) drawShared(c, shared, top);
   }
 }
@@ -37,7 +37,7 @@ function drawShared(c, [from, to], top) {
   const right = Math.max(to, left + 6);
   fillBox(c, colours.bad, left, top, right - left, HOLD - 3);
   setText(c, colours.bad, 11, 600);
-  c.fillText("✗ shared", right + 4, top + HOLD / 2 - 1);
+  labelBetween(c, "✗ shared", right + 4, right + 120, top + HOLD / 2 - 1, { rank: RANK.strong });
 }
 
 /** The hold at a point; -1 if there is none. */

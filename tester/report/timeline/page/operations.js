@@ -38,8 +38,9 @@ function drawOperationText(c, call, [left, right, follows], top, look) {
   if (!culprit && room <= 14) return;
   setText(c, colours[look.text], 11.5, culprit ? 700 : 400);
   const text = `${culprit ? look.symbol : ""}${callText(call).slice(0, 160)}`;
-  if (culprit && textWidth(c, text) > room) c.fillText(text, left - 6 - textWidth(c, text), top + BAR / 2 + 0.5);
-  else c.fillText(clipped(c, text, room), left + 5, top + BAR / 2 + 0.5);
+  const needed = Math.min(textWidth(c, text) + 1, left - 8 - gutter);
+  const [from, to] = culprit && needed > room ? [left - 6 - needed, left - 6] : [left + 5, left + 5 + room];
+  labelBetween(c, text, from, to, top + BAR / 2, { rank: look.isStrong ? RANK.strong : RANK.plain });
 }
 
 const dotY = (lane) => laneTop(lane) + (CLERK + BAR) / 2;

@@ -8,6 +8,7 @@ function click(px, py) {
     if (lane) choose(lane.host === state.lane ? -1 : lane.host);
     return;
   }
+  if (labelledAt(px, py)) return void goToMark(labelledAt(px, py));
   state.kept = thingAt(px, py);
   if (state.kept && state.kept.type === "role") state.kept = null;
   if (lane && lane.host >= 0) state.lane = lane.host;
@@ -19,7 +20,7 @@ function point(px, py) {
   const thing = thingAt(px, py);
   const same = thing && state.hovered && thing.type === state.hovered.type && thing.row === state.hovered.row;
   state.hovered = thing;
-  chart.classList.toggle("over", Boolean(thing) || px < gutter);
+  chart.classList.toggle("over", Boolean(thing || labelledAt(px, py)) || px < gutter);
   if (thing) describe(thing, px, py);
   else hideTip();
   if (!same) draw();
@@ -77,6 +78,9 @@ const KEYS = {
   ArrowDown: () => chooseNext(1),
   n: () => step(1),
   p: () => step(-1),
+  j: () => walkChain(1),
+  k: () => walkChain(-1),
+  ...Object.fromEntries(cause.chain.map((link, nth) => [nth + 1, () => goToStop(link)])),
   h: () => toggle("heartbeat"),
   s: () => togglePanel(),
   e: () => toggleAxis(),
@@ -164,6 +168,7 @@ function buildSigns() {
   const lines = [["⟶", "a message; dashed: a reply; ✗ at its end: lost"],
     ["▬", "an annotation that lasts"],
     ["▨", "a fault of the network, or of one host's connection, while it lasts"]];
+  if (marks.length) lines.push(["○", "red: the verdict names it; blue: a link of the cause; amber: a finding or clue"]);
   if (locks.host.length) lines.push(["▬", "green: a clerk holds a lock; red: two hold it at the same time"]);
   if (data.holdings.length) lines.push(["▬", "a row for each shard; green: the group serves it; yellow: frozen"]);
   if (order) lines.push(["•", "an operation takes effect"], ["✗", "the operation that has no place in any order"]);
@@ -175,11 +180,15 @@ if (state.byEvents === null) [state.byEvents, shown.save] = [data.verdict_at !==
 buildFilters();
 buildLaneList();
 buildSigns();
+buildCause();
 filterMessages();
 if (!data.is_live) state.cursor = data.verdict_at ?? 0;
 view.span = data.span ?? [-END * 0.02, END * 1.02];
 view.least = 100; // ns
 spaceAxis();
+fillLogs(); // the panels decide how high the chart is
+fillFields();
+fillCode();
 startChart({
   layOut,
   draw: drawRun,
@@ -193,6 +202,6 @@ startChart({
   onLeave: leave,
   keys: KEYS,
 });
-if (!data.is_live && !followLink()) showVerdict();
+if (data.is_live ? data.verdict_at !== null : !followLink()) showVerdict();
 showPanel();
 draw();

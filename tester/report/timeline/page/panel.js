@@ -61,6 +61,7 @@ function eventItem(event) {
   const text = eventText(event);
   const item = timedItem(events.at[event], host, text);
   item.title = `${hostName(host)} at ${at(events.at[event])}: ${text}`;
+  item.className = marks.find((mark) => mark.event === event)?.kind ?? "";
   item.classList.toggle("here", event === state.event);
   item.addEventListener("click", () => goTo(event));
   return item;
@@ -122,6 +123,7 @@ const showPanel = oncePerFrame(() => {
   fillLogs();
   fillFields();
   fillCode();
+  pressStop();
 });
 
 function fillPanel() {

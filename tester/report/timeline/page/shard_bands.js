@@ -28,8 +28,8 @@ function drawGroupBand(c, band) {
     c.fillRect(left, top + 4 + each.shard * SHARD_ROW, Math.max(right - left, 1), SHARD_ROW - 1);
   }
   setText(c, colours.text, 12, 700);
-  c.fillText(`group ${band.group}`, 12, top + 12);
+  labelBetween(c, `group ${band.group}`, 12, width, top + 12);
   if (!data.holdings.length) return;
   setText(c, colours.soft, 11);
-  c.fillText(clipped(c, shardsAt(band.group, state.cursor), gutter - 16), 12, top + 29);
+  labelBetween(c, shardsAt(band.group, state.cursor), 12, gutter - 4, top + 29);
 }

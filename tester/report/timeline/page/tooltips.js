@@ -1,8 +1,10 @@
 // Finds the thing under the pointer, and describes it in a tooltip.
 
-/** The thing at a point as { type, row, host }, or null. Notes come first, then intervals, messages, and so on. */
+/** The thing at a point as { type, row, host }, or null. Callouts come first, then notes, intervals, and so on. */
 function thingAt(px, py) {
   if (px < gutter || py < AXIS) return null;
+  const mark = labelledAt(px, py);
+  if (mark) return mark.event < 0 ? null : thingOf(mark.event);
   const lane = laneAt(py);
   const note = lane ? noteAt(lane, px, py) : -1;
   if (note >= 0) return { type: "note", row: note, host: notes.host[note] };
@@ -54,7 +56,7 @@ function callAt(lane, px, py) {
   const rows = callRows[lane.host];
   const ats = callTimes[lane.host];
   if (isServer(lane.host)) {
-    if (!shown.call || Math.abs(py - laneTop(lane) - 3 - ROLE - MARKS / 2) > 8) return -1;
+    if (!shown.call || Math.abs(py - marksY(lane)) > 8) return -1;
     const nth = nearest(ats, px, () => true);
     return nth < 0 ? -1 : rows[nth];
   }

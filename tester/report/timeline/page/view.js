@@ -4,6 +4,8 @@ const ROLE = 20; // px, a server's role
 const MARKS = 16; // px, a server's notes below it
 const FAULTS = 13; // px, a server's network faults, at the bottom of its lane if it has any
 const SERVER_LEAST = 54;
+const ASIDE_LEAST = 29; // px, a server that has no part in the cause
+const TWO_ROWS = 38; // px, a lane with room for a text below the role
 const SERVER_MOST = 150;
 const CLERK = 30;
 const BAR = 20;
@@ -63,6 +65,8 @@ function layOut() {
   const room = height - AXIS - networkHeight - clerks.length * CLERK - ofBars
     - new Set(servers.map(groupOf).filter(Boolean)).size * GROUP_BAND;
   const each = clamp(Math.floor(room / Math.max(1, servers.length)), SERVER_LEAST, SERVER_MOST);
+  const aside = servers.filter((host) => marks.length && !markedHosts.has(host) && !intervalRoom(host));
+  const eachAside = clamp(Math.floor((room - (servers.length - aside.length) * each) / aside.length), ASIDE_LEAST, each);
   let top = 0;
   const add = (host, high) => {
     const lane = { host, number: lanes.length, top, height: high };
@@ -78,7 +82,7 @@ function layOut() {
       groupBands.push({ group, top });
       top += GROUP_BAND;
     }
-    add(host, each + intervalRoom(host));
+    add(host, aside.includes(host) ? eachAside : each + intervalRoom(host));
   }
   for (const host of clerks) add(host, CLERK + intervalRoom(host) + lockRoom(host));
 }
@@ -90,43 +94,4 @@ function edge(host, other) {
   const below = laneOf[other] && laneOf[other].top > lane.top;
   const top = laneTop(lane) + (isServer(host) ? 3 : (CLERK - BAR) / 2);
   return below ? top + (isServer(host) ? ROLE : BAR) : top;
-}
-
-// -------------------------------------------------------------- time
-
-const AT_FIRST = [26, 70]; // places of an axis that is spaced by events: at least, at most
-
-/** Spaces the axis as `state.byEvents` says: each instant at which a shown event happens gets about the same room. */
-function spaceAxis() {
-  view.knots = null;
-  element("axis").setAttribute("aria-pressed", String(state.byEvents));
-  if (!state.byEvents) return;
-  const [times, places] = [[view.span[0]], [0]];
-  const add = (time, room) => time > times.at(-1) && times.push(time) && places.push(places.at(-1) + room);
-  for (let event = 0; event < events.count; event++) {
-    const gap = events.at[event] - times.at(-1);
-    if (eventShown(event)) add(events.at[event], gap < SECOND / 2e4 ? 0.4 : gap > SECOND / 50 ? 2 : 1);
-  }
-  add(END, 2);
-  add(view.span[1], 4);
-  view.knots = { times, places };
-}
-
-function toggleAxis() {
-  state.byEvents = !state.byEvents;
-  spaceAxis();
-  show(view.from, view.to);
-}
-
-/** Shows what led to the verdict: from the first event that it or a clue names, if that is not too far back. */
-function showVerdict() {
-  if (data.verdict_at === null) return fit();
-  const orders = new Set(data.cause);
-  const times = events.at.filter((time, event) => orders.has(events.order[event]) && time < data.verdict_at);
-  const end = placeOfTime(data.verdict_at);
-  const narrow = clamp((width - gutter) / 800, 0.35, 1);
-  const [least, most] = view.knots ? AT_FIRST.map((size) => size * narrow) : [SECOND / 200, SECOND];
-  const near = times.find((time) => end - placeOfTime(time) <= most);
-  const size = Math.max(least, near === undefined ? most * 0.45 : end - placeOfTime(near));
-  return showPlaces(end - size * 1.15, end + size * 0.2);
 }

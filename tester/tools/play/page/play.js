@@ -33,15 +33,12 @@ const act = (name, args = [], options = {}) => ask({ do: "act", step: { name, ar
 // -------------------------------------------------------------- showing
 
 function showView(next, done) {
-  const [from, to] = placesInView();
+  const [from, to] = now?.verdict && view.knots ? [0, PLACES_IN_VIEW] : placesInView();
   const isNew = !now || done === "scene";
   const isAll = view.from <= view.span[0] + 1 && view.to >= view.span[1] - 1;
   now = next;
   Object.assign(state, { cursor: next.now, event: -1, kept: null, hovered: null, byEvents: state.byEvents ?? true });
   hideTip();
-  showRun(next.run);
-  const end = placeOfTime(view.span[1]);
-  showPlaces(end - (view.knots && (isNew || isAll) ? Math.max(PLACES_IN_VIEW, isNew ? 0 : to - from) : to - from), end);
   document.querySelector("h1").textContent = document.title = next.title;
   element("verdict").textContent = next.verdict;
   element("clues").replaceChildren(...next.clues.map((clue) => node("p", clue)));
@@ -57,6 +54,10 @@ function showView(next, done) {
   if (isNew && next.caption) setLarge(true);
   refill(element("servers"), next.servers, serverRow);
   refill(element("flights"), next.flights, flightItem);
+  showRun(next.run);
+  if (next.verdict) return; // the timeline shows its cause
+  const end = placeOfTime(view.span[1]);
+  showPlaces(end - (view.knots && (isNew || isAll) ? Math.max(PLACES_IN_VIEW, isNew ? 0 : to - from) : to - from), end);
 }
 
 /** Gives `parent` a child for each row. Unchanged children stay, so that a click on one is not lost. */

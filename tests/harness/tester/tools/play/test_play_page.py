@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from tests.harness.conftest import ROOT
+from tests.harness.pages import chart_texts, overlaps
 from tests.harness.solutions import plant_mutant
 
 pytestmark = pytest.mark.slow
@@ -84,6 +85,7 @@ def test_figure_8_is_played_by_clicks_and_saved_as_a_test(browser, tmp_path):
         click("submit", "crash", server=4)
         page.locator("#logs tr:last-child td.entry").wait_for()
         assert page.locator("#logs td.entry").all_inner_texts() == ["1", "1", "2"]
+        assert overlaps(chart_texts(page)) == []
         click("restart", server=0)
         put_on_side("B", 2)
         elect(0)
@@ -91,6 +93,11 @@ def test_figure_8_is_played_by_clicks_and_saved_as_a_test(browser, tmp_path):
             click("Step")
         assert "Figure 8" in page.locator("#verdict").inner_text()
         assert page.locator("#run").is_disabled()
+        for _ in range(2):
+            click("Projector")
+            texts = chart_texts(page)
+            assert overlaps(texts) == []
+            assert any(each.text.startswith("✗") and each.text != "✗ verdict" for each in texts)
 
         failed_at = float(page.locator("#instant").input_value())
         page.locator("#instant").fill(f"{failed_at - 0.03:.4f}")

@@ -1,0 +1,71 @@
+// The buttons that walk the chain, and the findings and data races below the verdict. Each button leads to a "stop" of
+// page_cause.py, whose statements the code panel then shows.
+
+const MOST_OPEN_RACES = 2;
+const stopsOf = (notices) => notices.flatMap((each) => each.stops);
+
+let chosenStop = stopsOf(cause.findings.filter((each) => each.is_cause))[0] ?? cause.chain.at(-1)
+  ?? stopsOf([...cause.findings, ...cause.races])[0] ?? null;
+const stopButtons = new Map();
+
+/** The stop in the code panel; null while that shows a field or an event. */
+const shownStop = () => (state.field || state.kept ? null : chosenStop);
+
+function stopText({ host, at: time, text }) {
+  const who = data.titles[hosts.indexOf(host)] ?? host;
+  return `${who}${time === null ? "" : ` at ${seconds(time, 1000)} s`} ${text}`;
+}
+
+function goToStop(stop) {
+  if (!stop) return;
+  chosenStop = stop;
+  state.kept = state.hovered = state.field = null;
+  state.lane = hosts.indexOf(stop.host);
+  hideTip();
+  document.body.classList.remove("no-insides");
+  moveCursor(stop.at ?? state.cursor);
+  const mark = marks.find((each) => each.links.includes(stop));
+  reveal(mark?.at ?? state.cursor, laneOf[mark?.host ?? state.lane]);
+  if (!cause.chain.includes(stop)) element("code-section").scrollIntoView({ block: "nearest" });
+}
+
+/** Goes to the next link (`by` 1) or the previous one (-1), and around at the ends. */
+function walkChain(by) {
+  const nth = cause.chain.indexOf(chosenStop);
+  goToStop(cause.chain.at(nth < 0 ? Math.min(by, 0) : (nth + by) % cause.chain.length));
+}
+
+function goToMark({ links, event }) {
+  if (links.length) goToStop(links[(links.indexOf(shownStop()) + 1) % links.length]);
+  else goTo(event);
+}
+
+function stopButton(stop, ...parts) {
+  const button = choice("", () => goToStop(stop), stopText(stop));
+  button.append(...parts);
+  stopButtons.set(stop, button);
+  return button;
+}
+
+function noticeOf({ text, stops }, className) {
+  const notice = node("p", text, className);
+  for (const stop of stops.filter(({ lines }) => lines[0].file in cause.sources)) {
+    notice.append(" ", stopButton(stop, `${stop.function}:${stop.lines[0].first}`));
+  }
+  return notice;
+}
+
+function buildCause() {
+  element("chain").replaceChildren(...cause.chain.map((link, nth) => stopButton(link, node("b", nth + 1),
+    node("code", link.function), node("span", stopText({ ...link, at: null })))));
+  const races = cause.races.map((race) => noticeOf(race, "race"));
+  const more = races.splice(MOST_OPEN_RACES);
+  if (more.length) races.push(around("details", node("summary", `more data races: ${more.length}`), ...more));
+  element("findings").replaceChildren(...cause.findings.map((each) => noticeOf(each, "finding")), ...races);
+}
+
+function pressStop() {
+  for (const [stop, button] of stopButtons) button.setAttribute("aria-pressed", String(stop === shownStop()));
+  const [strip, button] = [element("chain"), stopButtons.get(shownStop())];
+  if (button?.parentNode === strip) strip.scrollLeft = button.offsetLeft - (strip.clientWidth - button.clientWidth) / 2;
+}

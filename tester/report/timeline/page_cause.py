@@ -1,0 +1,93 @@
+"""The part of the page's data that is about a failure's cause: the chain, findings, data races and named events."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any, Literal
+
+from msgspec import Struct
+
+from labrpc.analysis.recording.recording import Origin, Recording
+from labrpc.base.verdict import Verdict
+from labrpc.wire.races import Access, Race
+from tester.judge.data_races import describe
+from tester.judge.trace.source_lines import SourceLines
+from tester.report.causes.chain import ChainLine, Finding, Link
+from tester.report.causes.find_causes import Causes
+
+__all__ = ["NO_CAUSE", "PageCause", "cause_of"]
+
+
+class PageCause(Struct, frozen=True, kw_only=True):
+    """What a page shows of the cause. A kept failure stores it, for pages that are made later.
+
+    Attributes:
+        marked: the numbers of the events that the clues name.
+    """
+
+    chain: Sequence[Link] = ()
+    findings: Sequence[Finding] = ()
+    races: Sequence[Race] = ()
+    clues: Sequence[str] = ()
+    marked: Sequence[int] = ()
+    version: Literal[1] = 1
+
+    @staticmethod
+    def of(causes: Causes, races: Sequence[Race] = ()) -> PageCause:
+        clues = [clue.text for clue in causes.clues]
+        return PageCause(chain=causes.chain, findings=causes.findings, races=races, clues=clues, marked=causes.marked)
+
+
+NO_CAUSE = PageCause()
+
+
+def cause_of(cause: PageCause, verdict: Verdict | None, recording: Recording | None) -> dict[str, Any]:
+    """Ready for JSON.
+
+    A link, an origin of a finding and an access of a race are each a "stop": a host, a time if it is known, and
+    statements. `sources` has the files of these statements.
+    """
+    stops = _Stops(recording or Recording())
+    findings = [
+        {"text": each.text, "is_cause": each.is_cause, "stops": [stops.origin(it) for it in each.origins if it.stack]}
+        for each in cause.findings
+    ]
+    races = [
+        {"text": describe(race), "stops": [stops.access(race, it) for it in (race.first, race.second) if it.file]}
+        for race in cause.races
+    ]
+    return {
+        "named": verdict.events if verdict else (),
+        "marked": [*(event for each in cause.findings for event in each.events), *cause.marked],
+        "chain": [stops.link(link) for link in cause.chain],
+        "findings": findings,
+        "races": races,
+        "sources": stops.sources,
+    }
+
+
+class _Stops:
+    def __init__(self, recording: Recording) -> None:
+        self._all_sources = recording.sources
+        self._lines = SourceLines(recording.sources)
+        self.sources: dict[str, str] = {}
+
+    def link(self, link: Link) -> dict[str, Any]:
+        return self._stop(link.host, link.at, link.function, link.text, link.lines) | {"event": link.event}
+
+    def origin(self, origin: Origin) -> dict[str, Any]:
+        site, text = origin.stack[0], f"in thread {origin.thread}"
+        return self._stop(origin.host, origin.at, self._lines.function(site), text, [ChainLine(site, "")])
+
+    def access(self, race: Race, access: Access) -> dict[str, Any]:
+        text = f"{'writes' if access.writes else 'reads'} {race.variable}"
+        return self._stop(race.host, None, access.function, text, [ChainLine(access.site, "")])
+
+    def _stop(self, host: str, at: int | None, function: str, text: str, lines: Iterable[ChainLine]) -> dict[str, Any]:
+        return {"host": host, "at": at, "function": function, "text": text, "lines": [*map(self._statement, lines)]}
+
+    def _statement(self, line: ChainLine) -> dict[str, Any]:
+        file, numbers = line.site.rpartition(":")[0], self._lines.line_numbers(line.site)
+        if file in self._all_sources:
+            self.sources[file] = self._all_sources[file]
+        return {"file": file, "first": numbers[0], "last": numbers[-1], "text": line.text, "outcome": line.outcome}
