@@ -56,6 +56,9 @@ function labelBetween(c, whole, from, to, py, options = {}) {
   });
 }
 
+/** Takes a box as a label of `rank` would, so that less important texts do not cover a shape. */
+const reserve = (c, box, rank) => wantLabel(c, { rank }, () => ({ text: "", box }));
+
 /** The free parts of a row, each [its left end, its width]. */
 function gapsIn(row) {
   const gaps = [];
@@ -72,13 +75,13 @@ function drawLabels(c) {
   for (const label of wantedLabels.sort((a, b) => a.rank - b.rank)) {
     c.font = label.font;
     const found = label.place(label.bounds, label.size / 2 + 0.5);
-    if (found?.text) placedLabels.push(Object.assign(label, found));
+    if (found) placedLabels.push(Object.assign(label, found));
   }
   wantedLabels = [];
   for (const { pointer, plate, box } of placedLabels.filter((label) => label.pointer)) {
     drawLines(c, plate.edge, 1, [[...pointer, clamp(pointer[0], box[0], box[2]), clamp(pointer[1], box[1], box[3])]]);
   }
-  for (const label of placedLabels) {
+  for (const label of placedLabels.filter(({ text }) => text)) {
     const [left, top, right, bottom] = label.bounds;
     if (label.box[1] >= top && label.box[3] <= bottom) writeLabel(c, label);
     else within(c, left, top, right - left, bottom - top, () => writeLabel(c, label));
@@ -86,6 +89,7 @@ function drawLabels(c) {
 }
 
 function writeLabel(c, { text, box: [left, top, right, bottom], font, colour, rim, plate }) {
+  if (rim) fillBox(c, rim, left, top + 1, right - left, bottom - top - 2, 0.7);
   if (plate) fillRound(c, plate.fill, left, top, right - left, bottom - top, 4);
   if (plate?.edge) stroke(c, plate.edge, 1);
   Object.assign(c, { font, fillStyle: colour, textAlign: "left" });

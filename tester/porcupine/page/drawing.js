@@ -88,7 +88,8 @@ function drawOrder(c) {
     if (marked || at > numberedTo) {
       const label = String(i + 1);
       setText(c, marked ? colours.text : colours.soft, 10.5, marked ? 700 : 500, "center");
-      labelAt(c, label, [[at, y + 11]], { rank: marked ? RANK.strong : RANK.plain, rim: laneColour(laneOf(operation)) });
+      const rank = marked ? RANK.strong : RANK.plain;
+      labelAt(c, label, [[at, y + 11]], { rank, rim: laneColour(laneOf(operation)) });
       numberedTo = at + 3 + textWidth(c, label) / 2;
     }
   }

@@ -62,7 +62,7 @@ function markPoint({ event, message, host, at }) {
   if (!lane) return null;
   if (message >= 0) return [x(at), edge(host, messages[host === messages.from[message] ? "to" : "from"][message])];
   if (events.type[event] === NOTE) return [x(at), noteY(events.row[event])];
-  return [x(at), host < 0 ? laneTop(lane) + BAND / 2 : marksY(lane)];
+  return [x(at), isServer(host) ? marksY(lane) : laneTop(lane) + (host < 0 ? BAND : CLERK) / 2];
 }
 
 function drawCause(c) {
@@ -73,12 +73,15 @@ function drawCause(c) {
   }
   const points = marks.map(markPoint);
   const arrows = [...markedMessages, ...answered].map(lineOf).filter(Boolean);
-  const keepClear = [...points.filter(Boolean).flatMap((each) => Array(8).fill(each)), ...arrows.flatMap(pointsAlong)];
+  const keepClear = { rings: points.filter(Boolean), arrows: arrows.flatMap(pointsAlong) };
   marks.forEach((mark, nth) => points[nth] && drawMark(c, mark, points[nth], keepClear));
 }
 
-const pointsAlong = ([x0, y0, x1, y1]) =>
-  Array.from({ length: 13 }, (_, nth) => [x0 + ((x1 - x0) * nth) / 12, y0 + ((y1 - y0) * nth) / 12]);
+/** Points of a line, about 12 px apart unless it is very long. */
+function pointsAlong([x0, y0, x1, y1]) {
+  const parts = clamp(Math.round(Math.hypot(x1 - x0, y1 - y0) / 12), 1, 40);
+  return Array.from({ length: parts + 1 }, (_, i) => [x0 + ((x1 - x0) * i) / parts, y0 + ((y1 - y0) * i) / parts]);
+}
 
 /** While the verdict is in view, a mark that is not has its callout at the edge, with an arrow towards it. */
 function drawMark(c, mark, [px, py], keepClear) {
@@ -89,6 +92,7 @@ function drawMark(c, mark, [px, py], keepClear) {
   if (!towards) {
     fillDot(c, colours.page, px, py, isChosen ? 7 : 5.5);
     stroke(c, colours[look.line], 2.5);
+    reserve(c, [px - 6, py - 6, px + 6, py + 6], RANK.strong);
   }
   setText(c, colours[isChosen ? "page" : look.text], 11.5, 650, "center");
   const whose = towards && `${towards} ${mark.message < 0 ? `${hostName(mark.host)} ` : ""}`;
@@ -101,15 +105,18 @@ function drawMark(c, mark, [px, py], keepClear) {
   });
 }
 
-/** Centres for a callout, the best first: near its point, and over neither `keepClear` nor roles and operations. */
-function calloutSpots(px, py, half, keepClear) {
+/** Centres for a callout, the best first: nearer to its own ring than to others, and over no ring, arrow or bar. */
+function calloutSpots(px, py, half, { rings, arrows }) {
   const spots = [];
   for (const shift of [-half - 10, half + 10, 0, -half - 50, half + 50, -half - 110, -3 * half]) {
     const middle = clamp(px + shift, gutter + half + 2, width - half - 2);
     for (let y = AXIS + 11; y < height - 10; y += 5) {
-      const hidden = keepClear.filter((each) => Math.abs(each[0] - middle) < half + 7 && Math.abs(each[1] - y) < 16);
-      const away = Math.hypot(Math.max(0, Math.abs(middle - px) - half), (y - py) * 1.5);
-      spots.push([middle, y, away + hidden.length * 35 + (isOverBar(y, 9) ? 45 : 0)]);
+      const apart = (to) =>
+        Math.hypot(Math.max(0, Math.abs(middle - to[0]) - half), Math.max(0, Math.abs(y - to[1]) - 9));
+      const away = apart([px, py]);
+      const misleads = rings.some((ring) => apart(ring) < Math.max(7, away - 1));
+      const hidden = arrows.filter((each) => apart(each) < 3).length;
+      spots.push([middle, y, away + hidden * 20 + (misleads ? 120 : 0) + (isOverBar(y, 9) ? 30 : 0)]);
     }
   }
   return spots.sort((a, b) => a[2] - b[2]);

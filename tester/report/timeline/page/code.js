@@ -43,6 +43,7 @@ function fillFields() {
   element("fields-section").hidden = !code.changes.length;
   if (element("fields-section").offsetParent === null) return;
   const having = [...hosts.keys()].filter((host) => histories[host].size && !hiddenHosts.has(host));
+  having.sort((a, b) => (hosts[b] === chosenStop?.host) - (hosts[a] === chosenStop?.host)); // the link's host first
   const columns = having.includes(state.lane) ? [state.lane] : having;
   const since = columns.map(lastTurn);
   const parts = new Map(); // a class -> the rows of its fields

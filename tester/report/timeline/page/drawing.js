@@ -94,7 +94,7 @@ function drawName(c, lane) {
   const top = laneTop(lane);
   if (lane.host < 0) setText(c, colours.soft, 12);
   const y = isServer(lane.host) ? top + 3 + ROLE / 2 + 0.5 : top + lane.height / 2;
-  labelBetween(c, lane.host < 0 ? "network" : hostName(lane.host), 12, gutter - 6, y);
+  labelAt(c, lane.host < 0 ? "network" : clipped(c, hostName(lane.host), gutter - 18), [[12, y]]);
   if (isServer(lane.host) && lane.height >= TWO_ROWS) drawStanding(c, lane, top);
   if (lane.host >= 0 && lane.host === state.lane) fillBox(c, colours.cursor, 0, top + 1, 4, lane.height - 2);
 }
@@ -104,7 +104,7 @@ function drawStanding(c, lane, top) {
   const at = progressAt(lane.host, state.cursor);
   if (!role || !role.role) return;
   setText(c, colours.soft, 11);
-  const row = (text, nth) => labelBetween(c, text, 12, gutter, top + 3 + ROLE + 8 + nth * 15);
+  const row = (text, nth) => labelAt(c, clipped(c, text, gutter - 14), [[12, top + 3 + ROLE + 8 + nth * 15]]);
   row(role.role === "-" ? "down" : `${role.role} · term ${role.term}`, 0);
   if (!at || role.role === "-" || !hasLog || lane.height < 78) return;
   row(`last ${at.last}`, 1);

@@ -66,7 +66,8 @@ function layOut() {
     - new Set(servers.map(groupOf).filter(Boolean)).size * GROUP_BAND;
   const each = clamp(Math.floor(room / Math.max(1, servers.length)), SERVER_LEAST, SERVER_MOST);
   const aside = servers.filter((host) => marks.length && !markedHosts.has(host) && !intervalRoom(host));
-  const eachAside = clamp(Math.floor((room - (servers.length - aside.length) * each) / aside.length), ASIDE_LEAST, each);
+  const spare = room - (servers.length - aside.length) * each;
+  const eachAside = clamp(Math.floor(spare / aside.length), ASIDE_LEAST, each);
   let top = 0;
   const add = (host, high) => {
     const lane = { host, number: lanes.length, top, height: high };
