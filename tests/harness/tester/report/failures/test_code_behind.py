@@ -117,7 +117,7 @@ def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_
     write_run(tmp_path, evidence, Report.of(evidence))
     page = open_in_browser(tmp_path / "timeline.html")
     page.locator("#code li.here").wait_for()
-    assert page.locator("#clues p").is_visible()
+    assert page.locator("#findings .finding").is_visible()
     assert page.locator("[data-filter=save]").get_attribute("aria-pressed") == "true"
     assert page.locator("#axis").get_attribute("aria-pressed") == "true"
     assert "1" in page.locator("#logs td.entry").all_inner_texts()

@@ -60,6 +60,7 @@ MADE_UP = PageCause(
     ],
     findings=[Finding("server 0 has lost its vote", (Origin(105 * MS, "0", "main", ("raft.py:5",), 0, 0),), (5,))],
     races=[RACE],
+    clues=["it voted late"],
 )
 
 
@@ -147,6 +148,7 @@ def test_findings_and_races_lead_to_their_lines(show):
     assert highlighted(page) == [5]
     assert "has lost its vote" in page.locator(".finding").inner_text()
     assert label(page, "2 → 0: vote?")
+    assert page.locator("#clues p").is_visible()
     page.locator(".race").get_by_role("button", name="Raft.vote:6").click()
     assert highlighted(page) == [6]
     assert page.locator("#code-of").inner_text() == "server 2 writes Raft.log"
