@@ -213,7 +213,7 @@ def replayed(pytester, printed):
 
 
 def journal_hash(report):
-    return re.search(r"events, hash (\w+)", report)[1]
+    return re.search(r"journal hash (\w+)", report)[1]
 
 
 @pytest.mark.parametrize("more", ["", "--no-shrink", "-n 2"])

@@ -113,7 +113,7 @@ def test_a_graded_test_is_found_by_its_name_and_is_the_same_run_in_both_worlds(r
 
 @pytest.mark.slow
 def test_a_run_that_fails_prints_its_report_and_keeps_its_page(replay, tmp_path):
-    code, text = replay("test_lab.py::test_fails", "--seed", "7", "--until", "90")
+    code, text = replay("test_lab.py::test_fails", "--seed", "7", "-v", "--until", "90")
     assert code == 1
     assert text.startswith("too early")
     assert "leads term 1" in text
