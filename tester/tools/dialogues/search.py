@@ -6,7 +6,7 @@ import math
 import time
 from dataclasses import dataclass, replace
 
-from labrpc.base.code_rules import IS_IMPLEMENTED
+from labrpc.base.code_rules import IS_IMPLEMENTED, NO_SPIN
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Enough, Options, Plan, Stretch
 from tester.engine.interrupts import TIME_LIMIT
@@ -22,7 +22,8 @@ _MOST_EVENTS = 30_000
 """A dialogue with a server that never pauses is given up after so many events."""
 
 _MOST_TRIES = 400
-"""Shrinking is limited by runs and not by time, so that a seed always gives the same report."""
+_LONGEST_SHRINKING_S = 30.0
+"""Only very slow code reaches the limit of CPU time first. With any other, a seed always gives the same report."""
 
 
 @dataclass(frozen=True)
@@ -102,15 +103,20 @@ class Search:
 
     def explain(self, finding: Finding) -> Finding:
         """Repeats `finding` to fill in its `code`."""
+        if finding.transcript.judged is None:
+            return finding
         return self.play(finding.seed, finding.script, records_code=True) or finding
 
     def shrink(self, finding: Finding) -> Finding:
         """A dialogue that fails in the same way, with as few steps and as simple choices as can be found."""
+        if finding.verdict.breaks(NO_SPIN):  # each try would take seconds, and the verdict names the line
+            return finding
         tried: set[Script] = set()
+        deadline = self.cpu_s + _LONGEST_SHRINKING_S
 
         def fails(script: Script) -> bool:
             nonlocal finding
-            if script in tried or len(tried) >= _MOST_TRIES:
+            if script in tried or len(tried) >= _MOST_TRIES or self.cpu_s > deadline:
                 return False
             tried.add(script)
             other = self.play(finding.seed, script)
