@@ -73,7 +73,9 @@ function drawCause(c) {
   }
   const points = marks.map(markPoint);
   const arrows = [...markedMessages, ...answered].map(lineOf).filter(Boolean);
-  const keepClear = { rings: points.filter(Boolean), arrows: arrows.flatMap(pointsAlong) };
+  const heads = arrows.map((line) => line.slice(2));
+  const keepClear = { rings: points.filter(Boolean), arrows: arrows.flatMap(pointsAlong), heads };
+  for (const [px, py] of keepClear.arrows) reserve(c, [px - 3, py - 3, px + 3, py + 3], RANK.plain);
   marks.forEach((mark, nth) => points[nth] && drawMark(c, mark, points[nth], keepClear));
 }
 
@@ -106,7 +108,7 @@ function drawMark(c, mark, [px, py], keepClear) {
 }
 
 /** Centres for a callout, the best first: nearer to its own ring than to others, and over no ring, arrow or bar. */
-function calloutSpots(px, py, half, { rings, arrows }) {
+function calloutSpots(px, py, half, { rings, arrows, heads }) {
   const spots = [];
   for (const shift of [-half - 10, half + 10, 0, -half - 50, half + 50, -half - 110, -3 * half]) {
     const middle = clamp(px + shift, gutter + half + 2, width - half - 2);
@@ -115,7 +117,7 @@ function calloutSpots(px, py, half, { rings, arrows }) {
         Math.hypot(Math.max(0, Math.abs(middle - to[0]) - half), Math.max(0, Math.abs(y - to[1]) - 9));
       const away = apart([px, py]);
       const misleads = rings.some((ring) => apart(ring) < Math.max(7, away - 1));
-      const hidden = arrows.filter((each) => apart(each) < 3).length;
+      const hidden = arrows.filter((it) => apart(it) < 3).length + 3 * heads.filter((it) => apart(it) < 9).length;
       spots.push([middle, y, away + hidden * 20 + (misleads ? 120 : 0) + (isOverBar(y, 9) ? 30 : 0)]);
     }
   }
