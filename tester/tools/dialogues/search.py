@@ -50,6 +50,7 @@ class Search:
         self._began = time.process_time()
         self.options, self.part = options, part
         self.habits = learn(options, part)
+        self._is_too_slow = False
         self.runs = 0
         self.messages = 0
         """How many messages the server has been sent in all dialogues."""
@@ -69,7 +70,7 @@ class Search:
         for each in range(seed, seed + runs):
             self.runs += 1
             finding = self.play(each, draw_script(each))
-            if finding or self.cpu_s >= seconds or self.is_pointless:
+            if finding or self.cpu_s >= seconds or self.is_pointless or self._is_too_slow:
                 return finding
         return None
 
@@ -86,6 +87,7 @@ class Search:
             if made.error is None:
                 return None
             verdict = Verdict.of(made.error)
+            self._is_too_slow |= verdict.breaks(TIME_LIMIT)
             if isinstance(made.error, Enough) or verdict.breaks(IS_IMPLEMENTED, TIME_LIMIT):
                 if (note := f"the rest of some dialogues: {verdict}") not in self.habits.left_out:
                     self.habits.left_out.append(note)
