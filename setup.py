@@ -1,16 +1,22 @@
-"""Adds the material of the lab to the package; see `tester.base.material`. Everything else is in pyproject.toml."""
+"""Adds the lab's material (see `tester.base.material`), and keeps the wheel small. The rest is in pyproject.toml."""
 
 from __future__ import annotations
 
-import json
+import importlib.util
 import lzma
+import platform
 import shutil
+import struct
+import sys
+import sysconfig
 import tomllib
+import zipfile
 from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
 
 from setuptools import setup
+from setuptools.command.bdist_wheel import bdist_wheel
 from setuptools.command.build_py import build_py
 
 MATERIAL = ("docs/handouts/**", "tests/labs/**")
@@ -21,6 +27,15 @@ RELEASE = Path("tester", "instructor", "release", "release.toml")
 
 NOT_ARCHIVED = ("tests/labs/", "tests/conftest.py", "LICENSE", "constraints.txt", "pyproject.toml")
 """Only the instructor's tools read the rest. Its hundreds of small files take far less room if compressed together."""
+
+ARCHIVED_DATA = ("*.css", "*.html", "*.js", "autograder/*", "release/release.toml", "release/student/*")
+"""Such files of the packages are archived too; see `tester.base.material_archive`."""
+
+REPLACED = ("Makefile", "README.md")
+"""A release checks that these exist, but makes the students' from templates. So they are archived empty."""
+
+DEFLATE_PLATFORMS = ("linux x86_64", "linux aarch64", "darwin arm64", "darwin x86_64", "win32 AMD64")
+"""Where the pinned version of `deflate` has a binary wheel."""
 
 GITIGNORE = Path(".gitignore")
 
@@ -50,6 +65,14 @@ def ignored_names() -> list[str]:
     return [line.rstrip("/").replace("\\", "") for line in lines if line and not line.startswith("#")]
 
 
+def archive_of(files: dict[str, bytes]) -> bytes:
+    """The files, compressed together in the format of `tester.base.material_archive`."""
+    fields = [*map(str.encode, files), *files.values()]
+    content = b"\0\0".join(field.replace(b"\0", b"\0\1") for field in fields)
+    filters = [{"id": lzma.FILTER_LZMA2, "preset": 6 | lzma.PRESET_EXTREME, "pb": 0}]  # text is unaligned
+    return lzma.compress(content, filters=filters)
+
+
 class BuildWithMaterial(build_py):
     """Copies the material below tester/material. An editable installation finds it in the checkout."""
 
@@ -58,20 +81,67 @@ class BuildWithMaterial(build_py):
             shutil.rmtree(self.build_lib, ignore_errors=True)  # an earlier build left modules that may be gone by now
         super().run()
         if not self.editable_mode:
-            root, archived = Path(self.build_lib, "tester", "material"), {}
+            built = Path(self.build_lib)
+            root, archived = built / "tester" / "material", {}
             for file in map(Path, material()):
                 if RELEASE.exists() and not file.as_posix().startswith(NOT_ARCHIVED):
-                    archived[file.as_posix()] = file.read_bytes().decode(errors="surrogateescape")
+                    archived[file.as_posix()] = b"" if file.as_posix() in REPLACED else file.read_bytes()
                 else:
                     (root / file).parent.mkdir(parents=True, exist_ok=True)
                     shutil.copyfile(file, root / file)
-            if archived:
-                content = json.dumps(archived, ensure_ascii=False).encode(errors="surrogateescape")
-                filters = [{"id": lzma.FILTER_LZMA2, "preset": 6 | lzma.PRESET_EXTREME, "pb": 0}]  # text is unaligned
-                (root / "archive.json.xz").write_bytes(lzma.compress(content, filters=filters))
+            if RELEASE.exists():
+                for name in tomllib.loads(RELEASE.read_text(encoding="utf-8")).get("not_packaged", ()):
+                    (built / name).unlink()
+                for file in sorted(built.rglob("*")):
+                    if any(map(file.match, ARCHIVED_DATA)) and root not in file.parents:
+                        archived[file.relative_to(built).as_posix()] = file.read_bytes()
+                        file.unlink()
+                (root / "archive.xz").write_bytes(archive_of(archived))
 
     def get_source_files(self) -> list[str]:
         return [*super().get_source_files(), *material()]
 
 
-setup(cmdclass={"build_py": BuildWithMaterial})
+def has_binary_deflate() -> bool:
+    """Whether `deflate` installs without a compiler. An environment marker could not rule out free-threaded Pythons."""
+    return (
+        f"{sys.platform} {platform.machine()}" in DEFLATE_PLATFORMS
+        and sys.implementation.name == "cpython"
+        and sys.maxsize > 2**32
+        and not sysconfig.get_config_var("Py_GIL_DISABLED")
+    )
+
+
+def recompressed(wheel: Path) -> bytes:
+    """The same zip file, compressed by libdeflate. `zipfile` cannot write data that is already compressed."""
+    import deflate
+
+    body, directory = bytearray(), bytearray()
+    with zipfile.ZipFile(wheel) as archive:
+        members = archive.infolist()
+        for member in members:
+            data = deflate.deflate_compress(archive.read(member), 12)
+            member.compress_type, member.compress_size, member.extra = zipfile.ZIP_DEFLATED, len(data), b""
+            header = member.FileHeader()
+            fields, name = header[4:30], header[30:]  # the central directory repeats both
+            directory += struct.pack("<4sBB", b"PK\1\2", member.create_version, member.create_system) + fields
+            directory += struct.pack("<6xLL", member.external_attr, len(body)) + name
+            body += header + data
+    end = struct.pack("<4s4xHHLL2x", b"PK\5\6", len(members), len(members), len(directory), len(body))
+    return bytes(body + directory + end)
+
+
+class SmallWheel(bdist_wheel):
+    """Recompresses the wheel if `deflate` is installed. Without it the wheel has the same files, and is 2% larger."""
+
+    def run(self) -> None:
+        super().run()
+        if importlib.util.find_spec("deflate"):
+            wheel = Path(self.distribution.dist_files[-1][2])
+            wheel.write_bytes(recompressed(wheel))
+
+
+setup(
+    cmdclass={"build_py": BuildWithMaterial, "bdist_wheel": SmallWheel},
+    setup_requires=["deflate==0.9.0"] if RELEASE.exists() and has_binary_deflate() else [],
+)

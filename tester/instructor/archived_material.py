@@ -1,4 +1,4 @@
-"""Reads the material that an installed package holds in one archive: pages, mutants and correct designs.
+"""Unpacks the material that an installed package holds in one archive: pages, mutants and correct designs.
 
 setup.py writes the archive. A process that needs one of its files unpacks it into a private temporary folder, which is
 removed when the process ends.
@@ -6,18 +6,14 @@ removed when the process ends.
 
 from __future__ import annotations
 
-import json
-import lzma
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from labrpc.errors import UsageError
+from tester.base.material_archive import ARCHIVE, archived_files
 
-__all__ = ["ARCHIVE", "unpacked"]
-
-ARCHIVE = "archive.json.xz"
-"""Its name in the folder `tester.base.material.MATERIAL`."""
+__all__ = ["unpacked"]
 
 
 def unpacked(path: Path) -> Path:
@@ -36,12 +32,10 @@ def unpacked(path: Path) -> Path:
 def _unpack(archive: Path) -> TemporaryDirectory[str]:
     try:
         folder = TemporaryDirectory(prefix="raftlab-material-")
-        for name, text in json.loads(lzma.decompress(archive.read_bytes()).decode(errors="surrogateescape")).items():
+        for name, content in archived_files(archive.parent).items():
             file = Path(folder.name, name)
             file.parent.mkdir(parents=True, exist_ok=True)
-            file.write_bytes(text.encode(errors="surrogateescape"))
-    except lzma.LZMAError:
-        raise UsageError(f"{archive} is damaged; install the package again") from None
+            file.write_bytes(content)
     except OSError as error:
         raise UsageError(f"{archive} cannot be unpacked into a temporary folder: {error}") from None
     return folder
