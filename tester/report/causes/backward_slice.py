@@ -1,6 +1,6 @@
 """Follows the dependence graph back from the starting points, and measures how near each statement is to them.
 
-A chain's length is the sum of its edges. A statement's nearness is e^-length, summed over the kinds of starting points.
+A chain's length is the sum of its edges. A statement's nearness is e^-length.
 The lengths were chosen on half of the mutants.
 """
 
@@ -25,17 +25,22 @@ _LENGTHS = {
     Edge.MESSAGE: 0.6, Edge.EFFECT: 0.6, Edge.FIELD: 0.8, Edge.UNCHANGED: 1.0, Edge.SENDER: 1.5,
 }  # fmt: skip
 _HEAD_STARTS = {
-    Start.CAUSE: -1.5, Start.CHAIN: -1.0, Start.PLACE: -0.5, Start.EVENT: -0.5, Start.SAVE: -0.5, Start.FINDING: 0.0,
-    Start.CLUE: 0.5, Start.WAITS: 1.0, Start.SUBJECT: 1.0, Start.REACTION: 1.0, Start.LATEST: 1.0, Start.RESTART: 1.5,
-    Start.LATEST_REACTION: 2.0,
+    Start.CAUSE: -1.5, Start.CHAIN: -1.5, Start.PLACE: -0.5, Start.EVENT: 0.2, Start.SAVE: -0.5, Start.FINDING: -0.2,
+    Start.CLUE: 0.5, Start.WAITS: 1.0, Start.SUBJECT: 1.0, Start.REACTION: 1.7, Start.LATEST: 1.0, Start.RESTART: 1.5,
+    Start.LATEST_REACTION: 2.0, Start.ANSWER: 0.5, Start.UNSEEN: 0.0,
 }  # fmt: skip
 """The length that a chain has at its start."""
-_BACKGROUND = Start.LATEST, Start.LATEST_REACTION, Start.SUBJECT
+_BACKGROUND = Start.LATEST, Start.LATEST_REACTION, Start.SUBJECT, Start.ANSWER
 _TO_BACKGROUND = 1.5
 """What is added for those starting points if the verdict names an event or a line."""
 _TO_NEXT_START, _TO_ONE_OF_MANY = 0.3, 0.2
 
-_WHOLE_TURNS = Start.CHAIN, Start.REACTION, Start.LATEST_REACTION
+_NORM = 1.5
+"""Nearness to several kinds of starting points is combined by this p-norm: more than the maximum, less than the sum."""
+_LONGEST = 4.0
+"""Of a chain to the message that should have decided an event."""
+
+_WHOLE_TURNS = Start.CHAIN, Start.REACTION, Start.ANSWER, Start.LATEST_REACTION
 _WITHIN_A_TURN = Edge.RESULT, Edge.CONDITION, Edge.CONSTANT
 _NECESSARY = frozenset(Edge) - {Edge.UNCHANGED, Edge.EFFECT}
 _MOST_STEPS, _MOST_SEARCHED = 150, 800
@@ -54,11 +59,15 @@ class Reached(NamedTuple):
 
 def backward_slice(graph: Dependencies, points: StartingPoints, starts: Mapping[Start, list[Question]]) -> Walks:
     """For each kind of starting point, the nearest steps with the lengths of their chains."""
-    chain = [it for start in starts[Start.EVENT][:2] for it in _chain_to(graph, start, points.deciding_field)]
+    chain = [
+        it
+        for start in starts[Start.EVENT][:2]
+        for it in _chain_to(graph, start, points.deciding_field, points.is_suspect)
+    ]
     walks = {}
-    for kind, questions in {**starts, Start.CHAIN: chain}.items():
+    for kind, questions in {Start.CHAIN: chain, **starts}.items():
         edges, spacing = (_WITHIN_A_TURN, 0) if kind in _WHOLE_TURNS else (frozenset(Edge), _TO_NEXT_START)
-        is_named = kind in (Start.CAUSE, Start.FINDING, Start.PLACE) and not all(
+        is_named = kind in (Start.CAUSE, Start.FINDING, Start.UNSEEN, Start.PLACE) and not all(
             points.is_suspect(it.step) for it in questions
         )
         chains = _shortest_chains(
@@ -80,15 +89,17 @@ def nearness(walks: Walks) -> dict[Code, Reached]:
         for length, step in walk:
             found.setdefault(step.code, []).append(Reached(math.exp(-start - length), step))
     return {
-        code: Reached(sum(it.nearness for it in each), max(each, key=lambda it: it.nearness).step)
+        code: Reached(sum(it.nearness**_NORM for it in each) ** (1 / _NORM), max(each, key=lambda it: it.nearness).step)
         for code, each in found.items()
     }
 
 
-def _chain_to(graph: Dependencies, start: Question, field: str) -> list[Question]:
+def _chain_to(graph: Dependencies, start: Question, field: str, follows: Callable[[Step], bool]) -> list[Question]:
     """Of the shortest chain from `start` to a read of a message's `field`, the part in the thread that reads it."""
-    chains = _shortest_chains(graph, [start] if field else [], 0, _NECESSARY, bool, 4 * _MOST_VISITS)
-    for _, path in itertools.islice(chains, _MOST_SEARCHED):
+    chains = _shortest_chains(graph, [start] if field else [], 0, _NECESSARY, follows, 4 * _MOST_VISITS)
+    for length, path in itertools.islice(chains, _MOST_SEARCHED):
+        if length > _LONGEST:
+            break
         if (last := path[-1].step).reads_of_a_message(field):
             steps = (each.step for each in path)
             own = itertools.dropwhile(lambda it: (it.of, it.frame.thread) != (last.of, last.frame.thread), steps)

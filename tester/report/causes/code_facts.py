@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import functools
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
@@ -181,8 +182,16 @@ class CodeFacts:
         classes = (name for name in code.calls if field in self._fields.get(name, ()))
         return next((code.argument(name, self._fields[name], field) for name in classes), None)
 
-    def makes_record(self, code: Code) -> bool:
-        return not self._fields.keys().isdisjoint(code.calls)
+    def is_accessor(self, code: Code) -> bool:
+        """Whether `code` is in a property, or in a method that changes nothing and that several functions call."""
+        name = code.function.rpartition(".")[2]
+        return code.is_in_property or (
+            self._callers[name] > 2 and "." in code.function and not self._changed_by(self.body_around(code))
+        )
+
+    @cached_property
+    def _callers(self) -> Counter[str]:
+        return Counter(name for body in self._bodies.values() for name in {it for code in body for it in code.calls})
 
     def governs(self, decision: Code) -> frozenset[str]:
         """The attributes that may change or stay, depending on `decision`."""

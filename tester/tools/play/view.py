@@ -45,7 +45,7 @@ def view_of(session: Session) -> dict[str, Any]:
         "title": session.opening.title,
         "now": now,
         "verdict": verdict.text if verdict else "",
-        "clues": [*(clue.text for clue in clues), *coordinator.warnings[-3:]],
+        "clues": [*(clue.text for clue in causes.clues), *coordinator.warnings[-3:]],
         "caption": story.caption,
         "has_slow_timers": story.has_slow_timers,
         "ahead": len(session.ahead),

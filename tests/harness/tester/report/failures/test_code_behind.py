@@ -15,6 +15,8 @@ from tester.cli import app
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
+from tester.report.causes.code_facts import CodeFacts
+from tester.report.causes.dependencies import Dependencies
 from tester.report.failures import folder
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.folder import write_run
@@ -43,9 +45,7 @@ def failed(tmp_path):
 
 
 def functions(evidence):
-    return {
-        line.statement.function for entry in Report.of(evidence).causes.events for line in (*entry.earlier, *entry.way)
-    }
+    return {link.function for link in Report.of(evidence).causes.chain}
 
 
 @pytest.mark.parametrize(
@@ -143,10 +143,18 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
     shutil.copytree(ROOT / "tests/correct/async/raft", tmp_path / "raft")
     file = tmp_path / "raft" / "raft.py"
     file.write_text(file.read_text().replace("self.voted_for in (None, args.candidate_id) and ", ""))
-    ways = [
-        [line.statement.function for line in entry.way]
-        for entry in Report.of(failed(tmp_path, "test_many_elections")).causes.events
-    ]
-    assert {"Raft.request_vote", "Raft.become_candidate"} <= {way[-1] for way in ways}
-    assert any("Raft.watch_leader" in way for way in ways)
-    assert not any("Raft.watch_leader" in way for way in ways if way[-1] == "Raft.request_vote")
+    evidence = failed(tmp_path, "test_many_elections")
+    assert "Raft.request_vote" in functions(evidence)
+    graph = Dependencies(evidence.recorder.trails, CodeFacts(evidence.recording.sources))
+    steps = filter(None, map(graph.step_of, evidence.recording.origins.values()))
+    stacks = {tuple(each.code.function for each in step.callers()) for step in steps}
+    assert {stack for stack in stacks if stack[0] == "Raft.request_vote"} == {("Raft.request_vote",)}
+    assert ("Raft.become_candidate", "Raft.watch_leader") in stacks
+
+
+def test_the_chain_of_a_double_vote_stays_on_the_voter_and_shows_its_first_vote(failed):
+    evidence = failed("double-vote", "test_many_elections", [2])
+    chain = Report.of(evidence).causes.chain
+    assert {link.host for link in chain} == {evidence.verdict.hosts[0]}
+    assert {link.event for link in chain} <= set(evidence.verdict.events)
+    assert any(line.outcome.startswith("voted_for = 1") for link in chain for line in link.lines)
