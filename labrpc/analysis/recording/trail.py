@@ -13,10 +13,14 @@ MADE = "<made>"
 
 
 class Received(NamedTuple):
-    """The thread has got a message or a saved state that was made at `origin`. `value` is the `id` of its copy."""
+    """The thread has got a message or a saved state that was made at `origin`. `value` is the `id` of its copy.
+
+    `is_applied` says that a request has come out of Raft's log, and not from the network.
+    """
 
     value: int
     origin: Origin
+    is_applied: bool = False
 
 
 class Turn(NamedTuple):

@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from labrpc.base.host_names import group_of
 from tester.report.causes.code_facts import Code
 from tester.report.causes.dependencies import Dependencies, Edge, Question
 from tester.report.causes.starting_points import Start, StartingPoints
@@ -22,12 +23,12 @@ __all__ = ["Reached", "backward_slice", "nearness"]
 
 _LENGTHS = {
     Edge.LOCAL: 0.2, Edge.RESULT: 0.2, Edge.CONSTANT: 0.2, Edge.CONDITION: 0.2, Edge.CALLER: 0.3, Edge.PASSED: 0.4,
-    Edge.MESSAGE: 0.6, Edge.EFFECT: 0.6, Edge.FIELD: 0.8, Edge.UNCHANGED: 1.0, Edge.SENDER: 1.5,
+    Edge.MESSAGE: 0.6, Edge.EFFECT: 1.2, Edge.FIELD: 0.8, Edge.UNCHANGED: 1.0, Edge.SENDER: 1.5,
 }  # fmt: skip
 _HEAD_STARTS = {
     Start.CAUSE: -1.5, Start.CHAIN: -1.5, Start.PLACE: -0.5, Start.EVENT: 0.2, Start.SAVE: -0.5, Start.FINDING: -0.2,
     Start.CLUE: 0.5, Start.WAITS: 1.0, Start.SUBJECT: 1.0, Start.REACTION: 1.7, Start.LATEST: 1.0, Start.RESTART: 1.5,
-    Start.LATEST_REACTION: 2.0, Start.ANSWER: 0.5, Start.UNSEEN: 0.0,
+    Start.LATEST_REACTION: 2.0, Start.ANSWER: 0.5, Start.UNSEEN: 0.0, Start.HANDOVER: -0.5,
 }  # fmt: skip
 """The length that a chain has at its start."""
 _BACKGROUND = Start.LATEST, Start.LATEST_REACTION, Start.SUBJECT, Start.ANSWER
@@ -64,8 +65,9 @@ def backward_slice(graph: Dependencies, points: StartingPoints, starts: Mapping[
         for start in starts[Start.EVENT][:2]
         for it in _chain_to(graph, start, points.deciding_field, points.is_suspect)
     ]
+    handovers = _handover(graph, starts[Start.EVENT][:2], points.is_suspect) if points.is_about_one_key else []
     walks = {}
-    for kind, questions in {Start.CHAIN: chain, **starts}.items():
+    for kind, questions in {Start.CHAIN: chain, Start.HANDOVER: handovers, **starts}.items():
         edges, spacing = (_WITHIN_A_TURN, 0) if kind in _WHOLE_TURNS else (frozenset(Edge), _TO_NEXT_START)
         is_named = kind in (Start.CAUSE, Start.FINDING, Start.UNSEEN, Start.PLACE) and not all(
             points.is_suspect(it.step) for it in questions
@@ -104,6 +106,17 @@ def _chain_to(graph: Dependencies, start: Question, field: str, follows: Callabl
             steps = (each.step for each in path)
             own = itertools.dropwhile(lambda it: (it.of, it.frame.thread) != (last.of, last.frame.thread), steps)
             return list(map(Question, own))
+    return []
+
+
+def _handover(graph: Dependencies, starts: list[Question], follows: Callable[[Step], bool]) -> list[Question]:
+    """The answer of another group's server, which a clerk has carried into the state that `starts` have read."""
+    chains = _shortest_chains(graph, starts, 0, _NECESSARY - {Edge.CALLER, Edge.SENDER}, follows, _MOST_VISITS)
+    for _, path in itertools.islice(chains, _MOST_SEARCHED):
+        last = path[-1]
+        groups = {group_of(each.step.of.trail.host) for each in path} - {""}
+        if len(groups) > 1 and last.field and graph.source.field_value(last.step.code, last.field):
+            return [last]
     return []
 
 

@@ -13,14 +13,14 @@ from tester.report.causes.code_facts import Code, CodeFacts, uses_of
 
 __all__ = ["shown_statements"]
 
-_USUAL_PLACES, _MOST_LINES, _MOST_CONSTANTS = 4, 20, 2
+_USUAL_PLACES, _MOST_LINES, _MOST_CONSTANTS = 4, 21, 2
 _FURTHER_LINE = 0.6
 """A function weighs as much as its nearest statement, plus this share of the next, and so on."""
 _SAYS_LITTLE, _ACCESSOR = 0.2, 0.5
 """How much of its nearness a statement keeps for each reason that `_weight` lists, and in an accessor."""
-_NAMED, _FAR = 0.8, 0.15
+_NAMED, _FAR = 0.8, 0.12
 """Shares of the greatest weight: the least that a named function has, and the least that is shown."""
-_TIE = 0.85
+_TIE = 0.93
 _CONTEXT, _NAMED_CONTEXT = 0.05, 0.5
 """The share of its function's weight that any statement has, even one that did not run."""
 

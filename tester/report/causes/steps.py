@@ -147,7 +147,8 @@ class Steps:
                 runs.setdefault(entry, []).append(position)
             elif type(entry) is Received:
                 writes.setdefault((entry.value, MADE), []).append(position)
-                writes.setdefault((entry.origin.trail, entry.origin.step), []).append(position)
+                if not entry.is_applied:
+                    writes.setdefault((entry.origin.trail, entry.origin.step), []).append(position)
         return writes, runs
 
     @cached_property
