@@ -31,8 +31,8 @@ __all__ = ["OPTIONS", "PART", "pytest_load_initial_conftests"]
 OPTIONS = frozenset(
     {
         "--check-determinism", "--clock", "--gil-switch-interval", "--journal", "--keep-no-failures", "--no-recording",
-        "--runs", "--schedule", "--seed", "--servers", "--shrink", "--shrink-budget", "--shrunk", "--solution",
-        "--watch",
+        "--race", "--runs", "--schedule", "--seed", "--servers", "--shrink", "--shrink-budget", "--shrunk",
+        "--solution", "--watch",
     }
 )  # fmt: skip
 """The lab's options."""

@@ -128,7 +128,7 @@ class _Accesses(ast.NodeTransformer):
         name, writes = node.attr, not isinstance(node.ctx, ast.Load)
         if name.startswith("__") and not name.endswith("__") and self._class:
             name = f"_{self._class.lstrip('_')}{name}"
-        if writes and self._path[-1] in CONSTRUCTORS and text_of(node.value) == "self":
+        if writes and self._path[-1] in CONSTRUCTORS and (text_of(node.value) == "self" or node.lineno in self._marked):
             traits |= INITIALIZES
         elif writes:
             self.assigned.add(name)

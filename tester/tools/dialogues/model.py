@@ -28,15 +28,19 @@ from tester.tools.dialogues.messages import AGREES, Entry, Log, Request, last_of
 
 __all__ = ["GRANTS_VOTE", "REPLY_FIELDS", "SENDS_ITS_LOG", "TERM_STAYS", "Model"]
 
-TERM_STAYS = Rule("term-stays", "A server never acts in a term that it has left.", "Fig. 2, receivers 1")
+TERM_STAYS = Rule("term-stays", "A server never acts in a term that it has left.", "Fig. 2, receivers 1", kind="safety")
 GRANTS_VOTE = Rule(
     "grants-vote",
     "A server whose vote is free grants it to a candidate whose log is up to date.",
     "Fig. 2, RequestVote receiver 2",
     kind="progress",
 )
-SENDS_ITS_LOG = Rule("sends-its-log", "A leader's requests agree with its log, which only grows.", "§5.3, Fig. 13")
-REPLY_FIELDS = Rule("reply-fields", "A handler returns a reply with the paper's fields.", "Fig. 2, Fig. 13")
+SENDS_ITS_LOG = Rule(
+    "sends-its-log", "A leader's requests agree with its log, which only grows.", "§5.3, Fig. 13", kind="safety"
+)
+REPLY_FIELDS = Rule(
+    "reply-fields", "A handler returns a reply with the paper's fields.", "Fig. 2, Fig. 13", kind="safety"
+)
 
 _TOO_SOON = 0.1
 """No election timeout is that short; the paper's shortest is 0.15 s."""

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 
 from labrpc.analysis.recording.thread_waits import Wait
-from labrpc.base.code_rules import CALLS_RETURN, HANDLERS_RETURN, NO_DEADLOCK, RUN_LIMIT
+from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETURN, NO_DEADLOCK, RUN_LIMIT
 from labrpc.base.host_names import group_of, host_title
 from labrpc.base.verdict import RULES, Verdict
 from labrpc.virtual.scheduler import CALL
@@ -48,10 +48,10 @@ def stuck_work(
 ) -> Finding | None:
     """None if the verdict is not about progress, or if nothing is seen to be stuck."""
     is_progress = verdict.rule in RULES and RULES[verdict.rule].kind == "progress"
-    if not (is_progress or verdict.breaks(graded_rules.RIGHT_COUNT)):
+    if not (is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
         return None
     end = _EndOfRun(reading, verdict, waits, source)
-    if verdict.breaks(NO_DEADLOCK):
+    if verdict.breaks(NO_DEADLOCK, ENDS_AFTER_KILL):
         return next(end.longest_wait(), None)
     steps = [end.not_applied()]
     if verdict.breaks(*_OF_RAFT):
