@@ -59,11 +59,11 @@ def marked_lines(source: bytes) -> set[int]:
     return marked
 
 
-def flag_stores(tree: ast.Module) -> dict[ast.AST, int]:
+def flag_stores(nodes: list[ast.AST]) -> dict[ast.AST, int]:
     """Returns the traits of each store into a flag: a name to which functions assign only True, False, 0 or 1."""
     found: dict[ast.AST, int] = {}
     no_flags: set[str] = set()
-    for function in (each for each in ast.walk(tree) if isinstance(each, _FUNCTIONS)):
+    for function in (each for each in nodes if isinstance(each, _FUNCTIONS)):
         tested = set(_tested(function.body))
         for node in ast.walk(function):  # a statement comes before its targets
             if isinstance(node, ast.Assign | ast.AnnAssign):

@@ -20,7 +20,7 @@ Everything is evaluated once and in Python's order. None of these calls is a pre
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar
 
 from labrpc.hosts.code.access_sites import (
@@ -36,7 +36,16 @@ from labrpc.hosts.code.access_sites import (
 from labrpc.hosts.code.instrument import call_node
 from labrpc.hosts.code.shared_variables import possibly_shared_uses
 
-__all__ = ["observe_accesses"]
+__all__ = ["UNOBSERVED", "observe_accesses"]
+
+UNOBSERVED: dict[str, Callable[..., Any]] = {
+    **dict.fromkeys(("__reads__", "__writes__", "__callee__"), lambda value, name, site: value),
+    **dict.fromkeys(("__reads_name__", "__writes_name__"), lambda value, holder, name, site: value),
+    **dict.fromkeys(("__items__", "__each__", "__contents__", "__size__", "__changes__"), lambda value, site: value),
+    "__item__": lambda container, key, site: container[key],
+    "__has__": lambda key, container, site: key in container,
+}
+"""Versions of the called functions that report nothing."""
 
 N = TypeVar("N", bound=ast.AST)
 
@@ -48,9 +57,10 @@ _FINALIZING = frozenset({"__del__", "weakref", "open", "fdopen", "tempfile", "so
 
 def observe_accesses(tree: ast.Module, source: bytes, file: str) -> ast.Module:
     """Adds the calls to `tree`, in place. It must have its preemption points already. `file` is its short path."""
-    words = {getattr(node, field, None) for node in ast.walk(tree) for field in ("id", "attr", "name", "module")}
-    texts = {node.value for node in ast.walk(tree) if isinstance(node, ast.Constant) and type(node.value) is str}
-    accesses = _Accesses(tree, marked_lines(source), file)
+    nodes = list(ast.walk(tree))
+    words = {getattr(node, field, None) for node in nodes for field in ("id", "attr", "name", "module")}
+    texts = {node.value for node in nodes if isinstance(node, ast.Constant) and type(node.value) is str}
+    accesses = _Accesses(tree, nodes, marked_lines(source), file)
     accesses.visit(tree)
     assigned = accesses.assigned | (texts if "setattr" in words else set())
     facts: list[Any] = [tuple(sorted(assigned)), not _FINALIZING.isdisjoint(words)]
@@ -63,9 +73,8 @@ def observe_accesses(tree: ast.Module, source: bytes, file: str) -> ast.Module:
 
 
 class _Accesses(ast.NodeTransformer):
-    def __init__(self, tree: ast.Module, marked: set[int], file: str) -> None:
-        self._file, self._marked, self._flags = file, marked, flag_stores(tree)
-        nodes = list(ast.walk(tree))
+    def __init__(self, tree: ast.Module, nodes: list[ast.AST], marked: set[int], file: str) -> None:
+        self._file, self._marked, self._flags = file, marked, flag_stores(nodes)
         self._fields = {it.attr for it in nodes if isinstance(it, ast.Attribute) and isinstance(it.ctx, ast.Store)}
         self._shared = possibly_shared_uses(tree)
         self._deliberate = self._marked_definitions(tree.body)
@@ -79,7 +88,7 @@ class _Accesses(ast.NodeTransformer):
     def visit(self, node: ast.AST) -> Any:
         if isinstance(node, (*_SCOPES, ast.ClassDef)):
             return self._definition(node)
-        if isinstance(node, ast.pattern):
+        if isinstance(node, (ast.pattern, ast.Constant, ast.expr_context)):
             return node
         return super().visit(node) if self._is_in_function else self.generic_visit(node)
 

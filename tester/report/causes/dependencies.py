@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from labrpc.analysis.recording.recording import Origin
 from labrpc.analysis.recording.trail import MADE, Received, Trail
-from tester.report.causes.code_facts import CodeFacts, Uses, uses_of
+from tester.report.causes.code_facts import Code, CodeFacts, Uses, uses_of
 from tester.report.causes.steps import ANY_ITEM, Frame, Step, Steps
 
 __all__ = ["NO_VALUE", "Dependencies", "Edge", "Question"]
@@ -57,6 +57,7 @@ class Dependencies:
         self.source = source
         self.incarnations = [Steps(each, source) for each in trails]
         self._constants: dict[str, Step] = {}
+        self._deciding: dict[tuple[Steps, str], list[Code]] = {}
         self._edges: dict[Question, dict[Edge, list[Question]]] = {}
 
     def step_of(self, origin: Origin) -> Step | None:
@@ -125,13 +126,15 @@ class Dependencies:
 
     def _unchanged(self, steps: Steps, attribute: str, since: range) -> Edges:
         """The last conditions that have kept `attribute` from changing."""
-        for code in steps.statements:
-            if code.decides and attribute in self.source.governs(code):
-                position = steps.last_run(code, since.stop)
-                if position > since.start and (step := steps.before(position + 1)) is not None:
-                    following = step.frame.steps[step.number + 1 : step.number + 2]
-                    if any(code.contains(each.code) for each in following) == code.may_leave:
-                        yield Edge.UNCHANGED, Question(step)
+        if (steps, attribute) not in self._deciding:
+            decisions = (each for each in steps.statements if each.decides)
+            self._deciding[steps, attribute] = [each for each in decisions if attribute in self.source.governs(each)]
+        for code in self._deciding[steps, attribute]:
+            position = steps.last_run(code, since.stop)
+            if position > since.start and (step := steps.before(position + 1)) is not None:
+                following = step.frame.steps[step.number + 1 : step.number + 2]
+                if any(code.contains(each.code) for each in following) == code.may_leave:
+                    yield Edge.UNCHANGED, Question(step)
 
     def _of_variable(self, step: Step, variable: str, field: str) -> Edges:
         frame, code = step.frame, step.code
