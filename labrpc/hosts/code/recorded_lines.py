@@ -46,7 +46,7 @@ class _Lines(ast.NodeTransformer):
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
             return self._definition(node)
         if isinstance(node, ast.With) and _is_ours(node.items[0].context_expr):  # an output-only statement
-            return node
+            return self._statement(node) if self._is_in_function else node
         self.generic_visit(node)
         if not self._is_in_function:
             return node
