@@ -11,7 +11,7 @@ from types import GenericAlias, SimpleNamespace
 from typing import Any
 
 from labrpc.storage.file_system.constants import O_CREAT, O_DIRECTORY, O_EXCL, O_TRUNC, O_WRONLY, X_OK
-from labrpc.storage.file_system.open_files import FileDescription, FileHost, OpenFiles, failure
+from labrpc.storage.file_system.open_files import MOST_FILES, FileDescription, FileHost, OpenFiles, failure
 from labrpc.storage.file_system.tree import DIRECTORY, Inode
 
 __all__ = ["SYSTEM_CALLS", "DirEntry", "Folder"]
@@ -21,7 +21,7 @@ SYSTEM_CALLS = (
     "get_inheritable", "getcwd", "getcwdb", "isatty", "link", "listdir", "lseek", "lstat", "mkdir", "open",
     "posix_fallocate", "pread", "pwrite", "pwritev", "read", "readlink", "remove", "rename", "replace", "rmdir",
     "scandir", "set_blocking", "set_inheritable", "stat", "statvfs", "symlink", "sync", "truncate", "umask", "unlink",
-    "utime", "write", "writev",
+    "utime", "write", "writev", "closerange", "dup2", "readv",
 )  # fmt: skip
 """The methods of `Folder` that stand for functions of `os`."""
 
@@ -38,7 +38,8 @@ class Folder(OpenFiles):
         self._umask = 0o022
 
     def open(self, path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> int:
-        fd = self._free_descriptor()
+        if len(self.descriptions) >= MOST_FILES <= len(self._open_files()):
+            raise failure(errno.EMFILE, path, f"a server may have {MOST_FILES} open files")
         text = os.fsdecode(path)
         inode = self._null if text in ("/dev/null", os.devnull) else None
         if inode is None and flags & O_CREAT:
@@ -48,15 +49,14 @@ class Folder(OpenFiles):
             if text.endswith("/"):
                 raise failure(errno.EISDIR, path)
             inode = inode or self._create(directory, name, stat.S_IFREG | mode & 0o7777 & ~self._umask)
-        file = FileDescription(inode or self._find(path, dir_fd), flags)
+        file = FileDescription(self, inode or self._find(path, dir_fd), flags)
         if file.inode.is_directory and (file.is_writable or flags & (O_CREAT | O_TRUNC)):
             raise failure(errno.EISDIR, path)
         if flags & O_DIRECTORY and not file.inode.is_directory:
             raise failure(errno.ENOTDIR, path)
         if flags & O_TRUNC:
             self.resize(file.inode, 0)
-        self._open[fd] = file
-        return fd
+        return self.add(file)
 
     def truncate(self, path: Any, length: int) -> None:
         fd = self.dup(path) if isinstance(path, int) else self.open(path, O_WRONLY)
@@ -234,7 +234,8 @@ class Folder(OpenFiles):
 
     def _find(self, path: Any, dir_fd: int | None = None) -> Inode:
         if isinstance(path, int):
-            return self.file(path).inode
+            found = self.description(path)
+            return found.inode if isinstance(found, FileDescription) else Inode(0, found.mode)
         inode = self._place(path, dir_fd)[2]
         if inode is None:
             raise self._missing(path)

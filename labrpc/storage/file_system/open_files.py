@@ -4,20 +4,21 @@ from __future__ import annotations
 
 import errno
 import operator
-import os
-import threading
 import weakref
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any, Protocol
 
-from labrpc.storage.file_system.constants import O_ACCMODE, O_APPEND, O_DSYNC, O_NONBLOCK, O_RDONLY, O_WRONLY
+from labrpc.errors import UsageError
+from labrpc.storage.file_system.constants import O_APPEND, O_DSYNC, O_RDONLY, O_WRONLY
+from labrpc.storage.file_system.descriptors import POLLOUT, Description, Descriptors, failure, natural
 from labrpc.storage.file_system.tree import Inode, Tree
 from labrpc.wire.frames import DiskChange, Effect
 
-__all__ = ["DESCRIPTORS", "FileDescription", "FileHost", "MemoryMap", "OpenFiles", "failure"]
+__all__ = ["MOST_FILES", "NO_INPUT", "FileDescription", "FileHost", "MemoryMap", "OpenFiles", "failure"]
 
-DESCRIPTORS = range(3, 512)
-"""The descriptors that files may have."""
+MOST_FILES = 509
+"""How many files may be open at once."""
+NO_INPUT = "server code has no input: what it works on comes in calls"
 
 _LOCK_POLL_S = 0.001
 
@@ -57,27 +58,52 @@ class MemoryMap(Protocol):
         """Reads these bytes anew, if it maps them."""
 
 
-class FileDescription:
-    """What `os.open` makes, and `os.dup` shares."""
+class FileDescription(Description):
+    """An open file or directory."""
 
-    __slots__ = ("flags", "inode", "is_readable", "is_writable", "lock", "place")
-
-    def __init__(self, inode: Inode, flags: int) -> None:
-        self.inode, self.flags = inode, flags
-        self.is_readable, self.is_writable = flags & O_ACCMODE != O_WRONLY, flags & O_ACCMODE != O_RDONLY
+    def __init__(self, files: OpenFiles, inode: Inode, flags: int) -> None:
+        self._files, self.inode, self.flags = files, inode, flags
         self.place = 0
         self.lock = ""
         """The `flock` that it holds: "shared", "exclusive" or none."""
 
+    def release(self) -> None:
+        if self.lock:
+            self._files.host.synchronize(self.inode)
+        self._files._release(self.inode)
 
-def failure(number: int, path: Any = None, hint: str = "") -> OSError:
-    """The error of a system call. It is of the subclass that `number` stands for."""
-    text = os.strerror(number) + (hint and f" ({hint})")
-    return OSError(number, text) if path is None else OSError(number, text, os.fspath(path))
+
+class _Input(Description):
+    """The standard input. It is never ready, and reading it is a usage error."""
+
+    flags = O_RDONLY
+
+    def read(self, size: int) -> bytes:
+        raise UsageError(NO_INPUT)
+
+    def events(self) -> int:
+        return 0
 
 
-class OpenFiles:
-    """The descriptors of one incarnation. Methods are named as in `os`, and must be called with `mu` held once.
+class _Output(Description):
+    """The standard output or the standard error. Its lines go to the journal."""
+
+    flags = O_WRONLY
+
+    def __init__(self, host: FileHost) -> None:
+        self._host = host
+
+    def write(self, data: bytes) -> int:
+        for line in data.decode("utf-8", "replace").splitlines():
+            self._host.output(line)
+        return len(data)
+
+    def events(self) -> int:
+        return POLLOUT
+
+
+class OpenFiles(Descriptors):
+    """The descriptors of one incarnation, with the calls that only files have.
 
     Args:
         stored: the encoded tree that the host starts with. Without one the files are for this incarnation only: calls
@@ -85,85 +111,54 @@ class OpenFiles:
     """
 
     def __init__(self, host: FileHost, stored: bytes) -> None:
+        super().__init__()
+        for stream in (_Input(), _Output(host), _Output(host)):
+            self.add(stream)
         self.host = host
         self.survives = bool(stored)
         self.tree = Tree.decode(stored) if stored else Tree(1 << 62)
-        self.mu = threading.RLock()
-        """For real hosts. A virtual host is never preempted in a system call."""
         self.mappings: dict[int, weakref.ref[MemoryMap]] = {}
-        self._open: dict[int, FileDescription] = {}
         self._null = Inode(0, 0o020666)
         """/dev/null."""
         self._used = sum(len(inode.data) for inode in self.tree.inodes.values())
         """Bytes of all files that have a name or are open."""
         self._syncs = 0
 
-    def file(self, fd: Any) -> FileDescription:
-        """The open file behind a descriptor, or behind an object with `fileno`."""
-        found = self._open.get(
-            fd if isinstance(fd, int) else fd.fileno() if hasattr(fd, "fileno") else operator.index(fd)
-        )
-        if found is None:
-            raise failure(errno.EBADF)
+    def file(self, fd: Any, otherwise: int = errno.EINVAL) -> FileDescription:
+        """Like `description`, but fails with the error `otherwise` if that is not a file."""
+        found = self.description(fd)
+        if not isinstance(found, FileDescription):
+            raise failure(otherwise)
         return found
 
-    def close(self, fd: int) -> None:
-        inode = self.file(fd).inode
-        if self._open.pop(fd).lock:
-            self.host.synchronize(inode)
-        self._release(inode)
-
-    def dup(self, fd: int, /) -> int:
-        self._open[new := self._free_descriptor()] = self.file(fd)
-        return new
-
-    def isatty(self, fd: int, /) -> bool:
-        return False
-
-    def get_inheritable(self, fd: int, /) -> bool:
-        return False
-
-    def set_inheritable(self, fd: int, inheritable: bool, /) -> None:
-        """No-op: a host starts no process."""
-
-    def get_blocking(self, fd: int, /) -> bool:
-        return not self.file(fd).flags & O_NONBLOCK
-
-    def set_blocking(self, fd: int, blocking: bool, /) -> None:
-        file = self.file(fd)
-        file.flags = file.flags & ~O_NONBLOCK | (0 if blocking else O_NONBLOCK)
-
     def lseek(self, fd: int, position: int, whence: int, /) -> int:
-        file = self.file(fd)
+        file = self.file(fd, errno.ESPIPE)
         if whence not in (0, 1, 2):
             raise failure(errno.EINVAL)
-        file.place = _natural(operator.index(position) + (0, file.place, len(file.inode.data))[whence])
+        file.place = natural(operator.index(position) + (0, file.place, len(file.inode.data))[whence])
         return file.place
 
     def pread(self, fd: int, length: int, offset: int, /) -> bytes:
-        file = self.file(fd)
+        length, offset, file = natural(length), natural(offset), self.file(fd, errno.ESPIPE)
         if file.inode.is_directory or not file.is_readable:
             raise failure(errno.EISDIR if file.inode.is_directory else errno.EBADF)
-        return bytes(file.inode.data[_natural(offset) : offset + _natural(length)])
+        return bytes(file.inode.data[offset : offset + length])
 
     def read(self, fd: int, length: int, /) -> bytes:
-        file = self.file(fd)
+        file = self.descriptions.get(fd)
+        if not isinstance(file, FileDescription):
+            return super().read(fd, length)
         data = self.pread(fd, length, file.place)
         file.place += len(data)
         return data
 
     def pwrite(self, fd: int, data: Any, offset: int, /) -> int:
-        return self._write(self.file(fd), data, _natural(offset))
+        offset = natural(offset)
+        return self._write(self.file(fd, errno.ESPIPE), data, offset)
 
     def write(self, fd: int, data: Any, /) -> int:
-        if fd in (1, 2):
-            for line in bytes(data).decode("utf-8", "replace").splitlines():
-                self.host.output(line)
-            return len(data)
-        return self._write(self.file(fd), data)
-
-    def writev(self, fd: int, buffers: Iterable[Any], /) -> int:
-        return self.write(fd, b"".join(buffers))
+        file = self.descriptions.get(fd)
+        return self._write(file, data) if isinstance(file, FileDescription) else super().write(fd, data)
 
     def pwritev(self, fd: int, buffers: Iterable[Any], offset: int, /) -> int:
         return self.pwrite(fd, b"".join(buffers), offset)
@@ -172,10 +167,10 @@ class OpenFiles:
         file = self.file(fd)
         if not file.is_writable:
             raise failure(errno.EINVAL)
-        self.resize(file.inode, _natural(length))
+        self.resize(file.inode, natural(length))
 
     def posix_fallocate(self, fd: int, offset: int, length: int, /) -> None:
-        self.ftruncate(fd, max(len(self.file(fd).inode.data), _natural(offset) + _natural(length)))
+        self.ftruncate(fd, max(len(self.file(fd).inode.data), natural(offset) + natural(length)))
 
     def fsync(self, fd: Any) -> None:
         self.sync_inode(self.file(fd).inode)
@@ -191,7 +186,7 @@ class OpenFiles:
         file.lock = ""
         while kind and any(
             other.inode is file.inode and other.lock and "exclusive" in (kind, other.lock)
-            for other in self._open.values()
+            for other in self._open_files()
         ):
             if not waits:
                 raise failure(errno.EWOULDBLOCK)
@@ -291,29 +286,13 @@ class OpenFiles:
     def _now(self) -> int:
         return int(self.host.loader.import_module("time").time_ns()) if self.survives and not self.host.ended else 0
 
-    def _unlocked(self, wait: Callable[[], object]) -> None:
-        self.mu.release()
-        try:
-            wait()
-        finally:
-            self.mu.acquire()
-
-    def _free_descriptor(self) -> int:
-        for fd in DESCRIPTORS:
-            if fd not in self._open:
-                return fd
-        raise failure(errno.EMFILE, hint=f"a server may have {len(DESCRIPTORS)} open files")
+    def _open_files(self) -> list[FileDescription]:
+        return [each for each in self.descriptions.values() if isinstance(each, FileDescription)]
 
     def _release(self, inode: Inode) -> None:
         """Frees the room of a file if it has no name and is not open."""
-        if not inode.links and not any(file.inode is inode for file in self._open.values()):
+        if not inode.links and not any(file.inode is inode for file in self._open_files()):
             self._used -= len(inode.data)
 
     def _full(self) -> OSError:
         return failure(errno.ENOSPC, hint=f"a server's files may have {self.tree.capacity} bytes; see disk_size")
-
-
-def _natural(number: int) -> int:
-    if operator.index(number) < 0:
-        raise failure(errno.EINVAL)
-    return operator.index(number)

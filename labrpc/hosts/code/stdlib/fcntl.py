@@ -20,7 +20,7 @@ F_FULLFSYNC = 51
 
 _KINDS = {LOCK_SH: "shared", LOCK_EX: "exclusive", LOCK_UN: ""}
 _SETTABLE = O_APPEND | O_NONBLOCK
-_file, _flock, _fsync = map(on_host, ("file", "flock", "fsync"))
+_file, _flock, _fsync = map(on_host, ("description", "flock", "fsync"))
 
 
 def flock(fd: Any, operation: int, /) -> None:

@@ -1,0 +1,167 @@
+"""A host's one table of descriptors, for files, pipes, sockets and the standard streams.
+
+`host.folder` is the table. Each kind of thing that can be open is a subclass of `Description`. Once it is added,
+`os.read`, `os.write`, `os.close`, `os.dup`, `os.fstat`, `os.set_blocking`, `fcntl` and `open` work on it.
+"""
+
+from __future__ import annotations
+
+import errno
+import operator
+import os
+import stat
+import threading
+from collections.abc import Callable, Iterable
+from typing import Any, TypeVar
+
+from labrpc.storage.file_system.constants import O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY
+
+__all__ = ["POLLIN", "POLLOUT", "Description", "Descriptors", "failure", "natural"]
+
+T = TypeVar("T")
+
+POLLIN, POLLOUT = 1, 4
+_LIMIT = 1 << 20
+
+
+def failure(number: int, path: Any = None, hint: str = "") -> OSError:
+    """The error of a system call. It is of the subclass that `number` stands for."""
+    text = os.strerror(number) + (hint and f" ({hint})")
+    return OSError(number, text) if path is None else OSError(number, text, os.fspath(path))
+
+
+def natural(number: int) -> int:
+    if operator.index(number) < 0:
+        raise failure(errno.EINVAL)
+    return operator.index(number)
+
+
+class Description:
+    """Something that is open. `os.dup` gives it a further descriptor."""
+
+    mode = stat.S_IFIFO | 0o600
+    """Its `st_mode`."""
+    flags = O_RDWR
+    """As for `F_GETFL`. The table checks the access mode, and the description obeys `O_NONBLOCK`."""
+    references = 0
+    """How many descriptors it has."""
+
+    @property
+    def is_readable(self) -> bool:
+        return self.flags & O_ACCMODE != O_WRONLY
+
+    @property
+    def is_writable(self) -> bool:
+        return self.flags & O_ACCMODE != O_RDONLY
+
+    def read(self, size: int) -> bytes:
+        """Serves `os.read`. It may wait, and so may `write`."""
+        raise failure(errno.EINVAL)
+
+    def write(self, data: bytes) -> int:
+        raise failure(errno.EINVAL)
+
+    def events(self) -> int:
+        """What `select.poll` reports now."""
+        return POLLIN | POLLOUT
+
+    def release(self) -> None:
+        """Called when its last descriptor is closed."""
+
+
+class Descriptors:
+    """The table of one incarnation. Methods that are named as in `os` must be called with `mu` held once."""
+
+    def __init__(self) -> None:
+        self.mu = threading.RLock()
+        """For real hosts. A virtual host is never preempted in a system call, except where that waits."""
+        self.descriptions: dict[int, Description] = {}
+        self._inheritable = {0, 1, 2}
+
+    def add(self, description: Description, lowest: int = 0) -> int:
+        """Gives `description` the lowest free descriptor."""
+        while lowest in self.descriptions:
+            lowest += 1
+        self.descriptions[lowest] = description
+        description.references += 1
+        return lowest
+
+    def description(self, fd: Any) -> Description:
+        """What is open under a descriptor, or under that of an object with `fileno`."""
+        found = self.descriptions.get(
+            fd if isinstance(fd, int) else fd.fileno() if hasattr(fd, "fileno") else operator.index(fd)
+        )
+        if found is None:
+            raise failure(errno.EBADF)
+        return found
+
+    def close(self, fd: int) -> None:
+        description = self.description(fd := operator.index(fd))
+        del self.descriptions[fd]
+        self._inheritable.discard(fd)
+        description.references -= 1
+        if not description.references:
+            description.release()
+
+    def closerange(self, low: int, high: int, /) -> None:
+        for fd in sorted(each for each in self.descriptions if low <= each < high):
+            self.close(fd)
+
+    def dup(self, fd: int, /) -> int:
+        return self.add(self.description(fd))
+
+    def dup2(self, fd: int, fd2: int, inheritable: bool = True) -> int:
+        description = self.description(fd)
+        if not 0 <= fd2 < _LIMIT:
+            raise failure(errno.EBADF)
+        if fd2 != fd:
+            self.closerange(fd2, fd2 + 1)
+            self.set_inheritable(self.add(description, fd2), inheritable)
+        return fd2
+
+    def isatty(self, fd: int, /) -> bool:
+        return False
+
+    def get_inheritable(self, fd: int, /) -> bool:
+        self.description(fd)
+        return fd in self._inheritable
+
+    def set_inheritable(self, fd: int, inheritable: bool, /) -> None:
+        self.description(fd)
+        (self._inheritable.add if inheritable else self._inheritable.discard)(fd)
+
+    def get_blocking(self, fd: int, /) -> bool:
+        return not self.description(fd).flags & O_NONBLOCK
+
+    def set_blocking(self, fd: int, blocking: bool, /) -> None:
+        description = self.description(fd)
+        description.flags = description.flags & ~O_NONBLOCK | (0 if blocking else O_NONBLOCK)
+
+    def read(self, fd: int, length: int, /) -> bytes:
+        length, description = natural(length), self.description(fd)
+        if not description.is_readable:
+            raise failure(errno.EBADF)
+        return self._unlocked(description.read, length)
+
+    def readv(self, fd: int, buffers: Iterable[Any], /) -> int:
+        views = [memoryview(each).cast("B") for each in buffers]
+        data = rest = self.read(fd, sum(map(len, views)))
+        for view in views:
+            view[: len(rest)], rest = rest[: len(view)], rest[len(view) :]
+        return len(data)
+
+    def write(self, fd: int, data: Any, /) -> int:
+        data, description = memoryview(data).tobytes(), self.description(fd)
+        if not description.is_writable:
+            raise failure(errno.EBADF)
+        return self._unlocked(description.write, data)
+
+    def writev(self, fd: int, buffers: Iterable[Any], /) -> int:
+        return self.write(fd, b"".join(buffers))
+
+    def _unlocked(self, wait: Callable[..., T], *args: Any) -> T:
+        self.mu.release()
+        try:
+            return wait(*args)
+        finally:
+            self.mu.acquire()
