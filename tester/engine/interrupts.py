@@ -2,22 +2,26 @@
 
 A signal handler that raised would raise inside a server, whose bare `except` could swallow it. So while a cluster is
 alive the handlers set a flag that preemption points and the event loop poll, and the exception comes up in the test.
+Code that polls nothing, such as a real wait, is left by force a second later; see `_insist`.
 """
 
 from __future__ import annotations
 
 import _thread
 import contextlib
+import faulthandler
 import signal
 import sys
 import threading
 import time
 import traceback
+import weakref
 from collections.abc import Callable, Iterator
 from types import FrameType
 
 from labrpc.base import context
 from labrpc.base.verdict import Rule
+from labrpc.virtual.scheduler import Scheduler
 from tester.clusters.run import Run
 
 __all__ = [
@@ -45,6 +49,8 @@ class TookTooLong(AssertionError):
 
 
 _ALARM_AGAIN_S = 0.01
+_INSIST_S = 1.0
+_EXIT_AFTER_S = 15.0
 
 _active: list[Run] = []
 _cancel: dict[str, Callable[[], object]] = {}
@@ -63,7 +69,9 @@ def deferred(run: Run) -> Iterator[None]:
         nonlocal pressed
         error = KeyboardInterrupt()
         is_in_server = context.here() is not None  # also while the run is closed, which ends its threads
-        if pressed is not None or not (interrupt(error) or is_in_server) or _is_checking(frame):
+        is_raised = pressed is not None or not (interrupt(error) or is_in_server) or _is_checking(frame)
+        _insist(None if is_raised else error)
+        if is_raised:
             raise error
         pressed = error
 
@@ -92,15 +100,28 @@ def stops_on_sigterm() -> Iterator[None]:
         signal.signal(signal.SIGTERM, before)
 
 
-def limit_wall_time(seconds: float) -> Callable[[], None]:
-    """After `seconds` of wall time the test fails; the returned function lifts the limit."""
+def limit_wall_time(seconds: float, *, stderr: int | None = None) -> Callable[[], None]:
+    """After `seconds` of wall time the test fails; the returned function lifts the limit.
+
+    Args:
+        stderr: if given, and native code lets no signal handler run, the process writes its stack there and exits.
+    """
+    if stderr is not None:
+        faulthandler.dump_traceback_later(seconds + _EXIT_AFTER_S, exit=True, file=stderr)
+        _cancel["exit"] = faulthandler.cancel_dump_traceback_later
     return _limit(seconds, "wall time")
+
+
+def _cancel_exit(kind: str) -> None:
+    if kind == "wall time" and "exit" in _cancel:
+        _cancel.pop("exit")()
 
 
 def lift_wall_limit() -> None:
     """Lifts the limit of `limit_wall_time` on the run that is on: somebody is looking into it."""
     if _active and "wall time" in _cancel:
         _cancel["wall time"]()
+        _cancel_exit("wall time")
 
 
 @contextlib.contextmanager
@@ -132,6 +153,7 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
 
     def on_alarm(number: int, frame: FrameType | None) -> None:
         nonlocal raised, report_unraisable
+        _cancel_exit(kind)
         site = _site(frame)
         where = f"; a server was at {site}" if site else ""
         error = TIME_LIMIT.broken(f"the test took more than {seconds:g} s of {kind}{where}", resource=kind).error(
@@ -139,7 +161,9 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
         )
         if raised is None and any(run.options.is_real for run in _active):
             _print_threads()
-        if not interrupt(error) or _is_checking(frame):
+        is_raised = not interrupt(error) or _is_checking(frame)
+        _insist(None if is_raised else error)
+        if is_raised:
             if raised is None:
                 report_unraisable, sys.unraisablehook = sys.unraisablehook, on_unraisable
             raised = error
@@ -152,6 +176,7 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
     def lift() -> None:
         nonlocal raised
         cancel()
+        _cancel_exit(kind)
         raised = None
         if sys.unraisablehook is on_unraisable:
             sys.unraisablehook = report_unraisable
@@ -160,7 +185,42 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
     return lift
 
 
+def _insist(error: BaseException | None) -> None:
+    """Until the servers of the current run have ended, breaks into the main thread once a second.
+
+    A server's thread is left where it is, since it could catch an exception. Anywhere else `error` is raised, once,
+    unless the test has it by then.
+    """
+    coordinators = [weakref.ref(cluster.coordinator) for run in _active for cluster in run.clusters]
+    if not coordinators:
+        return
+    run = weakref.ref(_active[-1])
+
+    def on_signal(number: int, frame: FrameType | None) -> None:
+        nonlocal error
+        if isinstance(host := context.current, Scheduler):
+            if host.stopped:
+                return
+            host.leave_thread()
+        alive = [it for each in coordinators if (it := each())]
+        if error is not None and run() in _active and not any(it.failure for it in alive) and interrupt(error):
+            late, error = error, None
+            raise late
+
+    def repeat() -> None:
+        nonlocal error
+        time.sleep(_INSIST_S)
+        while signal.getsignal(_INSIST) is on_signal and any((it := each()) and it.has_hosts for each in coordinators):
+            _signal_main_thread(_INSIST)
+            time.sleep(_INSIST_S)
+        error = None  # its traceback holds the run
+
+    signal.signal(_INSIST, on_signal)
+    _thread.start_new_thread(repeat, ())  # `threading` takes locks, which the interrupted code may hold
+
+
 if sys.platform == "win32":
+    _INSIST, _signal_main_thread = signal.SIGABRT, _thread.interrupt_main
     _ALARMS = {"wall time": signal.SIGBREAK, "CPU time": signal.SIGTERM}
 
     def _start_timer(seconds: float, kind: str) -> Callable[[], object]:
@@ -179,6 +239,10 @@ if sys.platform == "win32":
 
 else:
     _ALARMS = {"wall time": signal.SIGALRM, "CPU time": signal.SIGPROF}
+    _INSIST = signal.SIGURG
+
+    def _signal_main_thread(number: int) -> None:
+        signal.pthread_kill(threading.main_thread().ident or 0, number)
 
     def _start_timer(seconds: float, kind: str) -> Callable[[], object]:
         timer = signal.ITIMER_REAL if kind == "wall time" else signal.ITIMER_PROF

@@ -13,7 +13,7 @@ from typing import Any
 import _pytest
 import pytest
 
-__all__ = ["mark_as_shown", "matcher", "run_item", "suspend_capture", "tear_down"]
+__all__ = ["mark_as_shown", "matcher", "run_item", "suspend_capture", "tear_down", "uncaptured_stderr"]
 
 
 def run_item(item: pytest.Item, nextitem: pytest.Item | None = None) -> list[pytest.TestReport]:
@@ -52,6 +52,12 @@ def suspend_capture(debugger: Any) -> None:
     """Gives the terminal to a debugger that pytest has made, if pytest captures it."""
     if (capture := getattr(debugger, "_pytest_capman", None)) is not None:
         capture.suspend_global_capture(in_=True)
+
+
+def uncaptured_stderr(config: pytest.Config) -> int | None:
+    """The descriptor for `faulthandler`; None if pytest's plugin for it is off, or needs its only timer."""
+    key = getattr(config.pluginmanager.get_plugin("faulthandler"), "fault_handler_stderr_fd_key", None)
+    return None if key is None or float(config.getini("faulthandler_timeout") or 0) else config.stash.get(key, None)
 
 
 def _private(owner: object, name: str) -> Any:
