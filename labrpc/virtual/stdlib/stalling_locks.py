@@ -30,6 +30,8 @@ class RLock(locks.RLock):
     __slots__ = ()
     __module__ = "threading"
 
+    _without_stalls = locks.RLock
+
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         self._lab_host.may_stall()
         return super().acquire(blocking, timeout)

@@ -183,7 +183,7 @@ _FILLS: dict[str, Fill] = {
     "signal": _idle("signal", "default_int_handler", "getsignal", "set_wakeup_fd", "siginterrupt", "signal"),
     "ssl": _missing("TLS is not simulated"),
     "subprocess": _only("subprocess", REFUSED["subprocess"], **network.subprocess_namespace()),
-    "sqlite3": lambda host, modules, module: sqlite.namespace(),
+    **dict.fromkeys(("_sqlite3", "sqlite3", "sqlite3.dbapi2"), lambda host, modules, module: sqlite.namespace(host)),
     "sys": os_and_sys.sys_namespace,
     "tempfile": lambda host, modules, module: file_modules.tempfile_namespace(module),
     "traceback": lambda host, modules, module: printing.traceback_namespace(),

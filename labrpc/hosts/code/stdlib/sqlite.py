@@ -1,24 +1,253 @@
-"""`sqlite3` on a host: databases in memory only."""
+"""`sqlite3` on a host: its own instance of CPython's module, whose connections use the VFS of `sqlite_vfs`.
 
+SQLite and CPython take all simulated threads for one, so `_Guard` does their locking and checking.
+"""
+
+# mypy: disable-error-code="misc, name-defined, valid-type"
 from __future__ import annotations
 
-from typing import Any
+import builtins
+import datetime
+import functools
+import importlib.util
+import os
+import re
+from collections.abc import Callable
+from contextlib import suppress
+from types import SimpleNamespace
+from typing import Any, NoReturn
+from urllib.parse import quote
 
+from labrpc.base.context import HostEnded
 from labrpc.errors import UsageError
+from labrpc.hosts.sandbox import audit_hook
 
 __all__ = ["namespace"]
 
+_OPTIONS = "timeout", "detect_types", "isolation_level", "check_same_thread", "factory", "cached_statements", "uri"
+_SPECIAL = "__enter__", "__exit__", "__next__", "__len__", "__getitem__", "__setitem__"
+_POLL_INSTRUCTIONS = 1_000_000
+"""A query returns to Python this often, so that signal handlers run."""
 
-def namespace() -> dict[str, Any]:
-    """The contents of a host's `sqlite3`."""
-    import sqlite3  # few hosts need it
+
+def namespace(host: Any) -> dict[str, Any]:
+    """The contents of a host's `sqlite3`, `sqlite3.dbapi2` and `_sqlite3`."""
+    if "sqlite" not in host.stdlib:
+        spec, code = _sources()
+        native = importlib.util.module_from_spec(spec)  # with its own adapters and converters
+        spec.loader.exec_module(native)
+        vars(native).update(_connections(host, native))
+
+        def import_on_host(name: str, *_: object) -> Any:
+            return native if name == "_sqlite3" else host.loader.import_module(name.partition(".")[0])
+
+        contents: dict[str, Any] = {"__builtins__": {**vars(builtins), "__import__": import_on_host}}
+        exec(code, contents)
+        for real, own in (datetime.date, contents["Date"]), (datetime.datetime, contents["Timestamp"]):
+            native.register_adapter(real, native.adapters[own, native.PrepareProtocol])
+        host.stdlib["sqlite"] = {**contents, "dbapi2": SimpleNamespace(**contents), "__path__": []}
+    return dict(host.stdlib["sqlite"])
+
+
+@functools.cache
+def _sources() -> tuple[Any, Any]:
+    spec: Any = importlib.util.find_spec("sqlite3.dbapi2")
+    return importlib.util.find_spec("_sqlite3"), spec.loader.get_code(spec.name)
+
+
+def _connections(host: Any, native: Any) -> dict[str, Any]:
+    if not host.folder.survives or audit_hook.is_watching():
+        classes = _in_memory(native, "")
+    else:
+        try:
+            from labrpc.hosts.code.stdlib.sqlite_vfs import Vfs
+        except (ImportError, OSError, AttributeError):
+            reason = ": ctypes cannot reach sqlite3_vfs_register in this Python; use one with a shared SQLite library"
+            classes = _in_memory(native, reason)
+        else:
+            classes = _on_disk(host, native, Vfs(host))
+    for each in classes:
+        each.__module__, each.__qualname__ = "sqlite3", each.__name__
 
     def connect(database: Any, *args: Any, **options: Any) -> Any:
-        if database != ":memory:":
-            raise UsageError(
-                f"a server cannot open the database {str(database)!r}; use ':memory:', "
-                "and save connection.serialize() on the server's disk"
-            )
-        return sqlite3.connect(database, *args, **options)
+        return _named(args, options).get("factory", classes[0])(database, *args, **options)
 
-    return {**vars(sqlite3), "connect": connect}
+    return {"connect": connect, **{each.__name__: each for each in classes}}
+
+
+def _named(args: tuple[Any, ...], options: dict[str, Any]) -> dict[str, Any]:
+    return dict(zip(_OPTIONS[: len(args)], args, strict=True), **options)
+
+
+def _in_memory(native: Any, reason: str) -> list[type]:
+    def denies(action: int, name: str | None, *_: object) -> bool:
+        return action == native.SQLITE_ATTACH and name not in ("", ":memory:")
+
+    class Connection(native.Connection):
+        def __init__(self, database: Any, *args: Any, **options: Any) -> None:
+            if database != ":memory:":
+                raise UsageError(
+                    f"a server cannot open the database {str(database)!r}{reason}; {reason and 'or '}use ':memory:', "
+                    "and save connection.serialize() on the server's disk"
+                )
+            super().__init__(database, *args, **options)
+            self.set_authorizer(None)
+
+        def set_authorizer(self, authorizer_callback: Any) -> None:
+            super().set_authorizer(lambda *args: denies(*args) or (authorizer_callback or denies)(*args))
+
+    return [Connection]
+
+
+class _Guard:
+    """Lets one thread at a time into a connection."""
+
+    def __init__(self, vfs: Any, native: Any, lock: Any, *, checks_thread: bool) -> None:
+        self._vfs, self._native, self._lock = vfs, native, lock
+        self._thread = vfs.host.loader.import_module("threading").get_ident
+        self._owner = self._thread() if checks_thread else None
+        self._depth = 0
+        self._dropped: list[object] = []
+
+    def call(self, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
+        vfs = self._vfs
+        if vfs.host.ended:
+            raise HostEnded
+        if self._owner is not None and self._owner != self._thread():
+            raise self._native.ProgrammingError(
+                "SQLite objects created in a thread can only be used in that same thread. "
+                f"The object was created in thread id {self._owner} and this is thread id {self._thread()}."
+            )
+        with self._lock:
+            self._depth += 1
+            vfs.reseed()
+            try:
+                return function(*args, **options)
+            finally:
+                if self._depth == 1:
+                    self._dropped.clear()
+                self._depth -= 1
+                error, vfs.error = vfs.error, None
+                if error or vfs.host.ended:
+                    raise error or HostEnded
+
+    def drop(self, garbage: object) -> None:
+        """Freeing a cursor resets its statement, which must wait while a thread is inside the connection."""
+        if self._depth:
+            self._dropped.append(garbage)
+
+
+def _guarded(real: type, find: Callable[[Any], tuple[_Guard, Any]], *bases: type) -> Any:
+    """A class with the methods of `real`. `find` returns the guard and the real object of an instance."""
+
+    def guarded(method: Any) -> Any:
+        def call(self: Any, /, *args: Any, **options: Any) -> Any:
+            guard, target = find(self)
+            return guard.call(method, target, *args, **options)
+
+        return functools.wraps(method)(call)
+
+    names = (name for name in vars(real) if name in _SPECIAL or not name.startswith(("_", "interrupt")))
+    return type(real.__name__, bases, {name: guarded(it) for name in names if callable(it := vars(real)[name])})
+
+
+def _refuse_vfs(host: Any) -> NoReturn:
+    host.misuse(text := "SQLite's parameter vfs= would leave the server's disk; remove it")
+    raise UsageError(text)
+
+
+def _uri(host: Any, database: Any, is_uri: bool) -> str:
+    """The URI of `database`, ready for a further parameter."""
+    if not (is_uri and os.fsdecode(database).startswith("file:")):
+        if b"\0" in (path := os.fsencode(database)):
+            raise ValueError("embedded null byte")
+        return f"file:{quote(path, safe='')}?"
+    uri = os.fsdecode(database).partition("#")[0]
+    if re.search("[?&]vfs=(?!unix)", uri):
+        _refuse_vfs(host)
+    return uri + ("&" if "?" in uri else "?")
+
+
+def _on_disk(host: Any, native: Any, vfs: Any) -> list[type]:
+    real, new_lock = native.Connection, host.loader.import_module("threading").RLock
+    lock_of_shared_caches = functools.cache(new_lock)
+    unopened = SimpleNamespace(call=lambda method, *args, **options: method(*args, **options), drop=id)
+    connection = _guarded(real, lambda it: (it._lab_guard, it), real)
+    cursor = _guarded(native.Cursor, lambda it: ((it.connection or Connection)._lab_guard, it), native.Cursor)
+    blob = _guarded(native.Blob, lambda it: it._parts)
+
+    def checked(sql: Any, *parameters: Any) -> tuple[Any, ...]:
+        if re.search(r"(?i)(^|[;/\n])\s*(attach|vacuum)\b", str(sql)) and re.search("[?&]vfs=", f"{sql}{parameters}"):
+            _refuse_vfs(host)
+        return sql, *parameters
+
+    class Cursor(cursor):
+        def execute(self, *args: Any) -> Any:
+            return super().execute(*checked(*args))
+
+        def executescript(self, *args: Any) -> Any:
+            return super().executescript(*checked(*args))
+
+        def __del__(self) -> None:
+            (self.connection or Connection)._lab_guard.drop(self)
+
+    class Blob(blob):
+        def __init__(self, guard: _Guard, opened: Any) -> None:
+            self._parts = guard, opened
+
+        def __enter__(self) -> Any:
+            super().__enter__()
+            return self
+
+        def __del__(self) -> None:
+            self._parts[0].drop(self)
+
+    class Connection(connection):
+        _lab_guard: Any = unopened
+
+        def __init__(self, database: Any, *args: Any, **options: Any) -> None:
+            options = _named(args, options)
+            uri = f"{_uri(host, database, options.pop('uri', False))}vfs={vfs.name}"
+            if database == ":memory:":  # stored runs number the places of stalls, and have none here
+                lock = getattr(new_lock, "_without_stalls", new_lock)()
+            else:
+                lock = lock_of_shared_caches() if "cache=shared" in uri else new_lock()
+            self._lab_guard = _Guard(vfs, native, lock, checks_thread=options.pop("check_same_thread", True))
+            self._lab_guard.call(super().__init__, uri, uri=True, check_same_thread=False, **options)
+            real.set_progress_handler(self, lambda: 0, _POLL_INSTRUCTIONS)
+
+        def cursor(self, factory: Any = Cursor) -> Any:
+            return super().cursor(factory)
+
+        def execute(self, *args: Any) -> Any:
+            return Connection.cursor(self).execute(*args)
+
+        def executemany(self, *args: Any) -> Any:
+            return Connection.cursor(self).executemany(*args)
+
+        def executescript(self, *args: Any) -> Any:
+            return Connection.cursor(self).executescript(*args)
+
+        def blobopen(self, *args: Any, **options: Any) -> Any:
+            return Blob(self._lab_guard, super().blobopen(*args, **options))
+
+        def backup(self, target: Any, *, progress: Any = None, sleep: float = 0.25, **options: Any) -> None:
+            def after_step(status: int, *pages: int) -> None:
+                if progress is not None:
+                    progress(status, *pages)
+                if status in (native.SQLITE_BUSY, native.SQLITE_LOCKED):
+                    vfs.sleep(sleep * 1e6)
+
+            getattr(target, "_lab_guard", unopened).call(
+                super().backup, target, progress=after_step, sleep=0, **options
+            )
+
+        def __setattr__(self, name: str, value: Any) -> None:
+            may_commit = name in ("autocommit", "isolation_level")
+            (self._lab_guard if may_commit else unopened).call(super().__setattr__, name, value)
+
+        def __del__(self) -> None:
+            with suppress(Exception):
+                real.close(self)  # without a warning: a crash closes nothing
+
+    return [Connection, Cursor, Blob]

@@ -335,7 +335,6 @@ def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in
         (lambda shop, build: build([shop.Node], 2), "classes for 1 servers, not for 2"),
         (lambda shop, build: build({"c1": shop.Node}), "'c1' is no name for a server"),
         (lambda shop, build: build(shop.Node).server(0).were(), "Node has no method were; it has .*where"),
-        (lambda shop, build: build(shop.Node).server(0).query("a.db"), "cannot open the database 'a.db'"),
         (lambda shop, build: build(shop.Node).server(0).call_in("shop_clock", "now"), "add it to raftlab_imports"),
         (lambda shop, build: build(shop.Node, imports=("time",)), "servers get a simulated time"),
         (lambda shop, build: build(shop.Node, imports=("nowhere",)), "'nowhere', which is not installed"),
