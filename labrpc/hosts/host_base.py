@@ -8,9 +8,11 @@ The two kinds of host differ in their time and their threads.
 from __future__ import annotations
 
 import contextlib
+import itertools
 import posixpath
 import traceback
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from types import CoroutineType, FrameType
 from typing import Any, NoReturn
 
@@ -27,6 +29,8 @@ from labrpc.wire import frames
 from labrpc.wire.codec import CodecError, Registry, decode, encode
 
 __all__ = ["HostBase", "HostEnd"]
+
+_LIBRARY_FRAMES = 3
 
 
 class HostBase:
@@ -348,6 +352,10 @@ class HostBase:
     def is_server_file(self, filename: str) -> bool:
         return filename in self._files
 
+    def add_server_file(self, filename: str) -> None:
+        """Adds a file of the project that no import statement names."""
+        self._files = {filename: "/".join(Path(filename).parts[-2:]), **self._files}
+
     def short_path(self, filename: str) -> str:
         return self._files.get(filename, filename)
 
@@ -362,8 +370,12 @@ class HostBase:
         return site
 
     def _traceback(self, error: BaseException) -> str:
-        shown = [entry for entry in traceback.extract_tb(error.__traceback__) if self.is_server_file(entry.filename)]
+        entries = traceback.extract_tb(error.__traceback__)
+        shown = [entry for entry in entries if self.is_server_file(entry.filename)]
         lines = traceback.format_list(shown) + traceback.format_exception_only(error)
+        below = itertools.takewhile(lambda entry: not self.is_server_file(entry.filename), reversed(entries))
+        if inside := [entry for entry in below if entry.filename in self.loader.library_files][:_LIBRARY_FRAMES]:
+            lines += ["raised in a library:\n", *traceback.format_list(inside[::-1])]
         return "".join(lines).rstrip()
 
 

@@ -19,6 +19,7 @@ from typing import Any
 
 from labrpc.base.host_names import host_title
 from labrpc.errors import NoEffect, UsageError
+from labrpc.hosts.code.project import import_name
 from labrpc.storage.file_system.disks import DISK_SIZE, Disks
 from labrpc.wire.codec import CodecError, Record, decode, encode
 from tester.clusters.cluster import Cluster, Server
@@ -265,7 +266,10 @@ class ClassCluster(Cluster):
             return
         if self.run.options.is_real:
             raise UsageError("a script needs the virtual clock; leave out --clock real")
-        config = {**cls.config(self.root, self.run.options.bundle().modules), "threads_may_die": self._threads_may_die}
+        modules = {*map(import_name, self.run.options.bundle().modules)}
+        config = {**cls.config(self.root, modules), "threads_may_die": self._threads_may_die}
+        if (project := self.run.options.project) is not None and project.views:
+            config["folder"] = project.folders.index(str(cls.place(self.root)[1]), 1)
         self.coordinator.boot(name, "tester.programs.own_script", self.names, config)
 
     def _boot_object(self, host: str, cls: str, **more: Any) -> None:
@@ -304,8 +308,7 @@ class OwnCluster(ClassCluster):
         self.root, wanted = settings.root, (*_by_name(classes, servers, groups).values(), *clients)
         scripts = [each.place(self.root) for each in wanted if isinstance(each, Script)]
         names = [name_of(each).partition(":")[0] for each in wanted if not isinstance(each, Script)]
-        modules = tuple(sorted({*names, *(module for module, _ in scripts)}))
-        project = find_project(modules, settings, tuple(dict.fromkeys(folder for _, folder in scripts)))
+        project = find_project(tuple(sorted({*names})), settings, tuple(dict.fromkeys(scripts)))
         run.options = dataclasses.replace(run.options, project=project, solution=None)
         self._disks = options["disks"] = Disks(power_loss=power_loss, disk_size=disk_size, files=files)
         super().__init__(run, classes, servers, groups=groups, arguments=arguments, patience=patience, **options)

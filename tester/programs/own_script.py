@@ -46,6 +46,8 @@ def boot(host: Any) -> None:
                 file.write(data)
     sys.argv, sys.stdin, builtins.input = config["argv"], keyboard, keyboard.input
     os.environ.update(config["env"])
+    if "folder" in config:
+        host.loader.search_first(config["folder"])
     host.threads_may_die = config["threads_may_die"]
     host.finish_boot(keyboard)
     status: object = 0

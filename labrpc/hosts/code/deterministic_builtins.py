@@ -13,7 +13,7 @@ from collections.abc import Callable, ItemsView, Iterable, Iterator, KeysView
 from enum import Enum
 from typing import Any
 
-__all__ = ["OrderedFrozenSet", "OrderedSet", "set_operators", "stable_hash", "stable_sum"]
+__all__ = ["OrderedFrozenSet", "OrderedSet", "is_instance", "set_operators", "stable_hash", "stable_sum"]
 
 _VIEWS = (KeysView, ItemsView)
 
@@ -186,6 +186,14 @@ class OrderedSet(set[Any]):
 
 # Error messages use these names. Pickling uses the qualified names, which stay as they are.
 OrderedSet.__name__, OrderedFrozenSet.__name__ = "set", "frozenset"
+
+
+def is_instance(value: Any, classes: Any, /) -> bool:
+    """Like `isinstance`, but a set that native or shared code has made counts as an ordered one."""
+    if isinstance(value, classes):
+        return True
+    kind = type(value)
+    return (kind is set or kind is frozenset) and isinstance(_like(value, ()), classes)
 
 
 def _like(model: Any, items: Iterable[Any]) -> Any:

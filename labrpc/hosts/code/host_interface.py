@@ -29,6 +29,9 @@ class CodeHost(Protocol):
     def is_server_file(self, filename: str) -> bool:
         """Whether the file belongs to the code under test."""
 
+    def add_server_file(self, filename: str) -> None:
+        """From now on the file belongs to the code under test."""
+
     def short_path(self, filename: str) -> str:
         """The path to show for a file of the code under test: `raft/raft.py`."""
 

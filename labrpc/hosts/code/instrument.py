@@ -50,7 +50,7 @@ def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Mo
 
 def order_sets(tree: ast.Module) -> ast.Module:
     """Adds ordered sets, but no preemption points, to the `tree` of library code that runs on a host, in place."""
-    ordered: ast.Module = ast.fix_missing_locations(_Expressions(steps=False).visit(tree))
+    ordered: ast.Module = ast.fix_missing_locations(_OfLibrary(steps=False).visit(tree))
     return ordered
 
 
@@ -243,6 +243,21 @@ class _Expressions(ast.NodeTransformer):
         return node
 
     visit_ListComp = visit_DictComp = visit_GeneratorExp = _comprehension
+
+
+class _OfLibrary(_Expressions):
+    def visit_Compare(self, node: ast.Compare) -> ast.AST:
+        """Leaves the set in `x in {1, 2}`, which Python makes only once."""
+        if isinstance(node.ops[-1], ast.In | ast.NotIn) and isinstance(node.comparators[-1], ast.Set):
+            return node
+        return self.generic_visit(node)
+
+    def visit_ClassDef(self, node: ast.ClassDef) -> ast.AST:
+        """A class with a metaclass inherits from the real `date`, since a host's `date` has a metaclass of its own."""
+        for place, base in enumerate(node.bases if node.keywords else ()):
+            if getattr(base, "id", getattr(base, "attr", "")) in ("date", "datetime"):
+                node.bases[place] = call_node("getattr", base, base, ast.Constant("_stands_for"), base)
+        return self.generic_visit(node)
 
 
 def _is_number(node: ast.expr) -> bool:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-__all__ = ["Project", "is_installed", "is_within", "modules_in"]
+__all__ = ["Project", "import_name", "is_installed", "is_within", "modules_in"]
 
 
 class Project(NamedTuple):
@@ -15,12 +16,17 @@ class Project(NamedTuple):
     Attributes:
         sources: (name, file or folder) of the modules and packages under test. Each host has its own copy of them.
         imports: further modules that they may import. These are the process's own, and are not simulated.
-        search_path: where a child process finds those.
+        search_path: where installed modules are found.
+        folders: the project's root, and then the folders of its scripts.
+        views: for each of `folders`, the names in `sources` that a host sees which searches it first. If several
+            files have one module name, the later ones are called `name@1`, `name@2` and so on.
     """
 
     sources: tuple[tuple[str, str], ...]
     imports: tuple[str, ...] = ()
     search_path: tuple[str, ...] = ()
+    folders: tuple[str, ...] = ()
+    views: tuple[tuple[str, ...], ...] = ()
 
     def modules(self) -> Iterator[tuple[str, Path]]:
         """(full name, file) of each module under test."""
@@ -36,6 +42,11 @@ def modules_in(name: str, place: Path) -> Iterator[tuple[str, Path]]:
         parts = path.relative_to(place).with_suffix("").parts
         if "__pycache__" not in parts:
             yield ".".join((name, *(parts[:-1] if parts[-1] == "__init__" else parts))), path
+
+
+def import_name(name: str) -> str:
+    """The name by which hosts import a module: `store.log` for `store@1.log`."""
+    return re.sub(r"@\d+", "", name)
 
 
 def is_installed(place: Path) -> bool:

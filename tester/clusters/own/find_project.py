@@ -54,34 +54,56 @@ def name_of(cls: type | str) -> str:
 
 
 @functools.cache
-def find_project(modules: tuple[str, ...], settings: ProjectSettings, folders: tuple[Path, ...] = ()) -> Project:
-    """What hosts must load to run these `modules`. The `folders` of scripts are searched first.
+def find_project(
+    modules: tuple[str, ...], settings: ProjectSettings, scripts: tuple[tuple[str, Path], ...] = ()
+) -> Project:
+    """What hosts must load to run these `modules` and `scripts`, which are results of `Script.place`.
 
     Raises:
         UsageError: a module does not exist or has no Python source, or a setting names one that the lab simulates.
     """
     _check_imports(settings.imports)
     imports = (*settings.imports, *(_OF_TESTS if settings.test_module in modules else ()))
-    tops = [each if each == settings.test_module else each.partition(".")[0] for each in modules]
+    if taken := [each for each in (*modules, *dict(scripts)) if is_within(each, imports)]:
+        raise UsageError(f"{taken[0]} has a class under test; take it out of raftlab_imports")
+    root, folders = settings.root.resolve(), tuple(dict.fromkeys(folder for _, folder in scripts))
     sources: dict[str, Path] = {}
-    for name in (*tops, *settings.packages):
-        place = _place_of(name, folders)
+    views = []
+    for number, first in enumerate((None, *folders)):
+        wanted = [module for module, folder in scripts if folder == first] if first else modules
+        tops = [each if each == settings.test_module else each.partition(".")[0] for each in wanted]
+        found = _reached((*tops, *settings.packages), (first,) if first else (), (root, *folders), imports)
+        view = []
+        for name, place in found.items():
+            keys = (name, *(f"{name}@{count + 1}" for count in range(number)))
+            view.append(next(key for key in keys if sources.setdefault(key, place) == place))
+        views.append(tuple(view))
+    places = tuple(sorted((name, str(place)) for name, place in sources.items()))
+    return Project(places, imports, tuple(sys.path), tuple(map(str, (root, *folders))), tuple(views))
+
+
+def _reached(
+    names: tuple[str, ...], first: tuple[Path, ...], roots: tuple[Path, ...], imports: tuple[str, ...]
+) -> dict[str, Path]:
+    """The places of the modules `names`, and of all that they import from the folders `roots`."""
+    sources: dict[str, Path] = {}
+    for name in names:
+        place = _place_of(name, first) or _place_of(name, roots[1:])
         if place is None:
             raise UsageError(f"there is no Python source of {name}; install it, or correct raftlab_packages")
         sources[name] = place
-    if taken := [each for each in modules if is_within(each, imports)]:
-        raise UsageError(f"{taken[0]} has a class under test; take it out of raftlab_imports")
+    # A script may add a folder above its own to `sys.path`, often by way of the working directory.
+    last = tuple(it for it in first[0].parents if it.is_relative_to(roots[0])) if first else roots[1:]
     unread = list(sources)
     while unread:
         name = unread.pop()
         for top in sorted({top for _, file in modules_in(name, sources[name]) for top in _imported(file)}):
             is_known = top in sources or top in sys.stdlib_module_names or top in ("labrpc", *_OF_TESTS, *imports)
-            place = None if is_known else _place_of(top, folders)
-            roots = (settings.root.resolve(), *folders)
+            place = None if is_known else _place_of(top, first) or _place_of(top, last)
             if place is not None and any(map(place.is_relative_to, roots)) and not is_installed(place):
                 sources[top] = place
                 unread.append(top)
-    return Project(tuple(sorted((name, str(place)) for name, place in sources.items())), imports, tuple(sys.path))
+    return sources
 
 
 def _check_imports(names: tuple[str, ...]) -> None:

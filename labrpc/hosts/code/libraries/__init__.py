@@ -1,0 +1,1 @@
+"""Installed libraries on the hosts of a project."""

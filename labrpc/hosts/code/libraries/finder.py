@@ -1,0 +1,172 @@
+"""Finds what a project imports. A host executes its own copy of each Python module, installed or standard."""
+
+from __future__ import annotations
+
+import functools
+import importlib.util
+import os
+import sys
+from collections.abc import Callable
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+from labrpc.hosts.code.allowed_modules import ALLOWED, OVERLAYS
+from labrpc.hosts.code.libraries import adapted, real_machine, refused
+from labrpc.hosts.code.project import Project, is_within
+
+__all__ = ["Libraries"]
+
+_OF_THE_LAB = ("labrpc", "raftlab", "tester")
+_SHARED = {*ALLOWED, "_collections_abc", "_strptime", "gettext", "importlib", "linecache", "locale", "pkgutil",
+           "sysconfig", "zipimport", "zoneinfo"} - {"posixpath", "xml"}  # fmt: skip
+"""Modules that only compute or read the installation. All hosts use the process's copy."""
+
+
+class Libraries:
+    """The libraries of one incarnation."""
+
+    def __init__(self, host: Any, project: Project) -> None:
+        self._host, self._project = host, project
+        self.path = list(project.search_path)
+        """The host's `sys.path`."""
+        self.importing: list[str] = []
+        """The top-level packages whose import is in progress."""
+        self._native: set[str] = set()
+        """Packages that have asked for native code."""
+        self._shared: set[str] = set()
+        """Those of them that cannot do without it."""
+        real_machine.watch()
+
+    def is_shared(self, full: str) -> bool:
+        top = full.partition(".")[0]
+        return top in _SHARED or full in _SHARED or top in (*_OF_THE_LAB, *self._shared) or self.is_real(full)
+
+    def is_real(self, full: str) -> bool:
+        """Whether the project has asked for the module as it is."""
+        return is_within(full, self._project.imports)
+
+    def is_in_package(self, file: str) -> bool:
+        """Whether the real `file` is code or a package's data."""
+        path = Path(os.path.abspath(file))
+        return real_machine.is_library(file) or any(path.is_relative_to(place) for _, place in self._project.sources)
+
+    def has_own(self, full: str) -> bool:
+        """Whether the host has its own copies of the module's classes."""
+        top = full.partition(".")[0]
+        spec = None if self.is_shared(full) or top in OVERLAYS else self.find_spec(top)
+        return spec is not None and (spec.origin or ".py").endswith(".py")
+
+    def attempt(self, full: str, importer: str, load: Callable[[], ModuleType]) -> ModuleType:
+        """Imports a package without its native code. If that fails, the host gets the process's copy."""
+        top, modules = full.partition(".")[0], self._host.loader.modules
+        is_outermost = top not in (*self.importing, importer.partition(".")[0])
+        self.importing.append(top)
+        try:
+            return load()
+        except ImportError:
+            if not is_outermost or top not in self._native:
+                raise
+            self._shared.add(top)
+            for name in [each for each in modules if is_within(each, [top])]:
+                del modules[name]
+            return load()
+        finally:
+            self.importing.remove(top)
+            if is_outermost:
+                self._native.discard(top)
+
+    def replacement(self, full: str) -> ModuleType | None:
+        """The module, if a project gets it in a special form."""
+        top = full.partition(".")[0]
+        if top in refused.ABSENT:
+            raise ModuleNotFoundError(f"a host has no module {top}: its native code cannot be simulated", name=top)
+        if top in refused.ADVICE:
+            return refused.inert(self._host, self.real(full))
+        return adapted.replacement(self._host, full)
+
+    def real(self, full: str) -> ModuleType:
+        sys.path += [folder for folder in self._project.search_path if folder not in sys.path]  # in a child process
+        return importlib.import_module(full)
+
+    def load(self, full: str) -> ModuleType:
+        top, modules = full.partition(".")[0], self._host.loader.modules
+        is_standard = top in sys.stdlib_module_names
+        if self.is_shared(full) or (not is_standard and any(is_within(it, [full]) for it in self._project.imports)):
+            return self.real(full)
+        if full in ("datetime", "queue", "secrets", "uuid"):  # the real clock does not replace them
+            return self.real(full)
+        if full in refused.LOWEST:
+            return refused.inert(self._host, self.real(full))
+        spec = self.find_spec(full)
+        if spec is None:
+            raise ModuleNotFoundError(f"No module named {full!r}", name=full)
+        if spec.origin and not spec.origin.endswith(".py"):
+            if is_standard:
+                return self.real(full)
+            self._native.add(top)
+            raise ModuleNotFoundError(f"{full} is native code; add {top} to raftlab_imports to allow it", name=full)
+        module = modules[full] = importlib.util.module_from_spec(spec)
+        try:
+            spec.loader.exec_module(module)  # type: ignore[union-attr]
+        except BaseException:
+            modules.pop(full, None)
+            raise
+        return modules.get(full, module)  # type: ignore[no-any-return]
+
+    def find_spec(self, full: str) -> ModuleSpec | None:
+        """Searches the host's own path, and then asks the finders that its code has installed."""
+        parent, loader = full.rpartition(".")[0], self._host.loader
+        own_sys = loader.modules.get("sys")
+        path = getattr(loader.import_module(parent), "__path__", ()) if parent else getattr(own_sys, "path", self.path)
+        found = None if full in refused.ABSENT else _search(full, tuple(map(str, path)), self._project)
+        if found is None:
+            return next(filter(None, (it.find_spec(full, path) for it in getattr(own_sys, "meta_path", ()))), None)
+        origin, folders = found
+        spec = self.spec_of(full, origin) if origin else ModuleSpec(full, None)
+        spec.submodule_search_locations = list(folders) or None
+        return spec
+
+    def spec_of(self, name: str, location: Any, **options: Any) -> Any:
+        """The host's `spec_from_file_location`."""
+        source = _Source(name, str(location))
+        source.execute = self._execute
+        return importlib.util.spec_from_file_location(name, location, **{"loader": source, **options})
+
+    def _execute(self, module: ModuleType, file: str) -> None:
+        self._host.loader.execute_file(module, *_classified(file, self._project.folders))
+
+    def complete(self, full: str, module: ModuleType) -> None:
+        adapted.complete(self._host, full, module)
+
+
+class _Source(SourceFileLoader):
+    execute: Callable[[ModuleType, str], None]
+
+    def exec_module(self, module: ModuleType) -> None:
+        self.execute(module, self.path)
+
+
+@functools.cache
+def _classified(file: str, folders: tuple[str, ...]) -> tuple[str, bool]:
+    """(the file's path, whether it belongs to the project)."""
+    path = Path(file).resolve()
+    is_own = any(map(path.is_relative_to, folders)) and not real_machine.is_library(file)
+    return str(path) if is_own else file, is_own
+
+
+@functools.lru_cache(maxsize=8192)
+def _search(full: str, path: tuple[str, ...], project: Project) -> tuple[str | None, tuple[str, ...]] | None:
+    """(the module's file, the folders of its submodules)."""
+    if full in sys.builtin_module_names:
+        return "built-in", ()
+    name = full.rpartition(".")[2]
+    spec = PathFinder.find_spec(name, [os.path.abspath(os.path.join(*project.folders[:1], each)) for each in path])
+    for finder in sys.meta_path:
+        if spec is None and name == full and "editable" in finder.__module__:
+            spec = finder.find_spec(full, None)
+    if spec is None:
+        return None
+    source = spec.origin and Path(spec.origin).with_name(f"{Path(spec.origin).name.partition('.')[0]}.py")
+    return str(source) if source and source.is_file() else spec.origin, tuple(spec.submodule_search_locations or ())

@@ -1,0 +1,76 @@
+"""An audit hook that fails the run when a project's host reaches the real machine. It is no security boundary."""
+
+from __future__ import annotations
+
+import builtins
+import functools
+import os
+import sys
+from pathlib import Path
+from typing import Any
+
+from labrpc.base import context
+from labrpc.errors import UsageError
+from labrpc.hosts.code.project import is_installed
+
+__all__ = ["is_library", "watch"]
+
+_ACTIONS = {
+    event: action
+    for action, events in {
+        "uses the real file": (
+            "open os.chdir os.chmod os.chown os.link os.listdir os.mkdir os.remove os.rename os.rmdir os.scandir "
+            "os.symlink os.truncate os.utime sqlite3.connect"
+        ),
+        "opens a real socket": "socket.__new__",
+        "asks the real name service": "socket.getaddrinfo socket.gethostbyaddr socket.gethostbyname",
+        "starts a real process": "os.exec os.fork os.posix_spawn os.spawn os.system subprocess.Popen",
+        "starts a real thread": "_thread.start_joinable_thread _thread.start_new_thread",
+    }.items()
+    for event in events.split()
+}
+_TOOLS = ("labrpc.", "tester.", "_pytest", "_pydev", "bdb", "coverage", "pdb", "pydev")
+"""What these modules do, they do for the test and not for the host."""
+_READERS = ("_frozen_importlib", "gettext", "importlib", "linecache", "pkgutil", "platform", "sysconfig", "zoneinfo")
+"""Modules that read the installation."""
+_STANDARD = Path(os.__file__).parent
+
+
+def is_library(file: str) -> bool:
+    """Whether `file` belongs to Python or to an installed package."""
+    path = Path(os.path.normpath(file))
+    return path.is_absolute() and (is_installed(path) or path.is_relative_to(_STANDARD))
+
+
+@functools.cache
+def watch() -> None:
+    """Installs the hook, for the rest of the process."""
+    sys.addaudithook(_hook)
+
+
+def _hook(event: str, arguments: tuple[Any, ...]) -> None:
+    if event not in _ACTIONS:
+        return
+    host: Any = context.here()
+    libraries = getattr(getattr(host, "loader", None), "libraries", None)
+    if libraries is None or libraries.is_real(event.partition(".")[0]):
+        return
+    frame: Any = sys._getframe().f_back
+    callers = []
+    while frame is not None and frame.f_builtins is vars(builtins):  # up to the host's own code
+        callers.append(str(frame.f_globals.get("__name__")))
+        frame = frame.f_back
+    if frame is None or any(name.startswith(_TOOLS) or libraries.is_real(name) for name in callers):
+        return
+    action = _ACTIONS[event]
+    if action.endswith("file"):
+        file = str(arguments[0]) if isinstance(arguments[0], int) else os.fsdecode(arguments[0] or ".")
+        reads = not arguments[2] & (os.O_WRONLY | os.O_RDWR | os.O_CREAT) if event == "open" else False
+        if (reads or event in ("os.listdir", "os.scandir")) and libraries.is_in_package(file):
+            return
+        action += f" {file}"
+    if not any(name.startswith(_READERS) for name in callers):
+        through = callers[-1].partition(".")[0] if callers else "native code"
+        text = f"it {action} through {through}, which is not simulated"
+        host.misuse(f"{text}; do that in your own code, or allow the module in raftlab_imports")
+        raise UsageError(text)
