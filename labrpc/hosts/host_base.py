@@ -8,6 +8,7 @@ The two kinds of host differ in their time and their threads.
 from __future__ import annotations
 
 import contextlib
+import functools
 import itertools
 import posixpath
 import traceback
@@ -42,6 +43,7 @@ class HostBase:
         ledger: records the host's random faults.
     """
 
+    bundle: Any
     loader: Any
     """Makes the host's own copies of the modules under test."""
 
@@ -231,7 +233,15 @@ class HostBase:
 
     def has_source_in(self, directory: str) -> bool:
         """Whether a file of the code under test lies in `directory` of the real machine."""
-        return posixpath.normpath(directory) in {posixpath.dirname(path) for path in self._files}
+        return posixpath.normpath(directory) in self._source_folders
+
+    @functools.cached_property
+    def _source_folders(self) -> set[str]:
+        return {posixpath.dirname(path) for path in self._files}
+
+    def may_read(self, name: str) -> bool:
+        """Whether `name` on the real machine is code, or lies in a package."""
+        return self.loader.libraries is not None and bool(self.loader.libraries.is_in_package(name))
 
     # -------------------------------------------------------------- output
 

@@ -58,6 +58,7 @@ class RealHost(HostBase):
         emit: Callable[[frames.Effect], None],
     ) -> None:
         super().__init__(settings, bundle.files)
+        self.bundle = bundle
         self.stdlib: dict[str, Any] = {}
         """State that modules of the standard library keep for this host, by name."""
         self.ended = False

@@ -23,8 +23,7 @@ _LONGEST_SELECT_S = 0.05
 
 
 def _os(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    contents = os_and_sys.os_namespace(host, modules, sched_yield=lambda: time.sleep(0), urandom=os.urandom)
-    return {**contents, "sysconf": lambda name: 1024}
+    return os_and_sys.os_namespace(host, modules, sched_yield=lambda: time.sleep(0), urandom=os.urandom)
 
 
 def _random(host: ThreadedHost, modules: Modules, module: ModuleType) -> dict[str, Any]:

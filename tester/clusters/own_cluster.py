@@ -22,6 +22,7 @@ from labrpc.errors import NoEffect, UsageError
 from labrpc.hosts.code.project import import_name
 from labrpc.storage.file_system.disks import DISK_SIZE, Disks
 from labrpc.wire.codec import CodecError, Record, decode, encode
+from raftlab.variables import set_by_tests
 from tester.clusters.cluster import Cluster, Server
 from tester.clusters.own.class_model import Asked, Told, class_model
 from tester.clusters.own.find_project import ProjectSettings, find_project, name_of
@@ -270,12 +271,17 @@ class ClassCluster(Cluster):
         config = {**cls.config(self.root, modules), "threads_may_die": self._threads_may_die}
         if (project := self.run.options.project) is not None and project.views:
             config["folder"] = project.folders.index(str(cls.place(self.root)[1]), 1)
+        config["env"] = self._variables() | config["env"]
         self.coordinator.boot(name, "tester.programs.own_script", self.names, config)
 
     def _boot_object(self, host: str, cls: str, **more: Any) -> None:
         config = {"class": cls, "names": self.names, "passes_timeouts": self.passes_timeouts, **more}
         config |= {"threads_may_die": True} if self._threads_may_die else {}
+        config |= {"env": variables} if (variables := self._variables()) else {}
         self.coordinator.boot(host, self.program, self.names, config)
+
+    def _variables(self) -> dict[str, str]:
+        return set_by_tests() if self.run.options.project and not self.run.options.sandbox else {}
 
 
 class OwnCluster(ClassCluster):

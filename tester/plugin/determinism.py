@@ -12,6 +12,7 @@ from typing import Any
 
 from labrpc.errors import HarnessError
 from labrpc.wire.journal import UNHASHED, Journal
+from raftlab.variables import for_child
 from tester.engine.pytest_command import start_pytest
 
 __all__ = ["JOURNAL_FILE", "first_difference", "journal_of_replay"]
@@ -38,7 +39,7 @@ def journal_of_replay(command: Sequence[str], root: Path) -> list[Journal]:
     """
     with tempfile.TemporaryDirectory(prefix="raftlab-determinism-") as folder:
         hash_seed = "1" if os.environ.get("PYTHONHASHSEED") != "1" else "2"
-        environment = {**os.environ, "PYTHONHASHSEED": hash_seed, "PYTHONBREAKPOINT": "0"}
+        environment = {**for_child(), "PYTHONHASHSEED": hash_seed, "PYTHONBREAKPOINT": "0"}
         arguments = [*command, "--journal", folder, "-q", "-p", "no:xdist", f"--timeout={_LIMIT_S}", "--no-recording"]
         streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
         printed, _ = start_pytest(arguments, environment, cwd=root, text=True, **streams).communicate()

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import functools
 import math
-import os
 import sys
 import textwrap
 from dataclasses import replace
@@ -22,6 +21,7 @@ from rich.text import Text
 
 from labrpc.base.random_streams import Overrides
 from labrpc.errors import HarnessError, UsageError
+from raftlab.variables import for_child
 from tester.base.text import listed
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import execute
@@ -168,7 +168,7 @@ class HuntUnderPytest:
             if self._request.processes == 1:
                 return hunt.search(self._make, on_run=show)
             start = functools.partial(start_pytest, self._config.invocation_params.args)
-            workers = [WorkerProcess(start, os.environ, _LIMITS) for _ in range(self._request.processes)]
+            workers = [WorkerProcess(start, for_child(), _LIMITS) for _ in range(self._request.processes)]
             return hunt.search_on(workers, on_run=show)
 
     def _make(self, trial: Trial, limit_s: float) -> TrialResult:

@@ -62,6 +62,10 @@ class Controls:
 def boot(host: ProgramHost) -> Controls:
     config = host.config
     host.threads_may_die = config.get("threads_may_die", False)
+    if "env" in config:
+        import os  # not above: a host that has imported it cannot be reused
+
+        os.environ.update(config["env"])
     module, _, path = config["class"].partition(":")
     cls: Any = functools.reduce(getattr, path.split("."), __import__(module, fromlist=["__name__"]))
     offered = _offered(host) | decode(config["arguments"])  # only now are the classes of its messages known

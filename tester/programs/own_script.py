@@ -45,9 +45,9 @@ def boot(host: Any) -> None:
             with open(name, "wb") as file:
                 file.write(data)
     sys.argv, sys.stdin, builtins.input = config["argv"], keyboard, keyboard.input
-    os.environ.update(config["env"])
     if "folder" in config:
         host.loader.search_first(config["folder"])
+    os.environ.update({name: str(value) for name, value in config["env"].items()})
     host.threads_may_die = config["threads_may_die"]
     host.finish_boot(keyboard)
     status: object = 0

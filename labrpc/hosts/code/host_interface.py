@@ -18,6 +18,8 @@ class CodeHost(Protocol):
     settings: HostSettings
     stdlib: dict[str, Any]
     """State that modules of the standard library keep for this host, by name."""
+    bundle: Any
+    """Its `labrpc.hosts.code.bundle.CodeBundle`."""
     loader: Any
     """Its `labrpc.hosts.code.loader.Loader`."""
     registry: context.MessageTypes

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 
 from labrpc.storage.file_system.constants import O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY
 
-__all__ = ["POLLIN", "POLLOUT", "Description", "Descriptors", "failure", "natural"]
+__all__ = ["POLLIN", "POLLOUT", "Description", "Descriptors", "failure", "fileno", "natural"]
 
 T = TypeVar("T")
 
@@ -28,6 +28,14 @@ def failure(number: int, path: Any = None, hint: str = "") -> OSError:
     """The error of a system call. It is of the subclass that `number` stands for."""
     text = os.strerror(number) + (hint and f" ({hint})")
     return OSError(number, text) if path is None else OSError(number, text, os.fspath(path))
+
+
+def fileno(file: Any) -> int:
+    """The descriptor for a call that also takes an open file."""
+    fd = operator.index(file.fileno() if hasattr(file, "fileno") else file)
+    if fd < 0:
+        raise ValueError(f"file descriptor cannot be a negative integer ({fd})")
+    return fd
 
 
 def natural(number: int) -> int:
@@ -88,9 +96,7 @@ class Descriptors:
 
     def description(self, fd: Any) -> Description:
         """What is open under a descriptor, or under that of an object with `fileno`."""
-        found = self.descriptions.get(
-            fd if isinstance(fd, int) else fd.fileno() if hasattr(fd, "fileno") else operator.index(fd)
-        )
+        found = self.descriptions.get(fd if isinstance(fd, int) else fileno(fd))
         if found is None:
             raise failure(errno.EBADF)
         return found
@@ -121,6 +127,12 @@ class Descriptors:
 
     def isatty(self, fd: int, /) -> bool:
         return False
+
+    def device_encoding(self, fd: int) -> None:
+        return None
+
+    def get_terminal_size(self, fd: int = 1, /) -> None:
+        raise failure(errno.ENOTTY)
 
     def get_inheritable(self, fd: int, /) -> bool:
         self.description(fd)

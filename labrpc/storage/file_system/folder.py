@@ -2,15 +2,27 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
 import posixpath
 import stat
 from collections.abc import Iterator
-from types import GenericAlias, SimpleNamespace
+from types import GenericAlias
 from typing import Any
 
-from labrpc.storage.file_system.constants import O_CREAT, O_DIRECTORY, O_EXCL, O_TRUNC, O_WRONLY, X_OK
+from labrpc.storage.file_system.constants import (
+    O_ACCMODE,
+    O_CLOEXEC,
+    O_CREAT,
+    O_DIRECTORY,
+    O_EXCL,
+    O_NOCTTY,
+    O_TRUNC,
+    O_WRONLY,
+    X_OK,
+)
+from labrpc.storage.file_system.installed import Installed
 from labrpc.storage.file_system.open_files import MOST_FILES, FileDescription, FileHost, OpenFiles, failure
 from labrpc.storage.file_system.tree import DIRECTORY, Inode
 
@@ -21,12 +33,15 @@ SYSTEM_CALLS = (
     "get_inheritable", "getcwd", "getcwdb", "isatty", "link", "listdir", "lseek", "lstat", "mkdir", "open",
     "posix_fallocate", "pread", "pwrite", "pwritev", "read", "readlink", "remove", "rename", "replace", "rmdir",
     "scandir", "set_blocking", "set_inheritable", "stat", "statvfs", "symlink", "sync", "truncate", "umask", "unlink",
-    "utime", "write", "writev", "closerange", "dup2", "readv",
+    "utime", "write", "writev", "closerange", "dup2", "readv", "chown", "device_encoding", "fchdir", "fchown",
+    "fstatvfs", "get_terminal_size",
 )  # fmt: skip
 """The methods of `Folder` that stand for functions of `os`."""
 
 _BLOCK = 4096
 _LONGEST_NAME = 255
+_NULL = ("/dev/null", os.devnull)
+_STREAMS = ("/dev/stdin", "/dev/stdout", "/dev/stderr")
 
 
 class Folder(OpenFiles):
@@ -41,24 +56,36 @@ class Folder(OpenFiles):
         if len(self.descriptions) >= MOST_FILES <= len(self._open_files()):
             raise failure(errno.EMFILE, path, f"a server may have {MOST_FILES} open files")
         text = os.fsdecode(path)
-        inode = self._null if text in ("/dev/null", os.devnull) else None
-        if inode is None and flags & O_CREAT:
+        if text in _STREAMS:
+            return self.dup(_STREAMS.index(text))
+        if flags & O_CREAT and text not in _NULL:
             directory, name, inode = self._place(path, dir_fd, creates=True)
+            if text.endswith("/") and name not in (".", ".."):
+                raise failure(errno.EISDIR, path)
+            inode = inode or self._installed(path, dir_fd)
             if inode is not None and flags & O_EXCL:
                 raise failure(errno.EEXIST, path)
-            if text.endswith("/"):
-                raise failure(errno.EISDIR, path)
             inode = inode or self._create(directory, name, stat.S_IFREG | mode & 0o7777 & ~self._umask)
-        file = FileDescription(self, inode or self._find(path, dir_fd), flags)
-        if file.inode.is_directory and (file.is_writable or flags & (O_CREAT | O_TRUNC)):
+        else:
+            inode = self._find(path, dir_fd)
+        if inode.is_directory and flags & (O_ACCMODE | O_CREAT | O_TRUNC):
             raise failure(errno.EISDIR, path)
-        if flags & O_DIRECTORY and not file.inode.is_directory:
+        if flags & O_DIRECTORY and not inode.is_directory:
             raise failure(errno.ENOTDIR, path)
+        if isinstance(inode, Installed) and flags & (O_ACCMODE | O_TRUNC):  # the host gets a copy of its own
+            data = b"" if flags & O_TRUNC else bytes(inode.data)
+            inode = self._create(*self._place(path, dir_fd, creates=True)[:2], inode.mode)
+            if data:
+                self.store(inode, 0, data)
+                self.sync_inode(inode)
+        file = FileDescription(self, inode, flags & ~(O_CLOEXEC | O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC))
         if flags & O_TRUNC:
             self.resize(file.inode, 0)
         return self.add(file)
 
     def truncate(self, path: Any, length: int) -> None:
+        if length < 0:
+            raise failure(errno.EINVAL, None if isinstance(path, int) else path)
         fd = self.dup(path) if isinstance(path, int) else self.open(path, O_WRONLY)
         try:
             self.ftruncate(fd, length)
@@ -79,23 +106,30 @@ class Folder(OpenFiles):
             return False
         return not mode & X_OK or bool(inode.mode & 0o111)
 
-    def statvfs(self, path: Any) -> SimpleNamespace:
+    def statvfs(self, path: Any) -> Any:
         self._find(path)
         total, free = self.tree.capacity, self.tree.capacity - self._used
-        return SimpleNamespace(f_bsize=_BLOCK, f_frsize=1, f_blocks=total, f_bfree=free, f_bavail=free)
+        return os.statvfs_result((_BLOCK, 1, total, free, free, 0, 0, 0, 0, _LONGEST_NAME))
+
+    fstatvfs = statvfs
 
     def listdir(self, path: Any = None) -> list[Any]:
         """The names in a directory, sorted."""
         path = "." if path is None else path
-        names = sorted(self._directory(path).entries)
+        directory = self._directory(path)
+        beneath = self._installed(directory.path)
+        names = sorted({*directory.entries, *(beneath.names() if beneath else ())})
         return names if isinstance(path, int) or isinstance(os.fspath(path), str) else [*map(os.fsencode, names)]
 
     def scandir(self, path: Any = None) -> _Entries:
         path = "." if path is None else path
-        entries, above = self._directory(path).entries, "" if isinstance(path, int) else os.fspath(path)
-        return _Entries(
-            [DirEntry(name, posixpath.join(above, name), entries[os.fsdecode(name)]) for name in self.listdir(path)]
-        )
+        directory, above = self._directory(path), "" if isinstance(path, int) else os.fspath(path)
+        entries = []
+        for name in self.listdir(path):
+            text = os.fsdecode(name)
+            if inode := directory.entries.get(text) or self._installed(f"{directory.path}/{text}"):
+                entries.append(DirEntry(name, posixpath.join(above, name), inode))
+        return _Entries(entries)
 
     def readlink(self, path: Any, *, dir_fd: int | None = None) -> None:
         self._find(path, dir_fd)
@@ -112,7 +146,16 @@ class Folder(OpenFiles):
     # -------------------------------------------------------------- changing
 
     def chdir(self, path: Any) -> None:
+        if self.survives and not isinstance(path, int) and (text := os.fsdecode(path)) and self._is_implied(text):
+            self._place(f"{text}/.", None, creates=True)
         self._cwd = self._directory(path)
+
+    fchdir = chdir
+
+    def chown(self, path: Any, uid: int, gid: int, *, dir_fd: int | None = None, **_: bool) -> None:
+        self._find(path, dir_fd)
+
+    fchown = chown
 
     def umask(self, mask: int, /) -> int:
         old, self._umask = self._umask, mask & 0o777
@@ -125,6 +168,10 @@ class Folder(OpenFiles):
     fchmod = chmod
 
     def utime(self, path: Any, times: Any = None, *, ns: Any = None, dir_fd: int | None = None, **_: bool) -> None:
+        if times is not None and ns is not None:
+            raise ValueError("utime: you may specify either 'times' or 'ns' but not both")
+        if any(each is not None and (type(each) is not tuple or len(each) != 2) for each in (times, ns)):
+            raise TypeError("utime: 'times' and 'ns' must be tuples of two numbers")
         inode = self._find(path, dir_fd)
         time_ns = ns[1] if ns else round(times[1] * 1e9) if times else self._now()
         self._change("stamp", inode, number=inode.mode, time_ns=time_ns)
@@ -137,27 +184,43 @@ class Folder(OpenFiles):
 
     def rmdir(self, path: Any, *, dir_fd: int | None = None) -> None:
         inode = self._directory(path, dir_fd)
+        self._check_own(inode)
+        if posixpath.basename(os.fsdecode(path).rstrip("/")) == ".":
+            raise failure(errno.EINVAL, path)
         if inode.entries or inode is self.tree.root:
             raise failure(errno.ENOTEMPTY if inode.entries else errno.EBUSY, path)
         self._remove(inode.parent, inode.name)
 
     def unlink(self, path: Any, *, dir_fd: int | None = None) -> None:
-        if self._find(path, dir_fd).is_directory:
+        self._check_own(inode := self._find(path, dir_fd))
+        if inode.is_directory:
             raise failure(errno.EISDIR, path)
         self._remove(*self._place(path, dir_fd)[:2])
 
     remove = unlink
 
     def rename(self, src: Any, dst: Any, *, src_dir_fd: int | None = None, dst_dir_fd: int | None = None) -> None:
+        with _naming_both(src, dst):
+            self._rename(src, dst, src_dir_fd, dst_dir_fd)
+
+    replace = rename
+
+    def _rename(self, src: Any, dst: Any, src_dir_fd: int | None, dst_dir_fd: int | None) -> None:
+        if self._installed(src, src_dir_fd):
+            self._check_own(self._find(src, src_dir_fd))
         source, old_name, _ = self._place(src, src_dir_fd)
         target, name, replaced = self._place(dst, dst_dir_fd, creates=True)
-        inode = self._find(src, src_dir_fd)
         if {old_name, name} & {".", ".."}:
             raise failure(errno.EBUSY, src)
+        inode = self._find(src, src_dir_fd)
+        if not inode.is_directory and os.fsdecode(dst).endswith("/"):
+            raise failure(errno.ENOTDIR, dst)
         if replaced is inode:
             return
         if inode.is_directory and f"{target.path}/".startswith(f"{inode.path}/"):
             raise failure(errno.EINVAL, src)
+        if replaced is not None and replaced.is_directory and f"{source.path}/".startswith(f"{replaced.path}/"):
+            raise failure(errno.ENOTEMPTY, dst)
         if replaced is not None and replaced.is_directory != inode.is_directory:
             raise failure(errno.EISDIR if replaced.is_directory else errno.ENOTDIR, dst)
         if replaced is not None and replaced.entries:
@@ -171,13 +234,14 @@ class Folder(OpenFiles):
             self.host.copy_change(new, -1, b"")
             self._move_copy(inode, old)
 
-    replace = rename
-
-    def link(self, src: Any, dst: Any, *, follow_symlinks: bool = True) -> None:
-        inode = self._find(src)
-        target, name, taken = self._place(dst, None, creates=True)
-        if taken is not None or inode.is_directory:
-            raise failure(errno.EPERM if taken is None else errno.EEXIST, dst)
+    def link(self, src: Any, dst: Any, *, src_dir_fd: Any = None, dst_dir_fd: Any = None, **_: bool) -> None:
+        with _naming_both(src, dst):
+            inode = self._find(src, src_dir_fd)
+            target, name, taken = self._place(dst, dst_dir_fd, creates=True)
+            if taken is not None or os.fsdecode(dst).endswith("/"):
+                raise failure(errno.ENOENT if taken is None else errno.EEXIST)
+            if inode.is_directory or inode is self._null:
+                raise failure(errno.EPERM)
         self._change("link", inode, target=posixpath.join(target.path, name), entries=[(target.number, name, True)])
 
     def symlink(self, src: Any, dst: Any, *args: object, **options: object) -> None:
@@ -213,30 +277,53 @@ class Folder(OpenFiles):
         if "\0" in text:
             raise ValueError("embedded null byte")
         *above, last = [name for name in text.split("/") if name] or ["."]
-        start = self.tree.root if text.startswith("/") else self._cwd if dir_fd is None else self._directory(dir_fd)
-        if not text or not start.links:
+        start = self.tree.root if text.startswith("/") else self._start(path, dir_fd)
+        if isinstance(start, Installed):
+            start, above = self.tree.root, [*filter(None, start.path.split("/")), *above]
+        if not text:
             raise self._missing(path)
         if creates and self.survives:
             _check_name(last, path)
         directory = start
         for name in above:
             child = _child(directory, name)
-            if child is None and creates and self._is_implied(posixpath.join(start.path, *above)):
+            if child is None and creates and directory.links and self._is_implied(posixpath.join(start.path, *above)):
                 child = self._create(directory, name, DIRECTORY)
             if child is None or not child.is_directory:
                 raise self._missing(path) if child is None else failure(errno.ENOTDIR, path)
             directory = child
+        if creates and not directory.links and last not in (".", ".."):
+            raise self._missing(path)
         return directory, last, _child(directory, last)
+
+    def _start(self, path: Any, dir_fd: int | None) -> Inode:
+        try:
+            return self._cwd if dir_fd is None else self._directory(dir_fd)
+        except OSError as error:
+            error.filename = os.fspath(path)
+            raise
 
     def _is_implied(self, directory: str) -> bool:
         """Whether code may take it for granted that `directory` exists, as it does for that of its `__file__`."""
-        return not self.survives or self.host.has_source_in(directory)
+        if not self.survives or self.host.has_source_in(directory):
+            return True
+        return (found := self._installed(directory)) is not None and found.is_directory
+
+    def _installed(self, path: Any, dir_fd: int | None = None) -> Installed | None:
+        if not self.survives or not (text := os.fsdecode(path).replace(os.sep, "/")):
+            return None
+        start = self.tree.root if text.startswith("/") else self._start(path, dir_fd)
+        return Installed.find(posixpath.normpath(posixpath.join(start.path, text)), self.host.may_read)
 
     def _find(self, path: Any, dir_fd: int | None = None) -> Inode:
         if isinstance(path, int):
             found = self.description(path)
             return found.inode if isinstance(found, FileDescription) else Inode(0, found.mode)
-        inode = self._place(path, dir_fd)[2]
+        try:
+            inode = self._place(path, dir_fd)[2]
+        except FileNotFoundError:
+            inode = None
+        inode = inode or (self._null if os.fsdecode(path) in _NULL else self._installed(path, dir_fd))
         if inode is None:
             raise self._missing(path)
         if not inode.is_directory and os.fsdecode(path).endswith("/"):
@@ -251,7 +338,18 @@ class Folder(OpenFiles):
 
     def _missing(self, path: Any) -> OSError:
         hint = "" if self.survives else "a server has only the files that it has written since its start"
+        if self.survives and self.host.has_source_in(posixpath.dirname(os.fsdecode(path))):
+            hint = "a server sees only code and the data of packages; pass other files with files="
         return failure(errno.ENOENT, path, hint)
+
+
+@contextlib.contextmanager
+def _naming_both(source: Any, target: Any) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        error.filename, error.filename2 = os.fspath(source), os.fspath(target)
+        raise
 
 
 def _child(directory: Inode, name: str) -> Inode | None:
@@ -269,7 +367,7 @@ def _check_name(name: str, path: Any) -> None:
 
 def _status(inode: Inode) -> os.stat_result:
     size, ns = len(inode.data), inode.mtime_ns
-    more: dict[str, Any] = {"st_blksize": _BLOCK, "st_blocks": -(-size // 512)}
+    more: dict[str, Any] = {"st_rdev": 0, "st_blksize": _BLOCK, "st_blocks": -(-size // 512)}
     for name in ("st_atime", "st_mtime", "st_ctime"):
         more |= {name: ns / 1e9, f"{name}_ns": ns}
     known = {name: value for name, value in more.items() if hasattr(os.stat_result, name)}

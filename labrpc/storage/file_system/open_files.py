@@ -10,15 +10,15 @@ from typing import Any, Protocol
 
 from labrpc.errors import UsageError
 from labrpc.storage.file_system.constants import O_APPEND, O_DSYNC, O_RDONLY, O_WRONLY
-from labrpc.storage.file_system.descriptors import POLLOUT, Description, Descriptors, failure, natural
+from labrpc.storage.file_system.descriptors import POLLOUT, Description, Descriptors, failure, fileno, natural
+from labrpc.storage.file_system.installed import Installed
 from labrpc.storage.file_system.tree import Inode, Tree
 from labrpc.wire.frames import DiskChange, Effect
 
-__all__ = ["MOST_FILES", "NO_INPUT", "FileDescription", "FileHost", "MemoryMap", "OpenFiles", "failure"]
+__all__ = ["MOST_FILES", "FileDescription", "FileHost", "MemoryMap", "OpenFiles", "failure"]
 
 MOST_FILES = 509
 """How many files may be open at once."""
-NO_INPUT = "server code has no input: what it works on comes in calls"
 
 _LOCK_POLL_S = 0.001
 
@@ -37,6 +37,8 @@ class FileHost(Protocol):
     def output(self, text: str) -> None: ...
 
     def has_source_in(self, directory: str) -> bool: ...
+
+    def may_read(self, name: str) -> bool: ...
 
     def copy_change(self, path: str, offset: int, data: bytes) -> None: ...
 
@@ -79,7 +81,7 @@ class _Input(Description):
     flags = O_RDONLY
 
     def read(self, size: int) -> bytes:
-        raise UsageError(NO_INPUT)
+        raise UsageError("server code has no input: what it works on comes in calls")
 
     def events(self) -> int:
         return 0
@@ -131,6 +133,10 @@ class OpenFiles(Descriptors):
             raise failure(otherwise)
         return found
 
+    def is_redirected(self, fd: int) -> bool:
+        """Whether what is written to `fd` goes elsewhere than to the journal."""
+        return not isinstance(self.descriptions.get(fd), _Output)
+
     def lseek(self, fd: int, position: int, whence: int, /) -> int:
         file = self.file(fd, errno.ESPIPE)
         if whence not in (0, 1, 2):
@@ -164,16 +170,19 @@ class OpenFiles(Descriptors):
         return self.pwrite(fd, b"".join(buffers), offset)
 
     def ftruncate(self, fd: int, length: int, /) -> None:
-        file = self.file(fd)
+        length, file = natural(length), self.file(fd)
         if not file.is_writable:
             raise failure(errno.EINVAL)
-        self.resize(file.inode, natural(length))
+        self.resize(file.inode, length)
 
     def posix_fallocate(self, fd: int, offset: int, length: int, /) -> None:
-        self.ftruncate(fd, max(len(self.file(fd).inode.data), natural(offset) + natural(length)))
+        is_writable, end = self.description(fd).is_writable, natural(offset) + natural(length - 1) + 1
+        if not is_writable:
+            raise failure(errno.EBADF)
+        self.ftruncate(fd, max(len(self.file(fd, errno.ESPIPE).inode.data), end))
 
     def fsync(self, fd: Any) -> None:
-        self.sync_inode(self.file(fd).inode)
+        self.sync_inode(self.file(fileno(fd)).inode)
 
     fdatasync = fsync
 
@@ -220,7 +229,7 @@ class OpenFiles(Descriptors):
         """Returns when the changes that these inodes have now are safe."""
         if not self.survives:
             return
-        numbered = list(enumerate((inode for inode in inodes if inode.links), self._syncs))
+        numbered = list(enumerate((inode for inode in inodes if inode.number in self.tree.inodes), self._syncs))
         self._syncs += len(numbered)
         for number, inode in numbered:
             self._emit(DiskChange(0, "sync", inode.number, inode.path, number))
@@ -260,12 +269,17 @@ class OpenFiles(Descriptors):
 
     def _change(self, action: str, inode: Inode, path: str = "", **fields: Any) -> None:
         """Changes the tree, and notifies the coordinator unless the file has no name."""
+        self._check_own(inode)
         fields.setdefault("time_ns", self._now())
         change = DiskChange(0, action, inode.number, path or inode.path, **fields)
         has_name = inode.links
         self.tree.apply(change, inode)
         if has_name and self.survives:
             self._emit(change)
+
+    def _check_own(self, inode: Inode) -> None:
+        if isinstance(inode, Installed):
+            raise failure(errno.EROFS, inode.path, "it is a real file of a package")
 
     def _show(self, inode: Inode, begin: int, end: int) -> None:
         """Passes changed bytes on to memory maps, and to the coordinator's copy if the files are not durable."""

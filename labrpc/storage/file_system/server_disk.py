@@ -5,15 +5,18 @@ A loss of power keeps what POSIX promises, and no more:
 - A file's data and size are safe once the file is synced. Of later changes it keeps all, none, or the first few. The
   next write may then be torn: an append at any byte, an overwrite between sectors. Or some sectors miss later writes.
 - A creation, rename or removal is safe once its directory is synced. Until then it may be lost, as a whole. Later
-  changes of the same names are then lost too.
+  changes of the same names are then lost too. So is the removal of a directory that is then not empty, and a rename
+  into a directory that is then not there.
 
 Each loss is one decision of a stream of random faults, and 0 loses nothing.
 """
 
 from __future__ import annotations
 
+import stat
 import zlib
 from collections import Counter
+from collections.abc import Collection
 from typing import NamedTuple
 
 from labrpc.base.random_streams import Stream, Streams
@@ -51,6 +54,15 @@ class _Naming(NamedTuple):
     sequence: int
     change: DiskChange
     entries: list[tuple[Inode, str, Inode | None, Inode | None]]
+    way: list[tuple[Inode, str]]
+    """For a rename into another directory, the entries that lead from there up to the root."""
+    is_synced: bool = False
+    """Whether such a rename can only be lost with the name of that directory."""
+
+    @property
+    def removed(self) -> Inode | None:
+        """What it has removed or replaced."""
+        return self.entries[0][2]
 
 
 class _Decision(NamedTuple):
@@ -99,7 +111,11 @@ class ServerDisk:
             before = [directory.entries.get(name) for directory, name in places]
             tree.apply(change)
             entries = [(d, name, old, d.entries.get(name)) for (d, name), old in zip(places, before, strict=True)]
-            self._namings.append(_Naming(self._sequence, change, entries))
+            way, above = [], places[0][0]
+            while places[0][0] is not places[-1][0] and above is not tree.root:
+                way.append((above.parent, above.name))
+                above = above.parent
+            self._namings.append(_Naming(self._sequence, change, entries, way))
         else:
             inode = tree.inodes[change.inode]
             if change.action != "stamp":
@@ -115,11 +131,19 @@ class ServerDisk:
             return
         # Creating /tmp/x and renaming it to /data/x are both safe once /data is synced.
         needed: set[tuple[Inode, str]] = set()
+        directories: set[Inode | None] = {inode}
+        new_files = {each.entries[0][3] for each in self._namings if _creates_file(each.change)}
+        pending = {each.entries[0][:2] for each in self._namings}
         unsafe = []
         for naming in reversed(self._namings):
             places = {(directory, name) for directory, name, _, _ in naming.entries}
-            if naming.sequence < sequence and (places & needed or any(place[0] is inode for place in places)):
-                needed |= places
+            if naming.sequence < sequence and (places & needed or any(place[0] in directories for place in places)):
+                way = [] if naming.entries[0][3] in new_files else naming.way  # a safe name must not turn into none
+                if way and way[0] in pending and not places & needed and naming.entries[1][0] not in directories:
+                    unsafe.append(naming._replace(is_synced=True))
+                    way = way[1:]
+                needed.update(places, way)
+                directories.add(naming.removed)  # it had to be emptied first
             else:
                 unsafe.append(naming)
         self._namings = unsafe[::-1]
@@ -152,11 +176,12 @@ class ServerDisk:
                 _set_entry(directory, name, old)
         causes: dict[tuple[Inode, str], tuple[_Decision, str]] = {}
         counts: Counter[tuple[_Decision, str]] = Counter()
+        odds = 1 + sum(not each.is_synced for each in self._namings)
         for naming in self._namings:
             what = _NAMINGS[naming.change.action].format(naming.change.path, naming.change.target)
-            if stale := [(d, name) for d, name, old, _ in naming.entries if d.entries.get(name) is not old]:
+            if stale := self._obstacles(naming, causes):
                 cause = causes[stale[0]]  # it builds on a change that is lost
-            elif decision := losses.draw(what, odds=len(self._namings) + 1):
+            elif not naming.is_synced and (decision := losses.draw(what, odds=odds)):
                 cause = decision, what
             else:
                 for directory, name, _, new in naming.entries:
@@ -166,6 +191,19 @@ class ServerDisk:
             causes |= {(directory, name): cause for directory, name, _, _ in naming.entries}
         for (decision, what), count in counts.items():
             losses.record(decision, f"{what} is undone{_and_later(count - 1)}: its directory was not synced")
+
+    @staticmethod
+    def _obstacles(naming: _Naming, lost: Collection[tuple[Inode, str]]) -> list[tuple[Inode, str]]:
+        """Those of the `lost` entries without which `naming` cannot happen."""
+        if stale := [(d, name) for d, name, old, _ in naming.entries if d.entries.get(name) is not old]:
+            return stale
+        if naming.removed is not None and naming.removed.entries:
+            return [(naming.removed, name) for name in naming.removed.entries]
+        return [place for place in naming.way if place in lost]
+
+
+def _creates_file(change: DiskChange) -> bool:
+    return change.action == "create" and stat.S_ISREG(change.number)
 
 
 class _Losses:

@@ -37,6 +37,8 @@ class Libraries:
         """Packages that have asked for native code."""
         self._shared: set[str] = set()
         """Those of them that cannot do without it."""
+        self._places = {place for _, place in project.sources}
+        """The project's code and the imported packages, which an editable installation may keep anywhere."""
         real_machine.watch()
 
     def is_shared(self, full: str) -> bool:
@@ -49,8 +51,8 @@ class Libraries:
 
     def is_in_package(self, file: str) -> bool:
         """Whether the real `file` is code or a package's data."""
-        path = Path(os.path.abspath(file))
-        return real_machine.is_library(file) or any(path.is_relative_to(place) for _, place in self._project.sources)
+        places = tuple(place + os.sep for place in self._places)
+        return (os.path.abspath(file) + os.sep).startswith(places) or real_machine.is_library(file)
 
     def has_own(self, full: str) -> bool:
         """Whether the host has its own copies of the module's classes."""
@@ -107,6 +109,8 @@ class Libraries:
                 return self.real(full)
             self._native.add(top)
             raise ModuleNotFoundError(f"{full} is native code; add {top} to raftlab_imports to allow it", name=full)
+        if spec.origin and full == top:
+            self._places.update(spec.submodule_search_locations or ())
         module = modules[full] = importlib.util.module_from_spec(spec)
         try:
             spec.loader.exec_module(module)  # type: ignore[union-attr]

@@ -159,7 +159,9 @@ def _typing(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, A
 
 _FILLS: dict[str, Fill] = {
     **dict.fromkeys(("bz2", "configparser", "dbm.dumb", "glob", "lzma", "pathlib", "shutil"), _of_files),
+    **dict.fromkeys(("genericpath", "grp", "pwd"), _of_files),
     "_asyncio": _missing("its tasks and its running loop belong to the whole process"),
+    "_io": lambda host, modules, module: vars(sys.modules["_io"]) | file_modules.io_namespace(),
     "_warnings": _missing("it has one list of filters for the whole process"),
     "atexit": _atexit,
     "concurrent.futures.interpreter": _no_pool("InterpreterPoolExecutor"),
@@ -179,6 +181,8 @@ _FILLS: dict[str, Fill] = {
     "pathlib._local": _of_files,  # where Python 3.13 defines the classes
     "pdb": lambda host, modules, module: breakpoints.pdb_namespace(host),
     "pickle": lambda host, modules, module: pickling.namespace(host),
+    "posix": lambda host, modules, module: vars(host.loader.import_module("os")) | {"__name__": "posix"},
+    "posixpath": lambda host, modules, module: file_modules.path_namespace(),
     "shelve": _shelve,
     "signal": _idle("signal", "default_int_handler", "getsignal", "set_wakeup_fd", "siginterrupt", "signal"),
     "ssl": _missing("TLS is not simulated"),

@@ -5,14 +5,15 @@ from __future__ import annotations
 import errno
 from typing import Any
 
-from labrpc.hosts.code.stdlib.files import on_host
+from labrpc.hosts.code.stdlib.files import current_folder, on_host
 from labrpc.storage.file_system.constants import O_APPEND, O_NONBLOCK
-from labrpc.storage.file_system.open_files import failure
+from labrpc.storage.file_system.descriptors import failure, fileno, natural
 
 __all__ = ["namespace"]
 
 LOCK_SH, LOCK_EX, LOCK_NB, LOCK_UN = 1, 2, 4, 8
 F_GETFD, F_SETFD, F_GETFL, F_SETFL, F_SETLK, F_SETLKW = 1, 2, 3, 4, 6, 7
+F_DUPFD, F_DUPFD_CLOEXEC = 0, 1030
 F_RDLCK, F_WRLCK, F_UNLCK = 0, 1, 2
 FD_CLOEXEC = 1
 F_FULLFSYNC = 51
@@ -20,7 +21,7 @@ F_FULLFSYNC = 51
 
 _KINDS = {LOCK_SH: "shared", LOCK_EX: "exclusive", LOCK_UN: ""}
 _SETTABLE = O_APPEND | O_NONBLOCK
-_file, _flock, _fsync = map(on_host, ("description", "flock", "fsync"))
+_add, _file, _flock, _fsync = map(on_host, ("add", "description", "flock", "fsync"))
 
 
 def flock(fd: Any, operation: int, /) -> None:
@@ -39,14 +40,21 @@ def lockf(fd: Any, cmd: int, len: int = 0, start: int = 0, whence: int = 0, /) -
 
 
 def fcntl(fd: Any, cmd: int, arg: Any = 0, /) -> Any:
-    file = _file(fd)
-    if cmd == F_SETFL:
+    file, folder = _file(fd := fileno(fd)), current_folder("fcntl")
+    if cmd in (F_DUPFD, F_DUPFD_CLOEXEC):
+        folder.set_inheritable(new := _add(file, natural(arg)), cmd == F_DUPFD)
+        return new
+    if cmd == F_GETFD:
+        return 0 if folder.get_inheritable(fd) else FD_CLOEXEC
+    if cmd == F_SETFD:
+        folder.set_inheritable(fd, not arg & FD_CLOEXEC)
+    elif cmd == F_SETFL:
         file.flags = file.flags & ~_SETTABLE | arg & _SETTABLE
     elif cmd == F_FULLFSYNC:
         _fsync(fd)
-    elif cmd not in (F_GETFD, F_SETFD, F_GETFL, F_SETLK, F_SETLKW):
+    elif cmd not in (F_GETFL, F_SETLK, F_SETLKW):
         raise failure(errno.EINVAL)
-    return {F_GETFD: FD_CLOEXEC, F_GETFL: file.flags, F_SETLK: arg, F_SETLKW: arg}.get(cmd, 0)
+    return {F_GETFL: file.flags, F_SETLK: arg, F_SETLKW: arg}.get(cmd, 0)
 
 
 def namespace() -> dict[str, Any]:

@@ -20,8 +20,9 @@ import weakref
 from types import ModuleType
 from typing import Any
 
-from labrpc.base import python_internals
-from labrpc.hosts.code.stdlib import files
+from labrpc.base import context, python_internals
+from labrpc.hosts.code.stdlib import files, identity
+from labrpc.hosts.code.stdlib.buffers import BUFFERS
 from labrpc.storage.file_system import constants
 from labrpc.storage.file_system.folder import SYSTEM_CALLS, DirEntry
 
@@ -29,29 +30,25 @@ __all__ = [
     "dbm_namespace",
     "io_namespace",
     "namespace",
-    "os_functions",
-    "path_functions",
+    "path_namespace",
     "shelve_namespace",
     "tempfile_namespace",
     "warm",
 ]
 
 _EXECUTED = ("bz2", "configparser", "dbm.dumb", "genericpath", "glob", "lzma", "os", "pathlib", "posixpath", "shutil")
-_MISSING = ("_winapi", "fcntl", "grp", "nt", "pwd", "tarfile", "zipfile")
+_MISSING = ("_winapi", "fcntl", "nt", "tarfile", "zipfile")
 """Modules that are hidden from `_EXECUTED`, because they would reach the real system."""
 
-_OF_OS = (
-    "fdopen", "makedirs", "removedirs", "renames", "supports_dir_fd", "supports_fd", "supports_follow_symlinks", "walk",
-)  # fmt: skip
-_OF_PATH = (
-    "abspath", "exists", "expanduser", "getatime", "getctime", "getmtime", "getsize", "isdir", "isfile", "islink",
-    "ismount", "lexists", "realpath", "relpath", "samefile", "sameopenfile", "samestat",
-)  # fmt: skip
+_PURE = ("error", "fspath", "stat_result", "statvfs_result", "strerror", "terminal_size", "uname_result")
 _SYSTEM = {
     **{name: files.on_host(name) for name in SYSTEM_CALLS},
     **{name: value for name, value in vars(constants).items() if name.isupper()},
     "DirEntry": DirEntry,
-    "stat_result": os.stat_result,
+    **{name: getattr(os, name) for name in _PURE},
+    **{name: value for name, value in vars(os).items() if name.startswith("EX_") or name == "WNOHANG"},
+    **{name: staticmethod(value) if callable(value) else value for name, value in identity.POSIX.items()},
+    "_have_functions": [],
 }
 
 _modules: dict[str, ModuleType] = {}
@@ -66,22 +63,17 @@ def namespace(name: str) -> dict[str, Any]:
 
 
 @functools.cache
-def os_functions() -> dict[str, Any]:
-    """The file functions and constants of a host's `os`."""
-    return {**_SYSTEM, **{name: getattr(_module("os"), name) for name in _OF_OS}}
-
-
-@functools.cache
-def path_functions() -> dict[str, Any]:
-    """The functions of a host's `os.path` that access files."""
-    return {name: getattr(_module("os").path, name) for name in _OF_PATH}
+def path_namespace() -> dict[str, Any]:
+    """The contents of a host's `os.path`. On Windows it can also take apart a real path, such as `__file__`."""
+    contents = {name: value for name, value in namespace("posixpath").items() if not isinstance(value, ModuleType)}
+    return contents | {name: getattr(os.path, name) for name in ("basename", "dirname", "split") if os.name == "nt"}
 
 
 def io_namespace() -> dict[str, Any]:
     """The contents of a host's `io`."""
-    public = {name: value for name, value in vars(io).items() if not name.startswith("_") and name != "open_code"}
-    own = {"FileIO": files.FileIO, "open": staticmethod(files.open)}
-    return {**public, **own, "__all__": [name for name in io.__all__ if name in public]}
+    public = {name: value for name, value in vars(io).items() if not name.startswith("_")}
+    own = {"FileIO": files.FileIO, "open": staticmethod(files.open), "open_code": lambda path: files.open(path, "rb")}
+    return {**public, **own, **BUFFERS, "__all__": [name for name in io.__all__ if name in public]}
 
 
 def tempfile_namespace(module: ModuleType) -> dict[str, Any]:
@@ -154,16 +146,9 @@ def _lowest_layer() -> dict[str, ModuleType]:
     contents: dict[str, dict[str, Any]] = {
         "builtins": {**vars(builtins), "open": staticmethod(files.open), "__import__": _import},
         "io": io_namespace(),
-        "posix": {
-            **_SYSTEM,
-            "_have_functions": [],
-            "cpu_count": lambda: 1,
-            "environ": {b"HOME": b"/"},
-            "fspath": os.fspath,
-            "getpid": lambda: 1,
-            "strerror": os.strerror,
-            "terminal_size": os.terminal_size,
-        },
+        "grp": identity.GRP,
+        "posix": _SYSTEM,
+        "pwd": identity.PWD,
         "sys": {
             **vars(sys),
             "audit": lambda *args: None,
@@ -195,6 +180,9 @@ def _code(name: str) -> tuple[Any, bool]:
 
 def _import(name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0) -> ModuleType:
     full = importlib.util.resolve_name("." * level + name, globals["__package__"]) if level else name
+    host: Any = context.here()
+    if full in ("tarfile", "zipfile") and host and host.bundle.project:  # `shutil` imports them for each call
+        return host.loader.import_module(full)  # type: ignore[no-any-return]
     module = _module(full)
     if full not in _modules:
         return __import__(full, fromlist=fromlist or ())

@@ -12,17 +12,29 @@ import errno
 import functools
 import gc
 import io
+import operator
 import os
+import sys
 import threading
 from collections.abc import Callable
 from typing import Any
 
 from labrpc.base import context
-from labrpc.storage.file_system.constants import O_APPEND, O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY
+from labrpc.hosts.code.stdlib.buffers import BUFFERS
+from labrpc.storage.file_system.constants import (
+    O_APPEND,
+    O_CLOEXEC,
+    O_CREAT,
+    O_EXCL,
+    O_RDONLY,
+    O_RDWR,
+    O_TRUNC,
+    O_WRONLY,
+)
 from labrpc.storage.file_system.folder import Folder
-from labrpc.storage.file_system.open_files import failure
+from labrpc.storage.file_system.open_files import FileDescription, failure
 
-__all__ = ["FileIO", "current_folder", "is_running", "on_host", "open"]
+__all__ = ["FileIO", "current_folder", "is_collecting", "is_running", "on_host", "open"]
 
 _BUFFER_SIZE = 8192
 """The same on every version of Python."""
@@ -72,6 +84,12 @@ def current_folder(what: str) -> Folder:
     return folder
 
 
+def is_collecting() -> bool:
+    """Whether the garbage collector is the caller. Only collections after the first call of this are noticed."""
+    _watch_collector()
+    return _collector.is_at_work
+
+
 def is_running(folder: Folder) -> bool:
     """Whether the caller is code of the incarnation that has `folder`."""
     return folder is (_collector.nowhere if _collector.is_at_work else getattr(context.here(), "used_folder", None))
@@ -95,8 +113,9 @@ _close, _ftruncate, _read = map(on_host, ("close", "ftruncate", "read"))
 class FileIO(io.RawIOBase):
     """See the standard library's `io.FileIO`."""
 
-    __module__ = "io"
-    closefd = False
+    __module__ = "_io"
+    _closefd, _fd = False, -1
+    _blksize = _BUFFER_SIZE
 
     def __init__(self, file: Any, mode: str = "r", closefd: bool = True, opener: Any = None) -> None:
         way = mode.replace("b", "", 1).replace("+", "", 1)
@@ -104,33 +123,48 @@ class FileIO(io.RawIOBase):
             raise ValueError("Must have exactly one of create/read/write/append mode and at most one plus")
         self._reads, self._writes = way == "r" or "+" in mode, way != "r" or "+" in mode
         self._folder = folder = current_folder("open")
-        if isinstance(file, int):
-            self._fd = file
+        if is_given := hasattr(file, "__index__"):
+            fd = operator.index(file)
         elif not closefd:
             raise ValueError("Cannot use closefd=False with file name")
         else:
-            flags = _FLAGS[way] | (O_RDWR if "+" in mode else O_WRONLY if self._writes else O_RDONLY)
+            flags = _FLAGS[way] | O_CLOEXEC | (O_RDWR if "+" in mode else O_WRONLY if self._writes else O_RDONLY)
             file = os.fspath(file)
             if opener is not None:
-                self._fd = opener(file, flags)
+                fd = opener(file, flags)
             else:
                 with folder.mu:
-                    self._fd = folder.open(file, flags, 0o666)
-        self._file = folder.file(self._fd)
-        if self._file.inode.is_directory:
-            if not isinstance(file, int):
-                _close(self._fd)
-            raise failure(errno.EISDIR, None if isinstance(file, int) else file)
-        if way == "a":
-            self._file.place = len(self._file.inode.data)
-        self.name, self.closefd = file, closefd
-        self.mode = f"{way}b" + "+" * ("+" in mode)
+                    fd = folder.open(file, flags, 0o666)
+        if fd < 0:
+            raise ValueError("negative file descriptor" if is_given else f"opener returned {fd}")
+        opened = folder.description(fd)
+        self._is_seekable = isinstance(opened, FileDescription)
+        if isinstance(opened, FileDescription):
+            if opened.inode.is_directory:
+                if not is_given:
+                    _close(fd)
+                raise failure(errno.EISDIR, None if is_given else file)
+            if way == "a":
+                opened.place = len(opened.inode.data)
+        self._fd, self._closefd, self._mode = fd, closefd, f"{way}b" + "+" * ("+" in mode)
+        if self._mode == "wb+" and sys.version_info < (3, 15):
+            self._mode = "rb+"
+        self.name = file
+
+    closefd = property(lambda self: self._closefd)
+    mode = property(lambda self: self._mode)
 
     def __repr__(self) -> str:
-        return f"<io.FileIO name={self.name!r} mode={self.mode!r}>"
+        name = f"name={self.name!r}" if hasattr(self, "name") else f"fd={self._fd}"
+        return (
+            "<_io.FileIO [closed]>" if self.closed else f"<_io.FileIO {name} mode={self.mode!r} closefd={self.closefd}>"
+        )
+
+    def __getstate__(self) -> None:
+        raise TypeError("cannot pickle '_io.FileIO' object")
 
     def fileno(self) -> int:
-        if self.closed:
+        if self._fd < 0:
             raise ValueError("I/O operation on closed file")
         return self._fd
 
@@ -141,32 +175,38 @@ class FileIO(io.RawIOBase):
         return self.fileno() >= 0 and self._writes
 
     def seekable(self) -> bool:
-        return self.fileno() >= 0
+        return self.fileno() >= 0 and self._is_seekable
 
     def seek(self, offset: int, whence: int = os.SEEK_SET, /) -> int:
         fd = self.fileno()
         return self._folder.lseek(fd, offset, whence) if is_running(self._folder) else 0
 
     def tell(self) -> int:
-        self.fileno()
-        return self._file.place
+        return FileIO.seek(self, 0, os.SEEK_CUR)
 
-    def readall(self) -> bytes:
-        return self.read(len(self._file.inode.data))
+    def readall(self) -> Any:
+        parts = []
+        while part := FileIO.read(self, 1 << 30):
+            parts.append(part)
+        return b"".join(parts) if parts else part
 
-    def read(self, size: int | None = -1, /) -> bytes:
+    def read(self, size: int | None = -1, /) -> Any:
         if not self.readable():
             raise io.UnsupportedOperation("File not open for reading")
-        return self.readall() if size is None or size < 0 else bytes(_read(self._fd, size))
+        try:
+            return self.readall() if size is None or size < 0 else _read(self._fd, size)
+        except BlockingIOError:
+            return None
 
-    def readinto(self, buffer: Any, /) -> int:
+    def readinto(self, buffer: Any, /) -> int | None:
         with memoryview(buffer) as view, view.cast("B") as target:
-            data = self.read(len(target))
+            if (data := FileIO.read(self, len(target))) is None:
+                return None
             target[: len(data)] = data
         return len(data)
 
-    def write(self, data: Any, /) -> int:
-        if (self.closed or not self._writes) and not self.writable():
+    def write(self, data: Any, /) -> int | None:
+        if (self._fd < 0 or not self._writes) and not self.writable():
             raise io.UnsupportedOperation("File not open for writing")
         folder = self._folder
         if not is_running(folder):
@@ -174,7 +214,10 @@ class FileIO(io.RawIOBase):
         with folder.mu:
             if folder.mappings:
                 folder.store_mappings()
-            return folder.write(self._fd, data)
+            try:
+                return folder.write(self._fd, data)
+            except BlockingIOError:
+                return None
 
     def truncate(self, size: int | None = None, /) -> int:
         if not self.writable():
@@ -184,11 +227,13 @@ class FileIO(io.RawIOBase):
         return size
 
     def close(self) -> None:
-        if not self.closed:
+        try:
             super().close()
-            if self.closefd and is_running(self._folder):
+        finally:
+            fd, self._fd = self._fd, -1
+            if fd >= 0 and self._closefd and is_running(self._folder):
                 with self._folder.mu:
-                    self._folder.close(self._fd)
+                    self._folder.close(fd)
 
 
 def open(
@@ -211,7 +256,7 @@ def open(
     stream: Any = FileIO(file, mode.replace("t", ""), closefd, opener)
     survives = stream._folder.survives
     if survives and buffering:
-        kind: Any = io.BufferedRandom if "+" in mode else io.BufferedReader if "r" in mode else io.BufferedWriter
+        kind = BUFFERS["BufferedRandom" if "+" in mode else "BufferedReader" if "r" in mode else "BufferedWriter"]
         stream = kind(stream, buffering if buffering > 1 else _BUFFER_SIZE)
     if "b" in mode:
         return stream

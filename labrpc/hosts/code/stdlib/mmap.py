@@ -63,7 +63,7 @@ class mmap(bytearray):
         if fileno == -1:
             super().__init__(length)
         else:
-            file = folder.file(fileno)
+            file = folder.file(fileno, errno.ENODEV)
             self._inode, size = file.inode, len(file.inode.data)
             if not length and offset >= size:
                 raise ValueError("mmap offset is greater than file size" if size else "cannot mmap an empty file")

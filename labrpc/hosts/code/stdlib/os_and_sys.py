@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-import os as real_os
+import errno
+import functools
 import sys as real_sys
 import zlib
 from collections.abc import Callable, Mapping, MutableMapping
 from types import MappingProxyType, ModuleType
 from typing import Any, NoReturn
 
+from labrpc.errors import UsageError
 from labrpc.hosts.code.host_interface import CodeHost
-from labrpc.hosts.code.stdlib.file_modules import os_functions, path_functions
-from labrpc.hosts.code.stdlib.printing import HostInput, stderr, stdout
+from labrpc.hosts.code.stdlib import file_modules
+from labrpc.hosts.code.stdlib.printing import stderr, stdin, stdout
+from labrpc.storage.file_system.descriptors import failure
 
 __all__ = ["advising", "os_namespace", "sys_namespace"]
 
-_USE_OPEN = "a server has a simple folder of its own; use open() and pathlib"
 _USE_THREADS = "a server is one process; use threading"
 _USE_KILL = "a server ends when the test stops or crashes it"
 
@@ -33,23 +35,17 @@ def advising(module: str, advice: Mapping[str, str], default: str) -> Callable[[
 
 # ------------------------------------------------------------------ os
 
-_OS_NAMES = (
-    "EX_OK", "PathLike", "altsep", "curdir", "devnull", "error", "extsep", "fsdecode", "fsencode", "fspath", "linesep",
-    "name", "pardir", "pathsep", "sep", "strerror",
+_OF_PROCESSES = (
+    "execl", "execle", "execlp", "execlpe", "execv", "execve", "execvp", "execvpe", "killpg", "popen", "setsid",
+    "spawnl", "spawnv", "system", "wait", "waitpid",
 )  # fmt: skip
-_PATH_NAMES = (
-    "altsep", "basename", "commonpath", "commonprefix", "curdir", "devnull", "dirname", "extsep", "isabs", "join",
-    "normcase", "normpath", "pardir", "pathsep", "sep", "split", "splitdrive", "splitext", "splitroot",
-)  # fmt: skip
+"""A project may import these, and is refused when it calls one. `fork` is missing, since libraries look for it."""
 _OS_ADVICE = {
+    **dict.fromkeys((*_OF_PROCESSES, "fork", "forkpty", "posix_spawn", "register_at_fork"), _USE_THREADS),
     **dict.fromkeys(("_exit", "abort", "kill", "killpg"), _USE_KILL),
-    **dict.fromkeys(
-        ("execl", "execv", "execve", "execvp", "fork", "forkpty", "popen", "posix_spawn", "register_at_fork", "spawnl",
-         "spawnv", "system", "wait", "waitpid"), _USE_THREADS,
-    ),
-    **dict.fromkeys(("getloadavg", "times", "wait3", "wait4"), "use time.monotonic()"),
-    **dict.fromkeys(("putenv", "unsetenv"), "change os.environ, which is the host's own copy"),
-}  # fmt: skip
+    **dict.fromkeys(("times", "wait3", "wait4"), "use time.monotonic()"),
+}
+_SIGKILL = 9
 
 
 def _process_id(host: CodeHost) -> int:
@@ -57,13 +53,25 @@ def _process_id(host: CodeHost) -> int:
     return 2 + zlib.crc32(f"{host.name}/{host.settings.incarnation}".encode()) % 30_000
 
 
-def _path_module() -> ModuleType:
-    """A host's `os.path`: the functions that work on names, and those of its own folder."""
-    contents = {name: getattr(real_os.path, name) for name in _PATH_NAMES if hasattr(real_os.path, name)}
-    contents.update(path_functions())
-    module = ModuleType("os.path")
-    module.__dict__.update(contents, __all__=list(contents), __getattr__=advising("os.path", {}, _USE_OPEN))
-    return module
+def _refuse(name: str, *args: object, **options: object) -> NoReturn:
+    raise UsageError(f"server code may not use os.{name}: {_OS_ADVICE[name]}")
+
+
+def _kill(host: Any, process: int, signal: int, /) -> None:
+    """A host has no other process, so the number in an old pid file is never alive."""
+    if process > 1 and process != _process_id(host):
+        raise failure(errno.ESRCH)
+    if signal == _SIGKILL:
+        host.exit(-signal, None)
+    if signal:
+        _refuse("kill")
+
+
+@functools.cache
+def _shared_os() -> dict[str, Any]:
+    """CPython's `os` without the modules that it imports, and without what needs a further process."""
+    whole = file_modules.namespace("os").items()
+    return {name: value for name, value in whole if name not in _OS_ADVICE and not isinstance(value, ModuleType)}
 
 
 def os_namespace(
@@ -74,23 +82,25 @@ def os_namespace(
     urandom: Callable[[int], bytes],
 ) -> dict[str, Any]:
     """The contents of a host's `os`. Adds `os.path` to the host's `modules`."""
-    modules["os.path"] = path = _path_module()
-    environment = dict(real_os.environ)
+    modules["os.path"] = path = modules.setdefault("posixpath", ModuleType("posixpath"))
+    vars(path).update(file_modules.path_namespace())
     process = _process_id(host)
-    contents: dict[str, Any] = {name: getattr(real_os, name) for name in _OS_NAMES if hasattr(real_os, name)}
-    contents.update(
-        os_functions(),
-        cpu_count=lambda: 1,
-        environ=environment,
-        getenv=environment.get,
-        getpid=lambda: process,
-        getppid=lambda: 1,
-        path=path,
-        process_cpu_count=lambda: 1,
-        sched_yield=sched_yield,
-        urandom=urandom,
-    )
-    return {**contents, "__all__": list(contents), "__getattr__": advising("os", _OS_ADVICE, _USE_OPEN)}
+    own: dict[str, Any] = {
+        "getpid": lambda: process,
+        "getrandom": lambda size, flags=0: urandom(size),
+        "process_cpu_count": lambda: 1,
+        "sched_getaffinity": lambda process: {0},
+        "sched_yield": sched_yield,
+        "urandom": urandom,
+    }
+    if host.bundle.project:
+        own |= {name: functools.partial(_refuse, name) for name in _OF_PROCESSES}
+        own["kill"] = functools.partial(_kill, host)
+    contents = {**_shared_os(), **{name: staticmethod(each) for name, each in own.items()}, "path": path}
+    advise = advising("os", _OS_ADVICE, "it is not simulated")
+    contents["__getattr__"] = lambda name: host.loader.import_module(name) if name == "sys" else advise(name)
+    contents["__all__"] = [name for name in (*contents["__all__"], *own) if name in contents]
+    return contents
 
 
 # ------------------------------------------------------------------ sys
@@ -122,11 +132,12 @@ def sys_namespace(host: CodeHost, modules: MutableMapping[str, ModuleType], modu
     contents.update(
         __excepthook__=excepthook,
         __stderr__=stderr(host),
+        __stdin__=stdin(host),
         __stdout__=stdout(host),
         argv=[""],
         audit=lambda *event: None,
-        get_asyncgen_hooks=lambda: (None, None),  # the hooks would be those of all hosts
-        set_asyncgen_hooks=lambda *hooks, **named: None,
+        get_asyncgen_hooks=real_sys.get_asyncgen_hooks,
+        set_asyncgen_hooks=real_sys.set_asyncgen_hooks,
         get_coroutine_origin_tracking_depth=lambda: 0,
         set_coroutine_origin_tracking_depth=lambda depth: None,
         excepthook=excepthook,
@@ -136,7 +147,7 @@ def sys_namespace(host: CodeHost, modules: MutableMapping[str, ModuleType], modu
         setrecursionlimit=lambda limit: None,  # each thread of a host has a fixed allowance
         setswitchinterval=lambda seconds: None,
         stderr=stderr(host),
-        stdin=HostInput(),
+        stdin=stdin(host),
         stdout=stdout(host),
         warnoptions=[],
         __getattr__=advising("sys", _SYS_ADVICE, "it belongs to the whole process, not to one server"),

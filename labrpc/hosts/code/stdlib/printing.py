@@ -2,100 +2,98 @@
 
 from __future__ import annotations
 
+import functools
 import io
 import traceback as real_traceback
 from collections.abc import Callable
 from sys import _getframe
 from threading import Lock
-from typing import Any, NoReturn
+from typing import Any
 
 from labrpc.base.context import HostEnded
-from labrpc.errors import UsageError
 from labrpc.hosts.code.host_interface import CodeHost, current_host
+from labrpc.hosts.code.stdlib.buffers import BUFFERS
+from labrpc.hosts.code.stdlib.files import is_running, on_host
 
-__all__ = ["HostInput", "HostStream", "builtins_for", "stderr", "stdout", "traceback_namespace"]
+__all__ = ["builtins_for", "stderr", "stdin", "stdout", "traceback_namespace"]
 
-_NO_INPUT = "server code has no input: what it works on comes in calls"
+_NAMES = ("stdin", "stdout", "stderr")
+_read, _write = map(on_host, ("read", "write"))
 
 
-class HostStream(io.TextIOBase):
-    """A host's standard output or standard error. Each line that is written becomes one line of output."""
+class _Standard(io.RawIOBase):
+    """The bytes of the standard stream `fd`. Unless that is redirected, each written line becomes a line of output."""
 
-    encoding = "utf-8"
-    errors = "backslashreplace"
-
-    def __init__(self, host: CodeHost, name: str) -> None:
-        super().__init__()
-        self._host = host
-        self._line = ""
+    def __init__(self, host: Any, fd: int) -> None:
+        self._host, self._fd, self._line = host, fd, b""
         self._mu = Lock()
         """Needed on real hosts, where two threads may write at the same time."""
-        self.name = name
+        self.name, self.mode = f"<{_NAMES[fd]}>", "wb" if fd else "rb"
+
+    @property
+    def raw(self) -> _Standard:
+        return self
+
+    def fileno(self) -> int:
+        return self._fd
+
+    def readable(self) -> bool:
+        return not self._fd
 
     def writable(self) -> bool:
-        return True
+        return bool(self._fd)
 
-    def write(self, text: str, /) -> int:
-        if not isinstance(text, str):
-            raise TypeError(f"write() argument must be str, not {type(text).__name__}")
-        if (
-            self._host.ended and self._host.current is not None
-        ):  # without a thread, it is a __del__ while the host is cleared away
+    def readinto(self, buffer: Any, /) -> int | None:
+        try:
+            data = _read(self._fd, 1)  # no further, so that `select` sees the next line
+        except BlockingIOError:
+            return None
+        buffer[: len(data)] = data
+        return len(data)
+
+    def write(self, data: Any, /) -> int:
+        host, folder = self._host, self._host.used_folder
+        if host.ended and host.current is not None:  # without a thread, it is a __del__ while the host is cleared away
             raise HostEnded
+        if folder is not None and folder.is_redirected(self._fd) and is_running(folder):
+            return int(_write(self._fd, data))
         with self._mu:
-            *lines, self._line = "".join((self._line, text)).split("\n")  # join() runs no code of a subclass of str
+            *lines, self._line = b"".join((self._line, data)).split(b"\n")
         for line in lines:
-            self._host.output(line)
-        return len(text)
+            host.output(line.decode("utf-8", "replace"))
+        return len(data)
 
     def flush(self) -> None:
         with self._mu:
-            line, self._line = self._line, ""
+            line, self._line = self._line, b""
         if line:
-            self._host.output(line)
+            self._host.output(line.decode("utf-8", "replace"))
 
-    def close(self) -> None:
-        self.flush()  # the stream stays open because it belongs to the host
-
-
-class HostInput(io.TextIOBase):
-    """The standard input of a host. Reading it is a usage error."""
-
-    name = "<stdin>"
-
-    def readable(self) -> bool:
-        return True
-
-    def read(self, size: int | None = -1, /) -> NoReturn:
-        raise UsageError(_NO_INPUT)
-
-    def readline(self, size: int = -1, /) -> NoReturn:  # type: ignore[override]
-        raise UsageError(_NO_INPUT)
+    close = flush  # the stream stays open because it belongs to the host
 
 
-def _stream(host: CodeHost, name: str) -> HostStream:
-    stream: HostStream | None = host.stdlib.get(name)
+def _stream(fd: int, host: CodeHost) -> Any:
+    stream = host.stdlib.get(_NAMES[fd])
     if stream is None:
-        stream = host.stdlib[name] = HostStream(host, f"<{name}>")
+        buffer: Any = _Standard(host, fd) if fd else BUFFERS["BufferedReader"](_Standard(host, fd), 1)
+        stream = io.TextIOWrapper(buffer, "utf-8", "backslashreplace", "\n", write_through=True)
+        stream.mode = "w" if fd else "r"  # type: ignore[misc]
+        host.stdlib[_NAMES[fd]] = stream
     return stream
 
 
-def stdout(host: CodeHost) -> HostStream:
-    """The host's standard output."""
-    return _stream(host, "stdout")
-
-
-def stderr(host: CodeHost) -> HostStream:
-    """The host's standard error. Its lines become output too."""
-    return _stream(host, "stderr")
-
-
-def _refuse_input(*args: object) -> NoReturn:
-    raise UsageError(_NO_INPUT)
+stdin, stdout, stderr = (functools.partial(_stream, fd) for fd in range(3))
+"""Each returns that stream of a host."""
 
 
 def builtins_for(host: CodeHost) -> dict[str, object]:
-    """The builtins that differ on `host`: `print` writes output, and `input` raises `UsageError`."""
+    """`print` and `input` on the standard streams of `host`."""
+
+    def host_input(prompt: object = "", /) -> str:
+        line: str = host.loader.import_module("sys").stdin.readline()
+        if not line:
+            raise EOFError("EOF when reading a line")
+        return line.removesuffix("\n")
 
     def host_print(
         *values: object, sep: str | None = None, end: str | None = None, file: Any = None, flush: bool = False
@@ -110,7 +108,7 @@ def builtins_for(host: CodeHost) -> dict[str, object]:
             file.flush()
 
     host_print.__name__ = host_print.__qualname__ = "print"
-    return {"print": host_print, "input": _refuse_input}
+    return {"print": host_print, "input": host_input}
 
 
 _FILE_POSITIONS = {"print_exc": 1, "print_exception": 4, "print_last": 1, "print_list": 1, "print_tb": 2}

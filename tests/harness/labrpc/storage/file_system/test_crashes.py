@@ -120,7 +120,7 @@ def test_a_replaced_file_is_safe_only_with_both_syncs(shells, before, after, pos
         ("os.remove('f')", [{}, {"/f": b"old"}]),
         ("os.truncate('f', 1)", [{"/f": b"o"}, {"/f": b"old"}]),
         ("os.close(os.open('g', os.O_CREAT)); sync('g'); os.remove('f'); sync('/')", [{"/g": b""}]),
-        ("os.mkdir('d'); os.rename('f', 'd/f'); sync('d')", [{}, {"/d/f": b"old"}]),
+        ("os.mkdir('d'); os.rename('f', 'd/f'); sync('d')", [{"/f": b"old"}, {"/d/f": b"old"}]),
         ("os.rename('f', 'tmp/a'); os.rename('tmp/a', 'tmp/b'); sync('tmp')", [{"/tmp/b": b"old"}]),
         ("os.rename('f', 'a'); os.rename('a', 'b')", [{"/f": b"old"}, {"/a": b"old"}, {"/b": b"old"}]),
         ("os.write(os.open('f', os.O_WRONLY | os.O_SYNC), b'NEW')", [{"/f": b"NEW"}]),

@@ -1,0 +1,52 @@
+"""CPython's buffered streams, with a lock that knows simulated threads.
+
+Their own lock takes all threads of a virtual host for one, and fails if a second one comes while the first waits.
+"""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Callable
+from typing import Any
+
+from labrpc.base import context
+
+__all__ = ["BUFFERS"]
+
+_READS = ("peek", "read", "read1", "readinto", "readinto1", "readline", "close")
+_WRITES = ("flush", "seek", "truncate", "write", "close")
+
+
+def _locked(method: Callable[..., Any], lock: str) -> Callable[..., Any]:
+    """`method` under a lock that takes no time. That is a list of threads, whose first one holds it."""
+
+    def call(self: Any, /, *args: Any) -> Any:
+        host: Any = context.here()
+        thread, queue = getattr(host, "current", None), self.__dict__.setdefault(lock, [])
+        if thread is None or thread in queue:
+            return method(self, *args)
+        queue.append(thread)
+        try:
+            while queue[0] is not thread:
+                host.park(None, f"waits for a buffered file that thread {queue[0].name} uses")
+            return method(self, *args)
+        finally:
+            queue.remove(thread)
+            if queue:
+                host.unpark(queue[0])
+
+    return call
+
+
+def _subclass(base: type) -> type:
+    cls = type(base.__name__, (base,), {"__module__": "_io", "__slots__": ()})
+    for names, lock in (_READS, "_lab_readers" if base is io.BufferedRWPair else "_lab_users"), (_WRITES, "_lab_users"):
+        for name in filter(dir(base).__contains__, names):
+            setattr(cls, name, _locked(getattr(cls, name), lock))
+    return cls
+
+
+BUFFERS = {
+    base.__name__: _subclass(base)
+    for base in (io.BufferedRandom, io.BufferedReader, io.BufferedRWPair, io.BufferedWriter)
+}

@@ -1,0 +1,59 @@
+"""`sys.set_asyncgen_hooks` for simulated threads. Python keeps hooks for each real thread, which all hosts share."""
+
+from __future__ import annotations
+
+import contextlib
+import sys
+from collections import namedtuple
+from typing import Any
+
+from labrpc.base import context
+from labrpc.hosts.code.stdlib.files import is_collecting
+
+__all__ = ["GeneratorHooks"]
+
+_Hooks = namedtuple("_Hooks", "firstiter finalizer", defaults=(None, None))
+
+
+class GeneratorHooks:
+    """Passes Python's calls on to the hooks of the thread that has begun the generator."""
+
+    def __init__(self, host: Any) -> None:
+        self._host = host
+        self._finalizers: dict[int, Any] = {}
+        """By the generator's `id`. A weak reference would be dead by the time it is needed."""
+
+    def get(self) -> _Hooks:
+        thread = self._host.current
+        return _Hooks(**thread.locals.get(self, {})) if thread else _Hooks()
+
+    def set(self, *hooks: Any, **named: Any) -> None:
+        host = self._host
+        if host.current is not None and not host.ended and not is_collecting():
+            host.current.locals.setdefault(self, {}).update(zip(_Hooks._fields, hooks, strict=False), **named)
+            if host.generator_hooks is None:
+                host.generator_hooks = self
+                self.install()
+
+    def install(self) -> None:
+        """Takes Python's hooks for one step of the host."""
+        self._before = sys.get_asyncgen_hooks()
+        sys.set_asyncgen_hooks(self._begin, self._finalize)
+
+    def uninstall(self) -> None:
+        sys.set_asyncgen_hooks(*self._before)
+
+    def _begin(self, generator: Any) -> None:
+        first, self._finalizers[id(generator)] = self.get()
+        if first is not None:
+            first(generator)
+
+    def _finalize(self, generator: Any) -> None:
+        finalizer = self._finalizers.pop(id(generator), None)
+        if self._host.ended or context.current is not self._host or is_collecting():
+            return
+        if finalizer is not None:
+            finalizer(generator)
+        else:
+            with contextlib.suppress(StopIteration):
+                generator.aclose().send(None)

@@ -1,0 +1,54 @@
+"""Tells the environment variables that tests have set, which a project's hosts get, from those of the user's shell.
+
+Comparing values would not do: a test may set a variable to the value that it has in some user's shell.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+from typing import Any
+
+__all__ = ["for_child", "set_by_tests", "watch_variables"]
+
+_INHERITED = "RAFTLAB_SET_VARIABLES"
+"""Names what was set outside tests, for a child process. There `os.environ.setdefault` would not set it again."""
+_TEST = "PYTEST_CURRENT_TEST"
+_OF_TOOLS = ("COV_CORE_", "COVERAGE_", "PYTEST_", "PYTHON", "RAFTLAB_")
+
+_shell = dict(os.environ)
+_lasting = set(_shell.get(_INHERITED, "").split())
+_of_tests: set[str] = set()
+
+
+@functools.cache
+def watch_variables() -> None:
+    """Notes each assignment to `os.environ` from now on."""
+    put = os.putenv
+
+    def putenv(key: Any, value: Any, /) -> None:
+        put(key, value)
+        name, test = os.fsdecode(key), os.environ.get(_TEST, "")
+        if name.startswith(_OF_TOOLS):
+            return
+        if _shell.get(name) == os.fsdecode(value) and (name not in os.environ or test.endswith("(teardown)")):
+            _of_tests.discard(name)  # `monkeypatch` or `mock.patch.dict` restores it
+        elif test != _shell.get(_TEST, ""):
+            _of_tests.add(name)
+        else:
+            _lasting.add(name)
+            put(_INHERITED, " ".join(_lasting))
+
+    os.putenv = putenv
+
+
+def set_by_tests() -> dict[str, str]:
+    """The variables that this process has set."""
+    assigned = _lasting | _of_tests
+    found = sorted(each for each in os.environ.items() if each[0] in assigned or each[1] != _shell.get(each[0]))
+    return {name: value for name, value in found if not name.startswith(_OF_TOOLS)}
+
+
+def for_child() -> dict[str, str]:
+    """The environment for a process that runs the same tests."""
+    return {**os.environ, _INHERITED: " ".join(_lasting)}
