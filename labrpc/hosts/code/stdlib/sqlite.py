@@ -104,9 +104,9 @@ class _Guard:
 
     def __init__(self, vfs: Any, native: Any, lock: Any, *, checks_thread: bool) -> None:
         self._vfs, self._native, self._lock = vfs, native, lock
-        self._thread = vfs.host.loader.import_module("threading").get_ident
+        self._thread = vfs.thread
         self._owner = self._thread() if checks_thread else None
-        self._depth = 0
+        self._depth, self._is_dropping = 0, False
         self._dropped: list[object] = []
 
     def call(self, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
@@ -119,6 +119,8 @@ class _Guard:
                 f"The object was created in thread id {self._owner} and this is thread id {self._thread()}."
             )
         with self._lock:
+            while self._is_dropping:
+                vfs.sleep(1000)
             self._depth += 1
             vfs.reseed()
             try:
@@ -127,14 +129,19 @@ class _Guard:
                 if self._depth == 1:
                     self._dropped.clear()
                 self._depth -= 1
-                error, vfs.error = vfs.error, None
+                error = vfs.errors and vfs.errors.pop(self._thread(), None)
                 if error or vfs.host.ended:
                     raise error or HostEnded
 
-    def drop(self, garbage: object) -> None:
+    def drop(self, garbage: object, close: Callable[[Any], None]) -> None:
         """Freeing a cursor resets its statement, which must wait while a thread is inside the connection."""
-        if self._depth:
+        if self._depth or self._is_dropping:
             self._dropped.append(garbage)
+            return
+        self._is_dropping = True  # a finalizer cannot wait for the lock
+        with suppress(self._native.Error):
+            close(garbage)  # here, since an exception may be set when C frees it
+        self._is_dropping = False
 
 
 def _guarded(real: type, find: Callable[[Any], tuple[_Guard, Any]], *bases: type) -> Any:
@@ -170,8 +177,9 @@ def _uri(host: Any, database: Any, is_uri: bool) -> str:
 
 def _on_disk(host: Any, native: Any, vfs: Any) -> list[type]:
     real, new_lock = native.Connection, host.loader.import_module("threading").RLock
+    close_cursor, close_blob = native.Cursor.close, native.Blob.close
     lock_of_shared_caches = functools.cache(new_lock)
-    unopened = SimpleNamespace(call=lambda method, *args, **options: method(*args, **options), drop=id)
+    unopened = SimpleNamespace(call=lambda method, *args, **options: method(*args, **options), drop=lambda *_: None)
     connection = _guarded(real, lambda it: (it._lab_guard, it), real)
     cursor = _guarded(native.Cursor, lambda it: ((it.connection or Connection)._lab_guard, it), native.Cursor)
     blob = _guarded(native.Blob, lambda it: it._parts)
@@ -189,7 +197,7 @@ def _on_disk(host: Any, native: Any, vfs: Any) -> list[type]:
             return super().executescript(*checked(*args))
 
         def __del__(self) -> None:
-            (self.connection or Connection)._lab_guard.drop(self)
+            (self.connection or Connection)._lab_guard.drop(self, close_cursor)
 
     class Blob(blob):
         def __init__(self, guard: _Guard, opened: Any) -> None:
@@ -200,7 +208,7 @@ def _on_disk(host: Any, native: Any, vfs: Any) -> list[type]:
             return self
 
         def __del__(self) -> None:
-            self._parts[0].drop(self)
+            self._parts[0].drop(self._parts[1], close_blob)
 
     class Connection(connection):
         _lab_guard: Any = unopened

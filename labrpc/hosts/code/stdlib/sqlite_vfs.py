@@ -16,7 +16,7 @@ import sys
 import weakref
 from collections import defaultdict
 from collections.abc import Callable
-from ctypes import POINTER, addressof, c_char_p, c_int, c_int64, c_void_p, memmove
+from ctypes import addressof, c_char_p, c_int, c_int64, c_void_p, memmove
 from typing import Any
 
 from labrpc.base import context
@@ -47,8 +47,9 @@ class Vfs:
     def __init__(self, host: Any) -> None:
         self.host, self.folder, self._time = host, host.folder, host.loader.import_module("time")
         self.random = host.streams.stream("sqlite")
-        self.error: BaseException | None = None
-        """What a callback could not raise."""
+        self.thread = host.loader.import_module("threading").get_ident
+        self.errors: dict[int, BaseException] = {}
+        """Thread -> what it must raise when it returns from SQLite."""
         self._inodes: dict[int, _Inode] = {}
         self._temporary = itertools.count()
         _forever.append(struct := _Struct(2, ctypes.sizeof(c_void_p), _LONGEST_PATH, methods=_VFS_METHODS))
@@ -67,7 +68,7 @@ class Vfs:
         with self.folder.mu:
             return getattr(self.folder, name)(*args)
 
-    def open(self, name: bytes | None, address: int, flags: int, granted: Any) -> int:
+    def open(self, name: bytes | None, address: int, flags: int, granted: int) -> int:
         path = name or b"/tmp/etilqs_%d" % next(self._temporary)
         try:
             fd = self.call("open", path, O_RDWR | (O_CREAT if flags & _CREATE else 0), 0o644)
@@ -82,7 +83,7 @@ class Vfs:
         _files[address] = _File(self.address, inode, path if flags & _CREATE and flags & _ANY_JOURNAL else b"")
         c_void_p.from_address(address).value = addressof(_FILE_METHODS)
         if granted:
-            granted[0] = flags
+            c_int.from_address(granted).value = flags
         return 0
 
     def close(self, inode: _Inode) -> None:
@@ -104,8 +105,9 @@ class Vfs:
         self.sync(fd := self.call("open", posixpath.dirname(path), O_RDONLY))
         self.call("close", fd)
 
-    def access(self, path: bytes, asks_for_rights: int, result: Any) -> None:
-        result[0] = self.call("access", path, 0) and bool(asks_for_rights or self.call("stat", path).st_size)
+    def access(self, path: bytes, asks_for_rights: int, result: int) -> None:
+        exists = self.call("access", path, 0) and bool(asks_for_rights or self.call("stat", path).st_size)
+        c_int.from_address(result).value = exists
 
     def full_path(self, path: bytes, room: int, result: int) -> int:
         full = posixpath.normpath(posixpath.join(self.call("getcwdb"), path.replace(os.sep.encode(), b"/"))) + b"\0"
@@ -119,8 +121,8 @@ class Vfs:
         self.reseed()
         return microseconds
 
-    def now(self, result: Any) -> None:
-        result[0] = _JULIAN_EPOCH_MS + self._time.time_ns() // 1_000_000
+    def now(self, result: int) -> None:
+        c_int64.from_address(result).value = _JULIAN_EPOCH_MS + self._time.time_ns() // 1_000_000
 
 
 class _Inode:
@@ -160,8 +162,8 @@ class _File:
         memmove(buffer, data.ljust(size, b"\0"), size)
         return sqlite3.SQLITE_IOERR_SHORT_READ if len(data) < size else 0
 
-    def write(self, buffer: Any, size: int, offset: int) -> int:
-        return sqlite3.SQLITE_FULL if self._call("pwrite", buffer[:size], offset) < size else 0
+    def write(self, buffer: int, size: int, offset: int) -> int:
+        return sqlite3.SQLITE_FULL if self._call("pwrite", ctypes.string_at(buffer, size), offset) < size else 0
 
     def truncate(self, size: int) -> None:
         self._call("ftruncate", size)
@@ -172,8 +174,8 @@ class _File:
             _running(self._owner).sync_name(self._unsynced_name)
             self._unsynced_name = b""
 
-    def size(self, result: Any) -> None:
-        result[0] = self._call("fstat").st_size
+    def size(self, result: int) -> None:
+        c_int64.from_address(result).value = self._call("fstat").st_size
 
     def lock(self, level: int) -> int:
         self._synchronize()
@@ -195,15 +197,15 @@ class _File:
             self._inode.locks[self] = level
         self._synchronize()
 
-    def is_reserved(self, result: Any) -> None:
-        result[0] = any(level > _SHARED for level in self._inode.locks.values())
+    def is_reserved(self, result: int) -> None:
+        c_int.from_address(result).value = any(level > _SHARED for level in self._inode.locks.values())
 
-    def map_index(self, region: int, size: int, extends: int, result: Any) -> None:
+    def map_index(self, region: int, size: int, extends: int, result: int) -> None:
         regions = self._inode.regions
         self._inode.mappers.add(self)
         while extends and len(regions) <= region:
             regions.append((ctypes.c_char * size)())
-        result[0] = addressof(regions[region]) if region < len(regions) else None
+        c_void_p.from_address(result).value = addressof(regions[region]) if region < len(regions) else None
 
     def lock_index(self, first: int, count: int, flags: int) -> int:
         slots = [self._inode.slots[number] for number in range(first, first + count)]
@@ -248,11 +250,23 @@ def _seed(_: int, size: int, result: int) -> int:
     return size
 
 
+def _defer(error: BaseException) -> None:
+    if (vfs := _current()) and not vfs.host.ended:
+        vfs.errors[vfs.thread()] = error
+
+
 def _callback(find: Callable[[int], Any], method: Callable[..., int | None], *types: Any) -> int | None:
-    """The address of a C function that calls `method`. `find` turns its first argument into an object."""
-    failed, is_exiting = sqlite3.SQLITE_IOERR, sys.is_finalizing
+    """The address of a C function that calls `method`. `find` turns its first argument into an object.
+
+    `types` has no typed pointers: ctypes cannot make one while an exception is set.
+    """
+    failed, is_exiting, raise_pending = sqlite3.SQLITE_IOERR, sys.is_finalizing, ctypes.pythonapi.PyErr_Occurred
 
     def call(address: int, *args: Any) -> int:
+        try:
+            raise_pending()  # CPython resets a failed statement after it has set its exception
+        except BaseException as error:
+            _defer(error)
         if is_exiting():
             return failed
         try:
@@ -260,8 +274,7 @@ def _callback(find: Callable[[int], Any], method: Callable[..., int | None], *ty
         except OSError as error:
             return sqlite3.SQLITE_FULL if error.errno == errno.ENOSPC else failed
         except BaseException as error:
-            if vfs := _current():
-                vfs.error = error
+            _defer(error)
             return failed
 
     _forever.append(function := ctypes.CFUNCTYPE(c_int, c_void_p, *types)(call))
@@ -289,17 +302,17 @@ _FILE_METHODS = _FileMethods(
     (
         _callback(_files.pop, _File.close),
         _callback(_file, _File.read, c_void_p, c_int, c_int64),
-        _callback(_file, _File.write, POINTER(ctypes.c_char), c_int, c_int64),
+        _callback(_file, _File.write, c_void_p, c_int, c_int64),
         _callback(_file, _File.truncate, c_int64),
         _callback(_file, _File.sync, c_int),
-        _callback(_file, _File.size, POINTER(c_int64)),
+        _callback(_file, _File.size, c_void_p),
         _callback(_file, _File.lock, c_int),
         _callback(_file, _File.unlock, c_int),
-        _callback(_file, _File.is_reserved, POINTER(c_int)),
+        _callback(_file, _File.is_reserved, c_void_p),
         _callback(int, lambda *_: sqlite3.SQLITE_NOTFOUND, c_int, c_void_p),  # xFileControl
         _callback(int, lambda _: _SECTOR),
         _callback(int, lambda _: _POWERSAFE_OVERWRITE),
-        _callback(_file, _File.map_index, c_int, c_int, c_int, POINTER(c_void_p)),
+        _callback(_file, _File.map_index, c_int, c_int, c_int, c_void_p),
         _callback(_file, _File.lock_index, c_int, c_int, c_int),
         _callback(int, lambda _: 0),  # xShmBarrier
         _callback(_file, _File.unmap_index, c_int),
@@ -310,13 +323,13 @@ _forever.append(_FILE_METHODS)
 _default = _Struct.from_address(_library.sqlite3_vfs_find(None)).methods
 _default[8] = _callback(int, _seed, c_int, c_void_p)  # SQLite asks only its default VFS for a seed
 _VFS_METHODS = (
-    _callback(int, _open, c_char_p, c_void_p, c_int, POINTER(c_int)),
+    _callback(int, _open, c_char_p, c_void_p, c_int, c_void_p),
     _callback(_running, Vfs.delete, c_char_p, c_int),
-    _callback(_running, Vfs.access, c_char_p, c_int, POINTER(c_int)),
+    _callback(_running, Vfs.access, c_char_p, c_int, c_void_p),
     _callback(_running, Vfs.full_path, c_char_p, c_int, c_void_p),
     *_default[4:9],  # loading of extensions, and the seed
     _callback(_running, Vfs.sleep, c_int),
     None,  # the clock of version 1
     _callback(int, lambda *_: 0, c_int, c_void_p),  # xGetLastError
-    _callback(_running, Vfs.now, POINTER(c_int64)),
+    _callback(_running, Vfs.now, c_void_p),
 )

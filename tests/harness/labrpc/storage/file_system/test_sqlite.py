@@ -69,6 +69,15 @@ USES = {
         result += type(db).__name__, [dict(row) for row in sqlite3.Cursor(db).execute("select * from t")]
         result += copy.iterdump()
     """,
+    "errors while a statement holds a lock": """
+        db, other = connect("a.db"), connect("a.db", timeout=0)
+        db.executescript("create table t (a); insert into t values (1), (cast(x'ff' as text)), (2)")
+        result.append(outcome(lambda: db.execute("select * from t").fetchall()))
+        result.append(outcome(lambda: [db.execute("select * from t"), db.execute("nonsense")]))
+        result.append(outcome(lambda: other.execute("begin immediate").rowcount))
+        result.append(outcome(lambda: connect("a.db", timeout=0, isolation_level=None).execute("delete from t")))
+        result.append(outcome(other.commit))
+    """,
     "threads": """
         db = connect("a.db")
         thread = threading.Thread(target=lambda: result.append(outcome(db.commit)))
