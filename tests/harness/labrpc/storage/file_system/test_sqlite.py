@@ -66,7 +66,7 @@ USES = {
         with db.blobopen("t", "a", 1) as blob:
             blob[1] = 65
         db.backup(copy := connect("b.db"))
-        result += type(db).__name__, [dict(row) for row in sqlite3.Cursor(db).execute("select * from t")]
+        result += type(db).__name__, [dict(row) for row in db.cursor().execute("select * from t")]
         result += copy.iterdump()
     """,
     "errors while a statement holds a lock": """
