@@ -7,8 +7,8 @@ A lost segment is sent again after 0.2 s, then after twice as long each time. Un
 Deviation: acknowledgements are no messages. A segment counts as lost if the way back is closed. The pause between
 attempts stops growing at 1.6 s, so that a connection goes on soon after a long partition.
 
-When a process is killed, its machine closes its connections and resets what arrives for it. A machine without power
-does neither, and its peers' connections stay half open.
+When a process is killed, its machine closes its connections, resets those with unread data, and resets what arrives for
+it. A machine without power does none of this, and its peers' connections stay half open.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from typing import Any
 from labrpc.simulation.rpcs import Carrier
 from labrpc.simulation.run_state import Node
 from labrpc.wire.codec import encode
-from labrpc.wire.frames import Packet
+from labrpc.wire.frames import Consumed, Packet
 from labrpc.wire.journal import Delivered, Dropped, Sent
 
 __all__ = ["Packets"]
@@ -58,8 +58,10 @@ class Packets:
         self._flows: dict[tuple[Node[Any], str], _Flow] = {}
         self._numbers: dict[str, int] = {}
         """The name of a connection -> its number in the journal."""
-        self._owners: dict[tuple[bool, int], str] = {}
-        """(whether of UDP, port) -> the host that has bound it last. That is where `localhost` leads."""
+        self._owners: dict[tuple[bool, int, str], str] = {}
+        """(whether of UDP, port, `Packet.address`) -> the host that has bound it last: where `localhost` leads."""
+        self._unread: dict[tuple[Node[Any], str], tuple[str, int]] = {}
+        """(receiver, connection) -> the sender, and how much has arrived and is not yet `Consumed`."""
         self._unpowered: set[Node[Any]] = set()
 
     def send(self, node: Node[Any], packet: Packet) -> None:
@@ -67,10 +69,12 @@ class Packets:
         if node.detached:
             return
         if packet.kind in ("listen", "bind"):
-            self._owners[packet.kind == "bind", packet.port] = node.name
+            self._owners[packet.kind == "bind", packet.port, packet.address] = node.name
             return
         flow = self._flows.get((node, packet.flow))
-        target = flow.target if flow else packet.peer or self._owners.get((packet.kind == "datagram", packet.port), "")
+        target = flow.target if flow else packet.peer or self._owner(packet)
+        if packet.kind == "reset":
+            self._unread.pop((node, packet.flow), None)
         if packet.kind == "datagram":
             if target:
                 self._transmit(node.name, node.incarnation, target, packet, self._hand, lambda: None)
@@ -81,13 +85,28 @@ class Packets:
         else:
             self._queue(flow or self._open(node, target, packet.flow), packet)
 
+    def _owner(self, packet: Packet) -> str:
+        port = packet.kind == "datagram", packet.port
+        return self._owners.get((*port, packet.address)) or self._owners.get((*port, ""), "")
+
+    def consumed(self, node: Node[Any], effect: Consumed) -> None:
+        sender, count = self._unread.pop((node, effect.flow), ("", 0))
+        if count > effect.count:
+            self._unread[node, effect.flow] = sender, count - effect.count
+
     def stopped(self, node: Node[Any], *, has_power: bool) -> None:
         """Must be called when a host has crashed or is shut down."""
         if not has_power:
             self._unpowered.add(node)
+        unread = {key[1]: self._unread.pop(key)[0] for key in list(self._unread) if key[0] is node}
+        for name, sender in unread.items():
+            if (node, name) not in self._flows:
+                self._open(node, sender, name)
         for flow in [each for each in self._flows.values() if each.source is node]:
             if not has_power:
                 self._end(flow)
+            elif flow.name in unread:
+                self._queue(flow, Packet(0, flow.target, "reset", flow.name))
             elif not flow.is_closed:
                 self._queue(flow, Packet(0, flow.target, "close", flow.name))
 
@@ -144,6 +163,11 @@ class Packets:
         while (packet := flow.early.pop(flow.handed, None)) is not None:
             flow.handed += 1
             if target.alive and not target.detached:
+                key = target, flow.name
+                if packet.kind in ("connect", "data"):
+                    self._unread[key] = flow.source.name, self._unread.get(key, ("", 0))[1] + (len(packet.data) or 1)
+                elif packet.kind == "reset":
+                    self._unread.pop(key, None)
                 self._hand(flow.source.name, target, packet)
             elif packet.kind in ("connect", "accept", "data"):
                 back = self._flows.get((target, flow.name)) or self._open(target, flow.source.name, flow.name)
@@ -200,7 +224,7 @@ class Packets:
             drop(fate.reason)
 
     def _hand(self, source: str, target: Node[Any], packet: Packet) -> None:
-        given = Packet(0, source, packet.kind, packet.flow, packet.port, packet.data, packet.sender)
+        given = Packet(0, source, packet.kind, packet.flow, packet.port, packet.data, packet.sender, packet.address)
         self._hand_later(target, given)
 
     def _hand_later(self, node: Node[Any], packet: Packet) -> None:

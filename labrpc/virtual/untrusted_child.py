@@ -271,10 +271,11 @@ class Claims:
             [_with_harmless_texts(msgspec.to_builtins(it)) for it in effect.races], list[Race]
         )
 
-    def _packet(self, effect: frames.Packet) -> None:
+    def _packet(self, effect: frames.Packet | frames.Consumed) -> None:
         if not self._is_a_project:
             raise BrokenClaim("used a socket")
-        self._check_size(effect.data, "a packet")
+        if isinstance(effect, frames.Packet):
+            self._check_size(effect.data, "a packet")
 
     def _print(self, size: int) -> None:
         self._output_left -= size
@@ -303,6 +304,7 @@ _CHECKS: dict[type, Callable[[Claims, Any], None]] = {
     frames.Diagnosis: Claims._report,
     frames.Raced: Claims._raced,
     frames.Packet: Claims._packet,
+    frames.Consumed: Claims._packet,
 }
 
 

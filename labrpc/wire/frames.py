@@ -22,6 +22,7 @@ __all__ = [
     "Apply",
     "Boot",
     "Call",
+    "Consumed",
     "Control",
     "ControlResult",
     "Diagnosis",
@@ -161,7 +162,8 @@ class Packet(_Frame):
 
     TCP has the kinds `connect`, `accept`, `data`, `window` (`port` more bytes were read), `close`, `reset` and
     `timeout`; `flow` names the connection. UDP has `datagram`. `sender` is the source's address as the target sees it.
-    The kinds `listen` and `bind` tell the coordinator that the host has a port of TCP or UDP.
+    The kinds `listen` and `bind` tell the coordinator that the host has a port of TCP or UDP. `address` goes with
+    `port`, if it is a loopback address other than 127.0.0.1.
     """
 
     at: int
@@ -171,11 +173,20 @@ class Packet(_Frame):
     port: int = 0
     data: bytes = b""
     sender: tuple[str, int] = ("", 0)
+    address: str = ""
 
 
 InboxItem = Boot | Request | Reply | Control | SetClock | Disturb | Dump | Packet
 
 # ------------------------------------------------------------------ effects: host to coordinator
+
+
+class Consumed(_Frame):
+    """The program has read `count` bytes of connection `flow`. To accept the connection counts as one byte."""
+
+    at: int
+    flow: str
+    count: int
 
 
 class Call(_Frame):
@@ -320,5 +331,5 @@ class Raced(_Frame):
 
 Effect = (
     Call | Answer | Save | Saved | Apply | ControlResult | Output | FileChange | DiskChange
-    | Annotation | AnnotationEnd | Diagnosis | Packet | Raced
+    | Annotation | AnnotationEnd | Diagnosis | Packet | Consumed | Raced
 )  # fmt: skip

@@ -1,18 +1,21 @@
-"""What a descriptor stands for: one end of a byte stream, a port that listens, or a port for datagrams."""
+"""The state of a socket: one end of a byte stream, a port that listens, or a port for datagrams."""
 
 from __future__ import annotations
 
 import errno
 from collections import deque
 from collections.abc import Callable
+from typing import Any
 
+from labrpc.storage.file_system.descriptors import POLLIN, POLLOUT, failure
 from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.kernel import Kernel
 
-__all__ = ["BUFFER", "Address", "Channel", "Endpoint", "ListeningPort", "Mailbox"]
+__all__ = ["BUFFER", "POLLERR", "POLLHUP", "Address", "Channel", "Endpoint", "ListeningPort", "Mailbox"]
 
 Address = tuple[str, int]
 
+POLLERR, POLLHUP = 8, 16
 BUFFER = 256 * 1024
 """The most bytes that are sent and not yet read, in one direction of a stream or in a port's datagrams."""
 _SEGMENT = 64 * 1024
@@ -20,6 +23,14 @@ _SEGMENT = 64 * 1024
 
 class Endpoint:
     """A socket that is neither connected nor listens."""
+
+    peer: Any = None
+    """The address that it is connected to."""
+    partner: Any = None
+    """The other end, if it is one of a socket pair."""
+    has_all = False
+    """Whether nothing more will be received."""
+    has_sent_all = False
 
     def __init__(self, host: Kernel) -> None:
         self.host = host
@@ -34,6 +45,28 @@ class Endpoint:
     def is_writable(self) -> bool:
         return True
 
+    def events(self) -> int:
+        if type(self) is Endpoint:
+            return POLLOUT | POLLHUP
+        ended = POLLERR * bool(self.error) | POLLHUP * (self.has_all and self.has_sent_all)
+        return POLLIN * self.is_readable() | POLLOUT * self.is_writable() | ended
+
+    def waits_for(self, port: int, *, writes: bool) -> str:
+        """Describes a thread that waits here, for reports."""
+        return "waits for its peer to read from a socket" if writes else "waits for data on a socket"
+
+    def has_peer(self) -> bool:
+        return self.peer is not None
+
+    def take_error(self) -> int:
+        code, self.error = self.error, 0
+        return code
+
+    def shut_down(self, *, reads: bool, writes: bool) -> None:
+        self.has_all |= reads
+        self.has_sent_all |= writes
+        self.wake()
+
     def wake(self) -> None:
         self.host.synchronize(self)
         for thread in self.waiters:
@@ -46,7 +79,7 @@ class Endpoint:
 
 
 class Channel(Endpoint):
-    """One end of a TCP connection, of a socket pair or of a pipe.
+    """One end of a TCP connection or of a socket pair.
 
     Args:
         send: takes a packet's kind, number and data to the other end; see `frames.Packet`.
@@ -57,9 +90,8 @@ class Channel(Endpoint):
         self.send, self.peer = send, peer
         self.received = bytearray()
         self.is_connected = False
-        self.has_all = False
-        """Whether nothing more will be received."""
-        self.has_sent_all = False
+        self.consumed: Callable[[int], None] = lambda count: None
+        """See `frames.Consumed`."""
         self.peer_has_sent_all = False
         self.is_reset = False
         self._room = BUFFER
@@ -73,10 +105,20 @@ class Channel(Endpoint):
     def is_writable(self) -> bool:
         return (self.is_connected and self._room > 0) or self.has_sent_all
 
+    def waits_for(self, port: int, *, writes: bool) -> str:
+        return super().waits_for(port, writes=writes) if self.is_connected else "connects to {}:{}".format(*self.peer)
+
+    def has_peer(self) -> bool:
+        return self.partner is not None or (self.is_connected and not self._is_over())
+
+    def _is_over(self) -> bool:
+        return self.is_reset or (self.has_sent_all and self.peer_has_sent_all)
+
     def read(self, size: int, *, peek: bool = False) -> bytes:
         data = bytes(self.received[:size])
-        if not peek:
+        if data and not peek:
             del self.received[:size]
+            self.consumed(len(data))
             self._read += len(data)
             if self._read >= _SEGMENT and not self.has_all:
                 count, self._read = self._read, 0
@@ -95,6 +137,9 @@ class Channel(Endpoint):
         """Takes what the other end has sent."""
         if self.is_closed and kind in ("accept", "data"):
             self.send("reset", 0, b"")
+        elif kind == "data" and self.has_all and self.has_sent_all and not self.is_reset:
+            self.send("reset", 0, b"")
+            self.receive("reset", 0, b"")
         elif kind == "data":
             self.received += data
         elif kind == "window":
@@ -103,24 +148,25 @@ class Channel(Endpoint):
             self.is_connected = True
         elif kind == "close":
             self.has_all = self.peer_has_sent_all = True
-        elif not self.is_reset:
-            known = errno.EPIPE if self.has_all else errno.ECONNRESET
+        elif not self._is_over():
+            known = errno.EPIPE if self.peer_has_sent_all else errno.ECONNRESET
             self.error = errno.ETIMEDOUT if kind == "timeout" else known if self.is_connected else errno.ECONNREFUSED
             self.is_reset = self.has_all = self.has_sent_all = True
         self.wake()
 
-    def finish_sending(self) -> None:
-        if not self.has_sent_all:
-            self.has_sent_all = True
+    def shut_down(self, *, reads: bool, writes: bool) -> None:
+        if self.partner is not None:
+            Endpoint.shut_down(self.partner, reads=writes, writes=reads)
+        elif writes and not self.has_sent_all:
             self.send("close", 0, b"")
-            self.wake()
+        super().shut_down(reads=reads, writes=writes)
 
     def close(self, *, abort: bool = False) -> None:
         super().close()
         if (abort or self.received or not self.is_connected) and not self.is_reset:
             self.send("reset", 0, b"")
         else:
-            self.finish_sending()
+            self.shut_down(reads=True, writes=True)
 
 
 class ListeningPort(Endpoint):
@@ -128,11 +174,25 @@ class ListeningPort(Endpoint):
 
     def __init__(self, host: Kernel) -> None:
         super().__init__(host)
-        self.backlog: deque[Channel] = deque()
+        self.backlog: deque[tuple[Channel, Address]] = deque()
+        """The connections that wait for `accept`, each with its address on this side."""
+        self._by_peer: dict[Address, Channel] = {}
+
+    def add(self, channel: Channel, address: Address) -> None:
+        """Takes a connection. All hosts share `localhost`, so a peer's port is changed if an open connection has it."""
+        spare = 32_768
+        while (other := self._by_peer.get(channel.peer)) is not None and not other.is_closed:
+            channel.peer = channel.peer[0], (spare := spare - 1)
+        self._by_peer[channel.peer] = channel
+        self.backlog.append((channel, address))
+        self.wake()
+
+    def waits_for(self, port: int, *, writes: bool) -> str:
+        return f"waits for a connection to port {port}"
 
     def is_readable(self) -> bool:
         self.host.synchronize(self)
-        return bool(self.backlog) or bool(self.error)
+        return bool(self.backlog) or self.is_closed
 
     def is_writable(self) -> bool:
         return False
@@ -140,29 +200,45 @@ class ListeningPort(Endpoint):
     def close(self, *, abort: bool = False) -> None:
         super().close()
         while self.backlog:
-            self.backlog.popleft().close(abort=True)
+            self.backlog.popleft()[0].close(abort=True)
 
 
 class Mailbox(Endpoint):
-    """A socket of UDP. What arrives while it is full is lost."""
+    """A socket for datagrams. While it is full, those of UDP are lost, and its partner waits."""
 
     def __init__(self, host: Kernel) -> None:
         super().__init__(host)
-        self.peer: Address | None = None
-        """If it is connected: the only sender whose datagrams it takes."""
-        self.datagrams: deque[tuple[bytes, Address]] = deque()
-        self.is_shut_down = False
+        self.datagrams: deque[tuple[bytes, Address | None]] = deque()
         self._size = 0
 
     def is_readable(self) -> bool:
         self.host.synchronize(self)
-        return bool(self.datagrams) or self.is_shut_down
+        return bool(self.datagrams) or self.has_all
 
-    def receive(self, data: bytes, sender: Address) -> None:
-        if self._size + len(data) <= BUFFER and (self.peer is None or self.peer[1] == sender[1]):
+    def is_writable(self) -> bool:
+        return self.partner is None or self.partner.is_closed or self.partner._size < BUFFER
+
+    def waits_for(self, port: int, *, writes: bool) -> str:
+        return f"waits for a datagram to port {port}" if port else super().waits_for(port, writes=writes)
+
+    def receive(self, data: bytes, sender: Address | None) -> None:
+        if sender is None or (self._size + len(data) <= BUFFER and self.peer in (None, sender)):
             self._size += len(data)
             self.datagrams.append((data, sender))
             self.wake()
+
+    def send_to_partner(self, data: bytes) -> None:
+        if self.has_sent_all:
+            raise failure(errno.EPIPE)
+        if self.partner is None:
+            raise failure(errno.ENOTCONN)
+        if self.partner.is_closed:
+            self.partner = self.peer = None
+            self.datagrams.clear()
+            raise failure(errno.ECONNREFUSED)
+        if self.partner.has_all:
+            raise failure(errno.EPIPE)
+        self.partner.receive(data, None)
 
     def read(self, *, peek: bool) -> tuple[bytes, Address | None]:
         if not self.datagrams:
@@ -170,4 +246,11 @@ class Mailbox(Endpoint):
         if peek:
             return self.datagrams[0]
         self._size -= len(self.datagrams[0][0])
+        if self.partner is not None:
+            self.partner.wake()
         return self.datagrams.popleft()
+
+    def close(self, *, abort: bool = False) -> None:
+        super().close()
+        if self.partner is not None:
+            self.partner.wake()

@@ -16,18 +16,17 @@ from labrpc.hosts.coroutines import watch_for_missing_awaits
 __all__ = ["AFTER_IMPORT", "refusing", "socket_constants", "subprocess_namespace"]
 
 _PURE = """
-    AddressFamily SocketIO SocketKind _GLOBAL_DEFAULT_TIMEOUT errno error gaierror herror htonl htons inet_aton
+    AddressFamily AddressInfo MsgFlag SocketKind _GLOBAL_DEFAULT_TIMEOUT error gaierror herror htonl htons inet_aton
     inet_ntoa inet_ntop inet_pton ntohl ntohs timeout
     """.split()  # noqa: SIM905 - a table of words
 
 
 def socket_constants() -> dict[str, Any]:
     """The constants, types and pure functions of `socket`."""
-    import os
     import socket
 
     constants = {name: value for name, value in vars(socket).items() if name.isupper() and isinstance(value, int)}
-    facts = {"has_ipv6": False, "has_dualstack_ipv6": lambda: False, "os": os, "_socket": None}
+    facts = {"has_ipv6": False, "has_dualstack_ipv6": lambda: False}
     return {"AF_UNIX": 1, **constants, **{name: getattr(socket, name) for name in _PURE}, **facts}
 
 
