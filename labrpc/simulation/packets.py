@@ -58,6 +58,8 @@ class Packets:
         self._flows: dict[tuple[Node[Any], str], _Flow] = {}
         self._numbers: dict[str, int] = {}
         """The name of a connection -> its number in the journal."""
+        self._dialed: dict[str, str] = {}
+        """The name of a connection -> the host that it was made to."""
         self._owners: dict[tuple[bool, int, str], str] = {}
         """(whether of UDP, port, `Packet.address`) -> the host that has bound it last: where `localhost` leads."""
         self._unread: dict[tuple[Node[Any], str], tuple[str, int]] = {}
@@ -86,6 +88,8 @@ class Packets:
             self._queue(flow or self._open(node, target, packet.flow), packet)
 
     def _owner(self, packet: Packet) -> str:
+        if packet.kind not in ("connect", "datagram"):
+            return self._dialed.get(packet.flow, "")
         port = packet.kind == "datagram", packet.port
         return self._owners.get((*port, packet.address)) or self._owners.get((*port, ""), "")
 
@@ -114,6 +118,7 @@ class Packets:
 
     def _open(self, source: Node[Any], target: str, name: str) -> _Flow:
         self._numbers.setdefault(name, len(self._numbers) + 1)
+        self._dialed.setdefault(name, target)
         flow = self._flows[source, name] = _Flow(source, target, name)
         return flow
 

@@ -167,7 +167,7 @@ class StreamSocket(OpenSocket):
         if not self._wait(writes=True):
             raise failure(pending)
         self._is_connecting = False
-        if isinstance(channel, Channel) and not channel.is_connected:
+        if not channel.has_peer():
             self._become(Endpoint(stack.host))
             self.address = self._bound[1] if self._bound else ANY, self.address[1]
             raise failure(channel.error or errno.ECONNABORTED)
@@ -252,4 +252,5 @@ class DatagramSocket(OpenSocket):
     def shutdown(self, *, reads: bool, writes: bool) -> None:
         self.endpoint.shut_down(reads=reads, writes=writes)  # as on Linux, even if the call fails
         if self.family != AF_UNIX:
+            self.stack.enter()
             self.peer()

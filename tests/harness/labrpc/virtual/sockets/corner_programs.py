@@ -1,6 +1,7 @@
 """Corners of sockets and of the standard library on which programs rely. Each method returns what it has seen."""
 
 import importlib.metadata
+import os
 import select
 import socket
 import struct
@@ -77,6 +78,40 @@ class Corners:
         near, _far = pair()
         near.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, 500_000))
         return outcome(near.recv, 1), near.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF) > 0
+
+    def peers(self, count):
+        with socket.create_server(PORT) as listener:
+            accepted = [listener.accept() for _ in range(count)]
+        return [address for _, address in accepted]
+
+    def many_connections(self):
+        with socket.create_server(PORT) as listener:
+            ends = [(socket.create_connection(PORT), *listener.accept()) for _ in range(300)]
+        return len({address for *_, address in ends}), all(near.getsockname() == address for near, _, address in ends)
+
+    def sendall_to_a_slow_reader(self):
+        near, far = pair()
+        serve(lambda: [time.sleep(0.1) for _ in iter(lambda: far.recv(100_000), b"")])
+        near.settimeout(1)
+        return outcome(near.sendall, bytes(5_000_000))
+
+    def subclass(self):
+        class Framed(socket.socket):
+            def send(self, text):
+                self.sendall(text.encode() + b"\n")
+
+        near, far = pair()
+        Framed(fileno=near.detach()).send("hello")
+        return far.recv(9)
+
+    def full_pipe(self):
+        read, write = os.pipe()
+        seen = meanwhile(os.write, write, bytes(100_000))
+        before = list(seen)
+        os.close(write)
+        count = sum(map(len, iter(lambda: os.read(read, 9999), b"")))
+        time.sleep(1)
+        return before, count, seen
 
     def busy_wait(self):
         near, far = pair()

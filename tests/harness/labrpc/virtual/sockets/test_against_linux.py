@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from labrpc.simulation.network_climate import Climate
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster
 from tester.clusters.run import Options, Run
@@ -132,6 +133,7 @@ def test_generated_calls_give_what_linux_gives(monkeypatch, kind, hosts):
                 stack.callback(each.close_all)
             run = stack.enter_context(contextlib.closing(Run(seed, Options())))
             cluster = OwnCluster(run, "socket_calls:Calls", hosts, settings=ProjectSettings(HERE))
+            cluster.network.climate = Climate()  # no message is late or doubled
             expected, got = outcomes(kind, seed, on_linux), outcomes(kind, seed, on_hosts)
         for count, (one, other) in enumerate(zip(got, expected, strict=True)):
             assert one == other, "\n".join(map(str, [f"seed {seed}, on Linux:", *expected[: count + 1], f"got {one}"]))

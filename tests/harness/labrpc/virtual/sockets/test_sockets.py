@@ -133,6 +133,39 @@ def test_only_hosts_of_the_cluster_are_reached(build, host, port, told):
     assert cluster.server(1).connect(host, port) == told
 
 
+def test_each_loopback_address_leads_to_the_host_that_has_bound_it(build):
+    cluster = build("Peer", 2)
+    for number in 0, 1:
+        cluster.server(number).listen(80, f"127.0.0.{number + 2}")
+    for number in 0, 1:
+        assert cluster.server(1 - number).connect(f"127.0.0.{number + 2}", 80) is None
+        cluster.server(number).accept()
+        assert cluster.server(number).do("getsockname") == (f"127.0.0.{number + 2}", 80)
+    assert [cluster.server(0).connect(ip, 80) for ip in ("127.0.0.1", "127.0.0.4")] == ["ECONNREFUSED"] * 2
+
+
+def test_a_client_on_localhost_that_has_finished_sending_gets_a_long_answer(build):
+    cluster = build("Peer", 2)
+    server, client = cluster.server(0), cluster.server(1)
+    server.listen(80)
+    client.connect("localhost", 80)
+    server.accept()
+    client.do("shutdown", 1)
+    cluster.spawn(server.do, "sendall", bytes(400_000))
+    assert len(client.do("recv", 400_000, 0x100)) == 400_000  # MSG_WAITALL
+
+
+def test_a_restarted_client_does_not_get_the_address_of_its_open_connection(build):
+    cluster = build(["corner_programs:Corners", "socket_programs:Peer"])
+    peers = cluster.spawn(cluster.server(0).peers, 2)
+    for _ in range(2):
+        cluster.sleep(1)
+        assert cluster.server(1).connect("0", 80) is None
+        cluster.crash(1)
+        cluster.start(1)
+    assert len(set(peers.join())) == 2
+
+
 def test_a_connect_that_has_timed_out_is_not_tried_again(build):
     cluster = build("Peer", 2)
     cluster.server(0).listen(80)
@@ -171,6 +204,10 @@ CORNERS = {
     "recv_after_a_refusal": ("ECONNREFUSED", "ENOTCONN"),
     "linger": ("ECONNRESET", "EBADF"),
     "timeout_as_an_option": ("EAGAIN", True),
+    "many_connections": (300, True),
+    "sendall_to_a_slow_reader": "TimeoutError",
+    "subclass": b"hello\n",
+    "full_pipe": ([], 100_000, [100_000]),
     "busy_wait": b"x",
     "lock_as_a_signal": True,
 }
