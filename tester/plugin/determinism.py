@@ -40,7 +40,7 @@ def journal_of_replay(command: Sequence[str], root: Path) -> list[Journal]:
     with tempfile.TemporaryDirectory(prefix="raftlab-determinism-") as folder:
         hash_seed = "1" if os.environ.get("PYTHONHASHSEED") != "1" else "2"
         environment = {**for_child(), "PYTHONHASHSEED": hash_seed, "PYTHONBREAKPOINT": "0"}
-        arguments = [*command, "--journal", folder, "-q", "-p", "no:xdist", f"--timeout={_LIMIT_S}", "--no-recording"]
+        arguments = [*command, f"--journal={folder}", "-q", "-p", "no:xdist", f"--timeout={_LIMIT_S}", "--no-recording"]
         streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
         printed, _ = start_pytest(arguments, environment, cwd=root, text=True, **streams).communicate()
         journals = []
