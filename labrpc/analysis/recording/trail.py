@@ -13,9 +13,11 @@ MADE = "<made>"
 
 
 class Received(NamedTuple):
-    """The thread has got a message or a saved state that was made at `origin`. `value` is the `id` of its copy.
+    """The thread has got a message or a saved state that was made at `origin`.
 
-    `is_applied` says that a request has come out of Raft's log, and not from the network.
+    Attributes:
+        value: the `id` of its copy, or 0 for bytes from a socket.
+        is_applied: whether a request has come out of Raft's log, and not from the network.
     """
 
     value: int

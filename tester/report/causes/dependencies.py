@@ -175,7 +175,8 @@ class Dependencies:
         if (caller := frame.caller or _starter(step)) is not None:
             yield Edge.CALLER, Question(caller, NO_VALUE)
         elif frame.received is not None and (sender := self.step_of(frame.received.origin)) is not None:
-            yield Edge.SENDER, Question(sender, NO_VALUE)
+            # What came from a socket reaches a handler in ways that are not recorded, such as Flask's `request`.
+            yield Edge.SENDER, Question(sender, NO_VALUE if frame.received.value else None)
 
 
 def _starter(step: Step) -> Step | None:

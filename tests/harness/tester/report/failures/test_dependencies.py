@@ -70,3 +70,37 @@ def test_a_slice_has_exactly_the_statements_that_its_value_comes_from(tmp_path, 
 
 def test_the_starting_points_name_only_rules_that_exist():
     assert {*starting_points._ABOUT, *starting_points._OF_ONE_SERVER} <= RULES.keys()
+
+
+STREAM = """\
+import socket
+
+class Server:
+    def read(self, skipped, size):
+        peer, _ = socket.create_server(("", 80)).accept()
+        peer.recv(skipped, socket.MSG_WAITALL)
+        return peer.recv(size, socket.MSG_WAITALL)
+
+    def write(self):
+        self.peer = socket.create_connection(("0", 80))
+"""
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_bytes_from_a_socket_depend_on_exactly_the_statements_that_wrote_them(tmp_path, seed):
+    """Each statement sends its own line number."""
+    draw, lines = random.Random(seed), STREAM.splitlines()
+    for _ in range(20):
+        lines.append(f"        self.peer.sendall({bytes([len(lines) + 1]) * draw.randint(1, 3)})")
+    (tmp_path / "flows.py").write_text("\n".join(lines))
+    options = Options(project=Project((("flows", str(tmp_path / "flows.py")),)))
+    run = Run(seed, options, plan=Plan(records_code=Stretch()))
+    cluster = ClassCluster(run, "flows:Server", 2)
+    cluster.spawn(lambda: (cluster.sleep(1), cluster.server(1).write()))
+    result = cluster.server(0).read(draw.randint(1, 10), draw.randint(1, 10))
+    run.discard()
+
+    recording = run.code_recorder.recording
+    graph = Dependencies(run.code_recorder.trails, CodeFacts(recording.sources))
+    [returned] = (each for each in recording.origins.values() if each.host == "0")
+    assert {it.step.code.node.lineno for it in graph.of(Question(graph.step_of(returned)))[Edge.MESSAGE]} == {*result}
