@@ -251,7 +251,7 @@ class Claims:
 
     def _report(self, effect: frames.Diagnosis) -> None:
         self._reports += 1
-        is_known = effect.kind in _REPORTS or (self._is_a_project and effect.kind in ("error", "exit"))
+        is_known = effect.kind in _REPORTS or (self._is_a_project and effect.kind in ("error", "exit", "native"))
         if not is_known or self._reports > self._bounds.reports:
             raise BrokenClaim(f"sent an unknown diagnosis, or more than {self._bounds.reports}")
         effect.text = harmless(effect.text, _MOST_TEXT, keeps="\n")

@@ -255,8 +255,15 @@ def _kept(operand: Any) -> Any:
     return list(operand) if isinstance(operand, Iterator) else operand
 
 
+def _set_class(owner: Any, value: Any) -> Any:
+    kind = value if isinstance(value, type) else type(value)
+    is_plain = (owner is OrderedSet or owner is OrderedFrozenSet) and not issubclass(kind, owner)
+    return owner.__base__ if is_plain else owner
+
+
 set_operators: dict[str, Callable[..., Any]] = {
     "__ordered_set__": OrderedSet,
+    "__set_class__": _set_class,
     "__set_and__": _operator(operator.and_),
     "__set_or__": _operator(operator.or_),
     "__set_xor__": _operator(operator.xor),

@@ -252,6 +252,13 @@ class _OfLibrary(_Expressions):
             return node
         return self.generic_visit(node)
 
+    def visit_Call(self, node: ast.Call) -> ast.AST:
+        """In `set.add(self, x)`, the class of `self` may inherit from the builtin set, by way of `typing.Set`."""
+        match node:
+            case ast.Call(ast.Attribute(ast.Name("set" | "frozenset") as owner) as method, [ast.Name() as first, *_]):
+                method.value = call_node("__set_class__", node, owner, first)
+        return self.generic_visit(node)
+
     def visit_ClassDef(self, node: ast.ClassDef) -> ast.AST:
         """A class with a metaclass inherits from the real `date`, since a host's `date` has a metaclass of its own."""
         for place, base in enumerate(node.bases if node.keywords else ()):

@@ -22,6 +22,7 @@ _OF_THE_LAB = ("labrpc", "raftlab", "tester")
 _SHARED = {*ALLOWED, "_collections_abc", "_strptime", "gettext", "importlib", "linecache", "locale", "pkgutil",
            "sysconfig", "zipimport", "zoneinfo"} - {"posixpath", "xml"}  # fmt: skip
 """Modules that only compute or read the installation. All hosts use the process's copy."""
+_ONLY_COMPUTE = ("mmh3", "msgspec", "orjson", "pydantic_core", "regex", "rpds", "ujson", "xxhash")
 
 
 class Libraries:
@@ -50,7 +51,7 @@ class Libraries:
         return is_within(full, self._project.imports)
 
     def is_in_package(self, file: str) -> bool:
-        """Whether the real `file` is code or a package's data."""
+        """Whether the real `file` is code, a package's data, or a page of a web application."""
         places = tuple(place + os.sep for place in self._places)
         return (os.path.abspath(file) + os.sep).startswith(places) or real_machine.is_library(file)
 
@@ -73,6 +74,9 @@ class Libraries:
             self._shared.add(top)
             for name in [each for each in modules if is_within(each, [top])]:
                 del modules[name]
+            if top not in _ONLY_COMPUTE:
+                text = f"{top} needs native code, so it is not simulated: its clock, randomness and I/O are real"
+                self._host.warn("native", lambda: f"{text}; if it only computes, add it to raftlab_imports")
             return load()
         finally:
             self.importing.remove(top)

@@ -157,8 +157,9 @@ def test_groups_disks_and_libraries_work_in_every_world(shop, build, clock, worl
     assert cluster.server(0).call_in("shop_clock", "name") == "shop_clock"
 
 
-def test_a_package_under_test_has_the_hosts_clock(shop, build):
-    cluster = build(shop.Node, packages=("shop_clock",))
+@pytest.mark.parametrize("packages", [(), ("shop_clock",)], ids=["library", "under test"])
+def test_a_package_has_the_hosts_clock(shop, build, packages):
+    cluster = build(shop.Node, packages=packages)
     before = cluster.server(0).call_in("shop_clock", "now")
     cluster.sleep(100)
     assert cluster.server(0).call_in("shop_clock", "now") - before == pytest.approx(100, abs=0.1)
@@ -335,7 +336,7 @@ def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in
         (lambda shop, build: build([shop.Node], 2), "classes for 1 servers, not for 2"),
         (lambda shop, build: build({"c1": shop.Node}), "'c1' is no name for a server"),
         (lambda shop, build: build(shop.Node).server(0).were(), "Node has no method were; it has .*where"),
-        (lambda shop, build: build(shop.Node).server(0).call_in("shop_clock", "now"), "add it to raftlab_imports"),
+        (lambda shop, build: build(shop.Node).server(0).call_in("nowhere", "now"), "No module named 'nowhere'"),
         (lambda shop, build: build(shop.Node, imports=("time",)), "servers get a simulated time"),
         (lambda shop, build: build(shop.Node, imports=("nowhere",)), "'nowhere', which is not installed"),
         (lambda shop, build: build(shop.Node).client(Register), r"clients=\[Register\]"),

@@ -222,12 +222,6 @@ def test_a_weak_set_keeps_its_order(build):
     assert build(["corner_programs:Corners"]).server(0).weak_set()
 
 
-def test_an_entry_point_is_imported_by_the_hosts_rules(build):
-    version, refused, _ = build(["corner_programs:Corners"]).server(0).installed()
-    assert version == pytest.__version__
-    assert "pytest" in refused
-
-
 def test_a_script_can_select_its_input(build, tmp_path):
     (tmp_path / "echo.py").write_text(
         "import os, select, stat, sys\n"

@@ -1,0 +1,159 @@
+"""A project imports whatever is installed, gets plain Python's answers, and never reaches the real machine."""
+
+import contextlib
+import os
+import subprocess
+import sys
+
+import pytest
+
+from labrpc.errors import CodeFault
+from tester.clusters.own.find_project import ProjectSettings
+from tester.clusters.own_cluster import OwnCluster, Script
+from tester.clusters.run import Options, Run
+
+END = "\nwith open('answer', 'w') as file: file.write(repr(answer))\n"
+LIBRARIES = {
+    "counting/__init__.py": "calls = []\ndef fail(): raise KeyError(7)",
+    "counting/words.txt": "words",
+    "counting-1.5.dist-info/METADATA": "Name: counting\nVersion: 1.5",
+    "counting-1.5.dist-info/entry_points.txt": "[counters]\nfirst = counting:calls",
+    "spaced/inner/leaf.py": "name = __name__",
+    "swapping.py": "import sys; sys.modules[__name__] = range(3)",
+    "typed_set.py": "import typing\nclass Bag(typing.Set[int]):\n def put(self, x): set.add(self, x); return len(self)",
+    "writing.py": "def write(path):\n with open(path, 'w') as file: file.write('real')",
+}
+PROJECT = {
+    "lib/helper.py": "def fail(): raise KeyError(8)",
+    "templates/page.html": "hello {{ name }}",
+}
+PROGRAMS = {
+    "state": "import counting; counting.calls.append(1); answer = counting.calls",
+    "data": """import counting, importlib.resources, pathlib, pkgutil
+answer = [pkgutil.get_data('counting', 'words.txt'), (importlib.resources.files('counting') / 'words.txt').read_text()]
+answer += [pathlib.Path(counting.__file__).with_name('words.txt').read_text()]""",
+    "metadata": """import counting, importlib.metadata as m
+answer = m.version('counting'), [point.load() is counting.calls for point in m.entry_points(group='counters')]""",
+    "namespace": "from spaced.inner import leaf; answer = leaf.name",
+    "swapped module": "import swapping; import swapping as answer",
+    "search path": """import importlib.util, os, sys
+answer = [importlib.util.find_spec('helper')]
+sys.path.append(os.path.join(os.path.dirname(__file__), 'lib'))
+import helper; answer += [helper.__name__]""",
+    "sets": """import ast, typed_set, typing
+answer = isinstance(ast.literal_eval('{1}'), set), isinstance(typing.Sized.__abstractmethods__, (int, frozenset))
+answer += isinstance(typing.Sized.__abstractmethods__, set), typed_set.Bag().put(1)
+answer += (typing.get_origin(typing.Set[int]) is set,)""",
+    "pickle": """import http, pickle, uuid
+class Entry: pass
+sent = [Entry, http.HTTPStatus.OK, uuid.UUID(int=1), OSError]
+answer = pickle.loads(pickle.dumps(sent)) == sent""",
+    "files": """import codecs, os, xml.etree.ElementTree as tree, zipfile
+codecs.open('a', 'w', 'utf-8').close(); tree.ElementTree(tree.XML('<b/>')).write('b'); zipfile.ZipFile('c', 'w').close()
+answer = [os.path.getsize(name) for name in 'abc']""",
+    "threads": """import _thread, queue; from multiprocessing.pool import ThreadPool
+box = queue.Queue(); _thread.start_new_thread(box.put, (1,))
+with ThreadPool(2) as pool: answer = box.get(), pool.map(abs, [-2, -3])""",
+    "native": "import msgspec; answer = msgspec.json.encode([1])",
+}
+WEB = """import flask, requests, threading, time
+app = flask.Flask(__name__)
+app.get('/<name>')(lambda name: flask.render_template('page.html', name=name))
+threading.Thread(target=lambda: app.run(port=80, debug=True), daemon=True).start()
+time.sleep(0.1)
+answer = requests.get('http://localhost/you').text"""
+
+
+def write(folder, files):
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+
+
+@pytest.fixture
+def answers(tmp_path, monkeypatch):
+    """Runs each script on a host, and returns the values of their variables `answer`."""
+    write(tmp_path / "site-packages", LIBRARIES)
+    write(tmp_path, PROJECT)
+    monkeypatch.syspath_prepend(tmp_path / "site-packages")
+    monkeypatch.chdir(tmp_path)
+
+    def answers(scripts, imports=(), **options):
+        scripts = {"main.py": scripts} if isinstance(scripts, str) else scripts
+        write(tmp_path, {name: f"{text}{END}import time; time.sleep(9)" for name, text in scripts.items()})
+        with contextlib.closing(Run(1, Options(**options))) as run:
+            cluster = OwnCluster(run, [*map(Script, scripts)], settings=ProjectSettings(tmp_path, imports=imports))
+            cluster.sleep(2)
+            return [cluster.files(host)["/answer"].decode() for host in range(len(scripts))]
+
+    yield answers
+    sys.modules.pop("writing", None)
+
+
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_each_host_gets_the_answer_of_plain_python(answers, tmp_path, name):
+    simulated = answers({"first.py": PROGRAMS[name], "second.py": PROGRAMS[name]})
+    environment = {**os.environ, "PYTHONPATH": str(tmp_path / "site-packages")}
+    write(tmp_path, {"plain.py": PROGRAMS[name] + END})
+    subprocess.run([sys.executable, tmp_path / "plain.py"], env=environment, check=True)
+    assert simulated == [(tmp_path / "answer").read_text()] * 2
+
+
+@pytest.mark.slow
+def test_flask_answers_requests(answers):
+    assert answers(WEB) == ["'hello you'"]
+
+
+def test_a_parsed_set_keeps_its_order(answers):
+    members = "{'a', 'b', 'c', 'd', 'e', 'f', 'g'}"
+    assert answers(f"import ast; answer = ast.literal_eval({members!r})") == [members]
+
+
+@pytest.mark.parametrize("servers", ["threads", "processes"])
+def test_scripts_of_one_name_import_from_their_own_folders(answers, tmp_path, servers):
+    write(tmp_path, {"a/role/name.py": "it = 1", "b/role/name.py": "it = 2", "a/extra.py": ""})
+    text = "from role.name import it\ntry: import extra\nexcept ImportError: it = -it\nanswer = it"
+    assert answers({"a/main.py": text, "b/main.py": f"{text} * 2"}, servers=servers) == ["1", "-4"]
+
+
+def test_a_report_says_which_script_of_one_name_failed(answers):
+    with pytest.raises(CodeFault, match=r"at b/main\.py:1"):
+        answers({"a/main.py": "answer = 1", "b/main.py": "1 / 0"})
+
+
+def test_a_file_that_is_found_at_run_time_is_under_test(answers):
+    with pytest.raises(CodeFault, match=r"at lib/helper\.py:1"):
+        answers("import sys; sys.path.append('lib'); import helper; helper.fail()")
+
+
+def test_the_projects_frames_come_before_a_librarys(answers):
+    with pytest.raises(CodeFault, match=r"at main\.py:2") as caught:
+        answers("import counting\ncounting.fail()")
+    assert caught.value.detail.index("main.py") < caught.value.detail.index("__init__.py")
+
+
+@pytest.mark.parametrize(
+    ("module", "use", "text"),
+    [
+        ("subprocess", "run([])", "subprocess.run is not simulated"),
+        ("multiprocessing", "Process().start()", "multiprocessing.Process is not simulated"),
+        ("ssl", "create_default_context().wrap_socket(None)", "turn TLS off"),
+        ("ctypes", "CDLL('absent')", "ctypes.CDLL is not simulated"),
+        ("shlex", "shlex('').sourcehook('secret')", "uses the real file secret through shlex"),
+        ("shlex", "sys.modules['io'].open('made', 'w')", "uses the real file made"),
+        ("shlex", "sys.modules['os'].remove('secret')", "uses the real file secret"),
+        ("shlex", "sys.modules['socket'].socket()", "opens a real socket"),
+    ],
+)
+def test_a_use_is_refused_at_its_line_even_if_the_error_is_caught(answers, tmp_path, module, use, text):
+    write(tmp_path, {"secret": ""})
+    with pytest.raises(CodeFault, match=rf"{text}.* at main\.py:2"):
+        answers(f"import {module}\ntry: {module}.{use}\nexcept Exception: answer = 0")
+    assert (tmp_path / "secret").exists()
+    assert not (tmp_path / "made").exists()
+
+
+@pytest.mark.parametrize("imports", [(), ("writing",)])
+def test_only_a_module_that_is_allowed_as_it_is_writes_real_files(answers, tmp_path, imports):
+    answers("import writing; answer = writing.write('made')", imports)
+    assert (tmp_path / "made").exists() == bool(imports)
