@@ -118,7 +118,8 @@ class Folder(OpenFiles):
         path = "." if path is None else path
         directory = self._directory(path)
         beneath = self._installed(directory.path)
-        names = sorted({*directory.entries, *(beneath.names() if beneath else ())})
+        real = (name for name in (beneath.names() if beneath else ()) if self._installed(f"{directory.path}/{name}"))
+        names = sorted({*directory.entries, *real})
         return names if isinstance(path, int) or isinstance(os.fspath(path), str) else [*map(os.fsencode, names)]
 
     def scandir(self, path: Any = None) -> _Entries:

@@ -22,7 +22,7 @@ _OF_THE_LAB = ("labrpc", "raftlab", "tester")
 _SHARED = {*ALLOWED, "_collections_abc", "_strptime", "gettext", "importlib", "linecache", "locale", "pkgutil",
            "sysconfig", "zipimport", "zoneinfo"} - {"posixpath", "xml"}  # fmt: skip
 """Modules that only compute or read the installation. All hosts use the process's copy."""
-_ONLY_COMPUTE = ("mmh3", "msgspec", "orjson", "pydantic_core", "regex", "rpds", "ujson", "xxhash")
+_ONLY_COMPUTE = ("_brotli", "mmh3", "msgspec", "orjson", "pydantic_core", "regex", "rpds", "ujson", "xxhash")
 
 
 class Libraries:
@@ -40,6 +40,7 @@ class Libraries:
         """Those of them that cannot do without it."""
         self._places = {place for _, place in project.sources}
         """The project's code and the imported packages, which an editable installation may keep anywhere."""
+        self._places |= {os.path.join(it, name) for it in project.folders for name in ("static", "templates")}
         real_machine.watch()
 
     def is_shared(self, full: str) -> bool:
@@ -53,7 +54,10 @@ class Libraries:
     def is_in_package(self, file: str) -> bool:
         """Whether the real `file` is code, a package's data, or a page of a web application."""
         places = tuple(place + os.sep for place in self._places)
-        return (os.path.abspath(file) + os.sep).startswith(places) or real_machine.is_library(file)
+        path = os.path.abspath(file) + os.sep
+        if path.startswith(places) or self._host.is_server_file(file) or real_machine.is_library(file):
+            return True
+        return path[:-1] in map(os.path.dirname, self._places)  # such a folder exists, but its other files are hidden
 
     def has_own(self, full: str) -> bool:
         """Whether the host has its own copies of the module's classes."""
@@ -144,6 +148,7 @@ class Libraries:
 
     def _execute(self, module: ModuleType, file: str) -> None:
         self._host.loader.execute_file(module, *_classified(file, self._project.folders))
+        adapted.confine_finalizers(self._host, module)
 
     def complete(self, full: str, module: ModuleType) -> None:
         adapted.complete(self._host, full, module)

@@ -68,6 +68,8 @@ def _hook(event: str, arguments: tuple[Any, ...]) -> None:
         reads = not arguments[2] & (os.O_WRONLY | os.O_RDWR | os.O_CREAT) if event == "open" else False
         if (reads or event in ("os.listdir", "os.scandir")) and libraries.is_in_package(file):
             return
+        if reads and file.startswith(getattr(sys.modules.get("zoneinfo"), "TZPATH", ())):
+            return
         action += f" {file}"
     if not any(name.startswith(_READERS) for name in callers):
         through = callers[-1].partition(".")[0] if callers else "native code"

@@ -34,15 +34,16 @@ answer = [pkgutil.get_data('counting', 'words.txt'), (importlib.resources.files(
 answer += [pathlib.Path(counting.__file__).with_name('words.txt').read_text()]""",
     "metadata": """import counting, importlib.metadata as m
 answer = m.version('counting'), [point.load() is counting.calls for point in m.entry_points(group='counters')]""",
+    "own folder": "import os; answer = os.path.isdir(os.path.dirname(__file__))",
     "namespace": "from spaced.inner import leaf; answer = leaf.name",
     "swapped module": "import swapping; import swapping as answer",
     "search path": """import importlib.util, os, sys
 answer = [importlib.util.find_spec('helper')]
 sys.path.append(os.path.join(os.path.dirname(__file__), 'lib'))
 import helper; answer += [helper.__name__]""",
-    "sets": """import ast, typed_set, typing
-answer = isinstance(ast.literal_eval('{1}'), set), isinstance(typing.Sized.__abstractmethods__, (int, frozenset))
-answer += isinstance(typing.Sized.__abstractmethods__, set), typed_set.Bag().put(1)
+    "sets": """import ast, numbers, typed_set, typing
+answer = isinstance(ast.literal_eval('{1}'), set), isinstance(numbers.Real.__abstractmethods__, (int, frozenset))
+answer += isinstance(numbers.Real.__abstractmethods__, set), typed_set.Bag().put(1)
 answer += (typing.get_origin(typing.Set[int]) is set,)""",
     "pickle": """import http, pickle, uuid
 class Entry: pass
@@ -102,6 +103,12 @@ def test_each_host_gets_the_answer_of_plain_python(answers, tmp_path, name):
 @pytest.mark.slow
 def test_flask_answers_requests(answers):
     assert answers(WEB) == ["'hello you'"]
+
+
+def test_a_host_sees_no_other_files_beside_its_script(answers, tmp_path):
+    write(tmp_path, {"state.json": ""})
+    (seen,) = answers("import os; answer = os.listdir(os.path.dirname(__file__))")
+    assert seen == "['main.py', 'site-packages', 'templates']"
 
 
 def test_a_parsed_set_keeps_its_order(answers):

@@ -1,11 +1,9 @@
 """Corners of sockets and of the standard library on which programs rely. Each method returns what it has seen."""
 
-import importlib.metadata
 import os
 import select
 import socket
 import struct
-import subprocess
 import threading
 import time
 import weakref
@@ -129,10 +127,3 @@ class Corners:
     def weak_set(self):
         events = [threading.Event() for _ in range(50)][::-1]
         return list(weakref.WeakSet(events)) == events
-
-    def installed(self):
-        (point,) = importlib.metadata.entry_points(group="console_scripts", name="pytest")
-        try:
-            point.load()
-        except ImportError as error:
-            return importlib.metadata.version("pytest"), error.name, subprocess.PIPE
