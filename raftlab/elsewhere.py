@@ -25,6 +25,7 @@ from raftlab.labs import INSTALLED
 from raftlab.plain_imports import import_lab_plainly
 from raftlab.settings import HAS_OWN_SERVERS_ONLY, add_settings
 from raftlab.used_fixtures import UsedFixtures, files_of_tests, has_other_tests
+from raftlab.variables import watch_variables
 
 __all__ = ["OPTIONS", "PART", "pytest_load_initial_conftests"]
 
@@ -61,6 +62,7 @@ def pytest_load_initial_conftests(
     if used.names:  # pytest does not know these options yet, and would load the conftest.py of a solution
         values = {value for option, value in pairwise(args) if option in PATH_OPTIONS}
         known.file_or_dir = [path for path in known.file_or_dir if path not in values]
+        watch_variables()
 
     yield
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from raftlab.variables import watch_variables
-
 __all__ = ["HAS_OWN_SERVERS_ONLY", "add_settings"]
 
 HAS_OWN_SERVERS_ONLY = pytest.StashKey[bool]()
@@ -13,7 +11,6 @@ HAS_OWN_SERVERS_ONLY = pytest.StashKey[bool]()
 
 
 def add_settings(parser: pytest.Parser) -> None:
-    """Makes the settings known to pytest. Environment variables that tests set are settings too."""
-    watch_variables()
+    """Makes the settings known to pytest."""
     parser.addini("raftlab_imports", "further modules that servers may import; they are not simulated", type="args")
     parser.addini("raftlab_packages", "further packages to simulate, like the servers' own code", type="args")

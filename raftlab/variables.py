@@ -40,6 +40,7 @@ def watch_variables() -> None:
             put(_INHERITED, " ".join(_lasting))
 
     os.putenv = putenv
+    os.environ.update(set_by_tests())  # what other plugins have set already
 
 
 def set_by_tests() -> dict[str, str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import operator
 import os
 import posixpath
 import stat
@@ -109,7 +110,7 @@ class Folder(OpenFiles):
     def statvfs(self, path: Any) -> Any:
         self._find(path)
         total, free = self.tree.capacity, self.tree.capacity - self._used
-        return os.statvfs_result((_BLOCK, 1, total, free, free, 0, 0, 0, 0, _LONGEST_NAME))
+        return os.statvfs_result((_BLOCK, 1, total, free, free, 0, 0, 0, 0, _LONGEST_NAME, 1))
 
     fstatvfs = statvfs
 
@@ -174,7 +175,7 @@ class Folder(OpenFiles):
         if any(each is not None and (type(each) is not tuple or len(each) != 2) for each in (times, ns)):
             raise TypeError("utime: 'times' and 'ns' must be tuples of two numbers")
         inode = self._find(path, dir_fd)
-        time_ns = ns[1] if ns else round(times[1] * 1e9) if times else self._now()
+        time_ns = operator.index(ns[1]) if ns else round(times[1] * 1e9) if times else self._now()
         self._change("stamp", inode, number=inode.mode, time_ns=time_ns)
 
     def mkdir(self, path: Any, mode: int = 0o777, *, dir_fd: int | None = None) -> None:
@@ -382,6 +383,7 @@ class DirEntry:
 
     def __init__(self, name: Any, path: Any, inode: Inode) -> None:
         self.name, self.path, self._inode = name, path, inode
+        self._status: os.stat_result | None = None
 
     def __fspath__(self) -> Any:
         return self.path
@@ -404,7 +406,10 @@ class DirEntry:
     is_junction = is_symlink
 
     def stat(self, *, follow_symlinks: bool = True) -> os.stat_result:
-        return _status(self._inode)
+        if self._status is None and not self._inode.links:
+            raise failure(errno.ENOENT, self.path)
+        self._status = self._status or _status(self._inode)
+        return self._status
 
 
 class _Entries(Iterator[DirEntry]):

@@ -11,7 +11,7 @@ from typing import Any
 
 from labrpc.base import context
 
-__all__ = ["BUFFERS"]
+__all__ = ["BUFFERS", "refuse_pickling"]
 
 _READS = ("peek", "read", "read1", "readinto", "readinto1", "readline", "close")
 _WRITES = ("flush", "seek", "truncate", "write", "close")
@@ -38,8 +38,12 @@ def _locked(method: Callable[..., Any], lock: str) -> Callable[..., Any]:
     return call
 
 
+def refuse_pickling(file: object) -> None:
+    raise TypeError(f"cannot pickle {type(file).__name__!r} instances")
+
+
 def _subclass(base: type) -> type:
-    cls = type(base.__name__, (base,), {"__module__": "_io", "__slots__": ()})
+    cls = type(base.__name__, (base,), {"__module__": "_io", "__slots__": (), "__getstate__": refuse_pickling})
     for names, lock in (_READS, "_lab_readers" if base is io.BufferedRWPair else "_lab_users"), (_WRITES, "_lab_users"):
         for name in filter(dir(base).__contains__, names):
             setattr(cls, name, _locked(getattr(cls, name), lock))

@@ -20,7 +20,7 @@ from collections.abc import Callable
 from typing import Any
 
 from labrpc.base import context
-from labrpc.hosts.code.stdlib.buffers import BUFFERS
+from labrpc.hosts.code.stdlib.buffers import BUFFERS, refuse_pickling
 from labrpc.storage.file_system.constants import (
     O_APPEND,
     O_CLOEXEC,
@@ -115,12 +115,12 @@ class FileIO(io.RawIOBase):
 
     __module__ = "_io"
     _closefd, _fd = False, -1
-    _blksize = _BUFFER_SIZE
+    _blksize = 4096
 
     def __init__(self, file: Any, mode: str = "r", closefd: bool = True, opener: Any = None) -> None:
-        way = mode.replace("b", "", 1).replace("+", "", 1)
+        way = str.replace(mode, "b", "", 1).replace("+", "", 1)
         if way not in _FLAGS:
-            raise ValueError("Must have exactly one of create/read/write/append mode and at most one plus")
+            raise ValueError(f"invalid mode: {mode}")
         self._reads, self._writes = way == "r" or "+" in mode, way != "r" or "+" in mode
         self._folder = folder = current_folder("open")
         if is_given := hasattr(file, "__index__"):
@@ -146,10 +146,10 @@ class FileIO(io.RawIOBase):
                 raise failure(errno.EISDIR, None if is_given else file)
             if way == "a":
                 opened.place = len(opened.inode.data)
+        self.name = file
         self._fd, self._closefd, self._mode = fd, closefd, f"{way}b" + "+" * ("+" in mode)
         if self._mode == "wb+" and sys.version_info < (3, 15):
             self._mode = "rb+"
-        self.name = file
 
     closefd = property(lambda self: self._closefd)
     mode = property(lambda self: self._mode)
@@ -160,8 +160,7 @@ class FileIO(io.RawIOBase):
             "<_io.FileIO [closed]>" if self.closed else f"<_io.FileIO {name} mode={self.mode!r} closefd={self.closefd}>"
         )
 
-    def __getstate__(self) -> None:
-        raise TypeError("cannot pickle '_io.FileIO' object")
+    __getstate__ = refuse_pickling
 
     def fileno(self) -> int:
         if self._fd < 0:

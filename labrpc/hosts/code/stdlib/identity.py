@@ -39,7 +39,7 @@ class _Variables(UserDict[bytes, bytes]):
 
 def _putenv(name: Any, value: Any = b"", /) -> None:
     """Only checks its arguments: no child process can see the variable."""
-    if b"=" in os.fsencode(name) or b"\0" in os.fsencode(name) + os.fsencode(value):
+    if not name or b"=" in os.fsencode(name) or b"\0" in os.fsencode(name) + os.fsencode(value):
         raise ValueError("illegal environment variable name or value")
 
 
