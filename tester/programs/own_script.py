@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import builtins
-import io
 import os
 import sys
 import threading
@@ -12,29 +10,18 @@ from typing import Any
 __all__ = ["boot"]
 
 
-class Keyboard(io.TextIOBase):
+class Keyboard:
     """The script's standard input. A pipe that never ends, and has only the lines that the test types."""
 
     def __init__(self) -> None:
-        self._read, self._write = os.pipe()
+        os.close(0)  # the pipe takes its place
+        _, self._write = os.pipe()
 
     def type(self, line: str) -> None:
         os.write(self._write, f"{line}\n".encode())
 
     def kill(self) -> None:
         """A script has nothing that a shutdown could call."""
-
-    def readline(self, size: int = -1, /) -> str:  # type: ignore[override]
-        line = b""
-        while not line.endswith(b"\n"):
-            line += os.read(self._read, 1)  # no further, so that `select` sees the next line
-        return line.decode()
-
-    def fileno(self) -> int:
-        return self._read
-
-    def input(self, prompt: object = "") -> str:
-        return self.readline().removesuffix("\n")
 
 
 def boot(host: Any) -> None:
@@ -44,7 +31,7 @@ def boot(host: Any) -> None:
             os.makedirs(os.path.dirname(name) or ".", exist_ok=True)
             with open(name, "wb") as file:
                 file.write(data)
-    sys.argv, sys.stdin, builtins.input = config["argv"], keyboard, keyboard.input
+    sys.argv = config["argv"]
     if "folder" in config:
         host.loader.search_first(config["folder"])
     os.environ.update({name: str(value) for name, value in config["env"].items()})

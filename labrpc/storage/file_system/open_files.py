@@ -141,7 +141,8 @@ class OpenFiles(Descriptors):
         file = self.file(fd, errno.ESPIPE)
         if whence not in (0, 1, 2):
             raise failure(errno.EINVAL)
-        file.place = natural(operator.index(position) + (0, file.place, len(file.inode.data))[whence])
+        if file.inode is not self._null:
+            file.place = natural(operator.index(position) + (0, file.place, len(file.inode.data))[whence])
         return file.place
 
     def pread(self, fd: int, length: int, offset: int, /) -> bytes:

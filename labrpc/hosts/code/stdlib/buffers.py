@@ -5,6 +5,7 @@ Their own lock takes all threads of a virtual host for one, and fails if a secon
 
 from __future__ import annotations
 
+import errno
 import io
 from collections.abc import Callable
 from typing import Any
@@ -30,6 +31,9 @@ def _locked(method: Callable[..., Any], lock: str) -> Callable[..., Any]:
             while queue[0] is not thread:
                 host.park(None, f"waits for a buffered file that thread {queue[0].name} uses")
             return method(self, *args)
+        except BlockingIOError as error:  # CPython takes its number from the last real system call
+            error.errno, error.args = errno.EAGAIN, (errno.EAGAIN, *error.args[1:])
+            raise
         finally:
             queue.remove(thread)
             if queue:

@@ -120,7 +120,8 @@ class FileIO(io.RawIOBase):
     def __init__(self, file: Any, mode: str = "r", closefd: bool = True, opener: Any = None) -> None:
         way = str.replace(mode, "b", "", 1).replace("+", "", 1)
         if way not in _FLAGS:
-            raise ValueError(f"invalid mode: {mode}")
+            advice = "Must have exactly one of create/read/write/append mode and at most one plus"
+            raise ValueError(f"invalid mode: {mode}" if mode.strip("rwaxb+") else advice)
         self._reads, self._writes = way == "r" or "+" in mode, way != "r" or "+" in mode
         self._folder = folder = current_folder("open")
         if is_given := hasattr(file, "__index__"):

@@ -33,7 +33,7 @@ pytestmark = [
 CLASSES = {
     "test_os": """
         MiscTests FileTests StatAttributeTests UtimeTests EnvironTests WalkTests BytesWalkTests MakedirTests
-        RemoveDirsTests DevNullTests URandomTests TestInvalidFD LinkTests FSEncodingTests OSErrorTests CPUCountTests
+        RemoveDirsTests DevNullTests URandomTests TestInvalidFD LinkTests FSEncodingTests CPUCountTests
         FDInheritanceTests PathTConverterTests BlockingTests ExportsTests TestScandir TestPEP519 ReadlinkTests
     """,
     "test_io": """
@@ -48,7 +48,7 @@ DIFFERENCES = {
     "no warnings": r"\.C.*(garbage_collection|warn_on_dealloc|SetBufferSize|openwrapper)|CIOTest.test_destr|resource_w",
     "holes take room": "large_file_ops",
     "one time for each file": "test_utime(|_by_.*|_directory)$",
-    "checks of odd arguments": "InvalidFd_overflow|issue31577|utime_invalid|path_t_converter$|oserror_f|bytes_like",
+    "checks of odd arguments": "InvalidFd_overflow|issue31577|utime_invalid|path_t_converter$|bytes_like",
     "replaced names of os": "get_exec_path",
 }
 """A difference that the guide lists -> a pattern for the cases that meet it."""

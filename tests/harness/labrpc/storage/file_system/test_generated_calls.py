@@ -66,7 +66,7 @@ GRAMMAR = {
         os.truncate(PATH, SIZE); os.access(PATH, os.F_OK); os.readlink(PATH); os.chmod(PATH, 0o700)
         keep(ONE, open(PATH, MODE, BUFFER)); keep(ONE, open('c', MODE, BUFFER)); FILE.read(SIZE); FILE.readline()
         FILE.write(DATA); FILE.write(DATA); FILE.flush(); FILE.truncate(SIZE); FILE.close()
-        FILE.name != os.devnull and (FILE.seek(SIZE, WHENCE), FILE.tell())
+        FILE.seek(SIZE, WHENCE); FILE.tell()
     """,
     "PATH": "'NAME'; 'NAME'; 'NAME'; 'NAME/NAME'; 'a/NAME'; 'a/b/NAME'; 'NAME/'; 'NAME/.'; 'a/../NAME'; 'a/b/..'; ''",
     "NAME": "a; b; c; d",

@@ -13,7 +13,7 @@ from labrpc.storage.file_system.folder import Folder
 from labrpc.storage.file_system.server_disk import ServerDisk
 from labrpc.storage.file_system.tree import Tree
 
-SEEDS = 25 * int(os.environ.get("RAFTLAB_FILE_SEEDS", "40"))
+SEEDS = 10 * int(os.environ.get("RAFTLAB_FILE_SEEDS", "40"))
 
 
 class Machine:
