@@ -16,8 +16,8 @@ from labrpc.hosts.coroutines import watch_for_missing_awaits
 __all__ = ["AFTER_IMPORT", "refusing", "socket_constants", "subprocess_namespace"]
 
 _PURE = """
-    AddressFamily AddressInfo MsgFlag SocketKind _GLOBAL_DEFAULT_TIMEOUT error gaierror herror htonl htons inet_aton
-    inet_ntoa inet_ntop inet_pton ntohl ntohs timeout
+    AddressFamily AddressInfo MsgFlag SocketIO SocketKind _GLOBAL_DEFAULT_TIMEOUT error gaierror herror htonl htons
+    inet_aton inet_ntoa inet_ntop inet_pton ntohl ntohs timeout
     """.split()  # noqa: SIM905 - a table of words
 
 
