@@ -37,6 +37,7 @@ LEFT_OUT = {
     "no IPv6": "[iI][pP]v6|dual_?stack|flowinfo",
     "no named Unix sockets": "unix|test_socket_fileno$",
     "no signals, terminals or child processes": "signal|[iI]nterrupt|_pty|[sS]ubprocess|new_process|from_pipe_reader",
+    "no limits of resources": "above_fd_setsize",
     "no ancillary data": "BadCmsg|ExcessCmsg",
     "no database of services": "GetServBy",
     "no limits of C's integers": "(backlog|Shutdown)_overflow",
