@@ -91,6 +91,7 @@ def answers(tmp_path, monkeypatch):
     sys.modules.pop("writing", None)
 
 
+@pytest.mark.filterwarnings("ignore:codecs.open")
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_each_host_gets_the_answer_of_plain_python(answers, tmp_path, name):
     simulated = answers({"first.py": PROGRAMS[name], "second.py": PROGRAMS[name]})
@@ -109,6 +110,20 @@ def test_a_host_sees_no_other_files_beside_its_script(answers, tmp_path):
     write(tmp_path, {"state.json": ""})
     (seen,) = answers("import os; answer = os.listdir(os.path.dirname(__file__))")
     assert seen == "['main.py', 'site-packages', 'templates']"
+
+
+def test_a_thread_runs_in_the_context_that_it_is_given(answers):
+    text = """import contextvars, threading
+it, given = contextvars.ContextVar('it'), contextvars.Context()
+thread = threading.Thread(target=it.set, args=[1], context=given); thread.start(); thread.join(); answer = given[it]"""
+    assert answers(text) == ["1"]
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="the sandbox needs Linux")
+def test_the_sandbox_keeps_its_list_of_modules(answers):
+    with pytest.raises(CodeFault, match="may not import zipfile"):
+        answers("import zipfile; answer = zipfile.ZIP_STORED", servers="processes", sandbox=True)
 
 
 def test_a_parsed_set_keeps_its_order(answers):
