@@ -30,7 +30,7 @@ class Libraries:
 
     def __init__(self, host: Any, project: Project) -> None:
         self._host, self._project = host, project
-        self.path = list(project.search_path)
+        self.path = list(project.search_path or sys.path)
         """The host's `sys.path`."""
         self.importing: list[str] = []
         """The top-level packages whose import is in progress."""
