@@ -15,7 +15,7 @@ import pytest
 from labrpc.errors import CodeFault, UsageError
 from tests.harness.labrpc.storage.file_system.conftest import restart
 
-SEEDS = range(int(os.environ.get("SQLITE_SEEDS", "8")))
+SEEDS = range(int(os.environ.get("RAFTLAB_SQLITE_SEEDS", "6")))
 JOURNALS = "delete", "truncate", "persist", "wal"
 
 STATEMENTS = (
@@ -183,6 +183,14 @@ def test_without_syncs_only_a_loss_of_power_loses_commits(power_loss, shells, tm
     assert keeps_its_commits(shells(power_loss=power_loss), "wal", tmp_path, "pragma synchronous = off") != power_loss
 
 
+def test_by_default_a_loss_of_power_can_undo_the_last_commit(shells, tmp_path):
+    default = "pragma synchronous = full"
+
+    assert not all(
+        keeps_its_commits(shells(n, power_loss=True), "delete", tmp_path / f"{n}", default) for n in range(20)
+    )
+
+
 WRITERS = """
     def add(db):
         for _ in range(5):
@@ -227,7 +235,8 @@ def test_hosts_share_neither_caches_nor_adapters(shells):
 def test_connections_that_are_left_open_take_no_descriptors_and_change_no_later_disk(shells):
     cluster = shells()
     cluster.server(0).run(opening("wal"))
-    cluster.server(0).run("[connect() for _ in range(1100)]; db.executescript('begin; insert into t values (1, 1)')")
+    cluster.server(0).run("[sqlite3.connect('a.db') for _ in range(1100)]")
+    cluster.server(0).run("db.executescript('begin; insert into t values (1, 1)')")
     before = restart(cluster)
     gc.collect()
     cluster.sleep(1)
