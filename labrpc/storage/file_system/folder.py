@@ -215,14 +215,14 @@ class Folder(OpenFiles):
         if {old_name, name} & {".", ".."}:
             raise failure(errno.EBUSY, src)
         inode = self._find(src, src_dir_fd)
+        if replaced is not None and replaced.is_directory and f"{source.path}/".startswith(f"{replaced.path}/"):
+            raise failure(errno.ENOTEMPTY, dst)
         if not inode.is_directory and os.fsdecode(dst).endswith("/"):
             raise failure(errno.ENOTDIR, dst)
         if replaced is inode:
             return
         if inode.is_directory and f"{target.path}/".startswith(f"{inode.path}/"):
             raise failure(errno.EINVAL, src)
-        if replaced is not None and replaced.is_directory and f"{source.path}/".startswith(f"{replaced.path}/"):
-            raise failure(errno.ENOTEMPTY, dst)
         if replaced is not None and replaced.is_directory != inode.is_directory:
             raise failure(errno.EISDIR if replaced.is_directory else errno.ENOTDIR, dst)
         if replaced is not None and replaced.entries:

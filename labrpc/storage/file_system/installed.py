@@ -29,7 +29,7 @@ class Installed(Inode):
     @classmethod
     def find(cls, path: str, may_read: Callable[[str], bool]) -> Installed | None:
         """What the real machine has at the host's absolute `path`, if the host may read it."""
-        name = os.path.normpath(path.lstrip("/") if os.name == "nt" else path)
+        name = os.path.normpath(path[max(0, path.rfind(":") - 1) :] if os.name == "nt" else path)  # from the drive on
         try:
             mode = os.stat(name).st_mode if may_read(name) and "__pycache__" not in name else 0
         except OSError:

@@ -26,6 +26,9 @@ class _Variables(UserDict[bytes, bytes]):
     def __init__(self) -> None:
         pass
 
+    def __getitem__(self, name: bytes) -> bytes:
+        return self.data[name]
+
     @property
     def data(self) -> dict[bytes, bytes]:  # type: ignore[override]
         host: Any = context.here()
