@@ -17,7 +17,8 @@ from labrpc.virtual.sockets.stack import ANY, Stack, Waitable
 __all__ = ["AF_UNIX", "MSG_DONTWAIT", "DatagramSocket", "OpenSocket", "StreamSocket"]
 
 AF_UNIX = getattr(real, "AF_UNIX", 1)
-MSG_DONTWAIT = getattr(real, "MSG_DONTWAIT", 0x40)
+MSG_DONTWAIT = int(getattr(real, "MSG_DONTWAIT", 0x40))
+_OOB, _PEEK, _WAITALL = map(int, (real.MSG_OOB, real.MSG_PEEK, real.MSG_WAITALL))  # the operators of enums are slow
 _LONGEST_DATAGRAM = 65_507
 
 
@@ -98,13 +99,13 @@ class OpenSocket(Waitable):
     def poll(self, timeout: float | None, *, writes: bool) -> bool:
         """Waits until a read or a write would not block, and returns whether that is so."""
         end = self.endpoint
-        what = end.waits_for(self.address[1], writes=writes)
-        return self.stack.wait([end], end.is_writable if writes else end.is_readable, timeout, what)
+        ready = end.is_writable if writes else end.is_readable
+        return ready() or self.stack.wait([end], ready, timeout, end.waits_for(self.address[1], writes=writes))
 
     def _wait(self, flags: int = 0, *, writes: bool = False) -> bool:
         """Like `poll`, for as long as the flags and the options allow."""
         timeout = None
-        if flags & real.MSG_OOB:
+        if flags & _OOB:
             raise failure(errno.EOPNOTSUPP, hint="urgent data is not simulated")
         if flags & MSG_DONTWAIT or self.flags & O_NONBLOCK:
             timeout = 0
@@ -173,7 +174,7 @@ class StreamSocket(OpenSocket):
             raise failure(channel.error or errno.ECONNABORTED)
 
     def receive(self, size: int, flags: int) -> tuple[bytes, None]:
-        channel, data, peek = self.endpoint, b"", bool(flags & real.MSG_PEEK)
+        channel, data, peek = self.endpoint, b"", bool(flags & _PEEK)
         if not isinstance(channel, Channel):
             raise failure(errno.ENOTCONN)
         while self._wait(flags):
@@ -182,7 +183,7 @@ class StreamSocket(OpenSocket):
             if not channel.received and self.family == AF_UNIX:
                 channel.error = 0
             data += (more := channel.read(size - len(data), peek=peek))
-            if not more or peek or not flags & real.MSG_WAITALL or len(data) == size:
+            if not more or peek or not flags & _WAITALL or len(data) == size:
                 return data, None
         if not data:
             raise failure(errno.EAGAIN)
@@ -228,7 +229,7 @@ class DatagramSocket(OpenSocket):
         mailbox = self.endpoint
         if not self._wait(flags) or (not mailbox.datagrams and (self.flags & O_NONBLOCK or flags & MSG_DONTWAIT)):
             raise failure(errno.EAGAIN)
-        return mailbox.read(peek=bool(flags & real.MSG_PEEK))
+        return mailbox.read(peek=bool(flags & _PEEK))
 
     def send(self, data: memoryview, flags: int, target: Address | None) -> int:
         mailbox = self.endpoint
