@@ -253,7 +253,9 @@ def test_a_full_disk_is_sqlites_error(shells):
 
 def test_another_vfs_is_refused(shells, tmp_path):
     with pytest.raises((CodeFault, UsageError), match="vfs="):
-        shells().server(0).run(f"{PRELUDE}connect('').execute('attach ? as b', ['file:{tmp_path}/b?vfs=unix'])")
+        shells().server(0).run(
+            f"{PRELUDE}connect('').execute('attach ? as b', ['file:{tmp_path.as_posix()}/b?vfs=unix'])"
+        )
 
 
 def test_without_the_vfs_files_are_refused(shells, tmp_path, monkeypatch):
