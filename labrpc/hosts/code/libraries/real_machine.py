@@ -70,6 +70,8 @@ def _hook(event: str, arguments: tuple[Any, ...]) -> None:
             return
         if reads and file.startswith(getattr(sys.modules.get("zoneinfo"), "TZPATH", ())):
             return
+        if reads and file.startswith("<"):  # the compiler looks for the line of a SyntaxError in "<string>"
+            return
         action += f" {file}"
     if not any(name.startswith(_READERS) for name in callers):
         through = callers[-1].partition(".")[0] if callers else "native code"

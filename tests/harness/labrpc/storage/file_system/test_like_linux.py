@@ -125,3 +125,7 @@ def test_a_server_sees_what_a_process_sees(shells, tmp_path, monkeypatch, case):
     seen = "result = {str(p): p.read_bytes() for p in pathlib.Path('/').rglob('*') if p.is_file()}"
     assert cluster.server(0).run(seen) == cluster.files(0)
     assert restart(cluster) == cluster.server(0).run(seen)
+
+
+def test_a_syntax_error_in_a_string_is_no_use_of_a_real_file(shells):
+    assert shells().server(0).run("try: exec('x = 1 1')\nexcept SyntaxError: result = 'caught'") == "caught"
