@@ -2,7 +2,7 @@
 
 2         server 2
 2.0       server 0 of group 2
-primary   a server with a name of its own
+primary   a server with a name of its own, which may have hyphens: follower-1
 c1        clerk 1. Controller k0 and worker w3 are clerks too: they have no handlers and no disk.
 """
 
@@ -18,7 +18,7 @@ CLERKS = {"c": "clerk", "k": "controller", "w": "worker"}
 """The first letter of a clerk's name -> what it is called."""
 
 _LETTERS = {"client": "c", **{word: letter for letter, word in CLERKS.items()}}
-_SERVER = re.compile(r"\d+(\.\d+)?|[a-z][a-z0-9_]*", re.ASCII)
+_SERVER = re.compile(r"\d+(\.\d+)?|[a-z][a-z0-9_]*(-[a-z0-9_]+)*", re.ASCII)
 
 
 def is_clerk(host: str) -> bool:

@@ -386,6 +386,8 @@ class HostBase:
         below = itertools.takewhile(lambda entry: not self.is_server_file(entry.filename), reversed(entries))
         if inside := [entry for entry in below if entry.filename in self.loader.library_files][:_LIBRARY_FRAMES]:
             lines += ["raised in a library:\n", *traceback.format_list(inside[::-1])]
+            if error.__cause__ is not None:
+                lines += ["caused by ", *traceback.format_exception_only(error.__cause__)]
         return "".join(lines).rstrip()
 
 

@@ -210,7 +210,7 @@ class RLock(_OwnedLock):
     """A lock that its owner may acquire repeatedly. It is free after as many releases."""
 
     __slots__ = ("_count",)
-    __module__ = "threading"
+    __module__ = "_thread"  # as in CPython; trio asserts it
 
     is_signal = False
 

@@ -28,7 +28,7 @@ class RLock(locks.RLock):
     """See `locks.RLock`."""
 
     __slots__ = ()
-    __module__ = "threading"
+    __module__ = "_thread"
 
     _without_stalls = locks.RLock
 

@@ -42,6 +42,7 @@ class Libraries:
         """The project's code and the imported packages, which an editable installation may keep anywhere."""
         self._places |= {os.path.join(it, name) for it in project.folders for name in ("static", "templates")}
         real_machine.watch()
+        adapted.ignore_errors_of_garbage()
 
     def is_shared(self, full: str) -> bool:
         top = full.partition(".")[0]

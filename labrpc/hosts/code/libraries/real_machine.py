@@ -31,7 +31,17 @@ _ACTIONS = {
 }
 _TOOLS = ("labrpc.", "tester.", "_pytest", "_pydev", "bdb", "coverage", "pdb", "pydev")
 """What these modules do, they do for the test and not for the host."""
-_READERS = ("_frozen_importlib", "gettext", "importlib", "linecache", "pkgutil", "platform", "sysconfig", "zoneinfo")
+_READERS = (
+    "_frozen_importlib",
+    "_sitebuiltins",
+    "gettext",
+    "importlib",
+    "linecache",
+    "pkgutil",
+    "platform",
+    "sysconfig",
+    "zoneinfo",
+)
 """Modules that read the installation."""
 _STANDARD = Path(os.__file__).parent
 

@@ -37,7 +37,7 @@ def advising(module: str, advice: Mapping[str, str], default: str) -> Callable[[
 
 _OF_PROCESSES = (
     "execl", "execle", "execlp", "execlpe", "execv", "execve", "execvp", "execvpe", "killpg", "popen", "setsid",
-    "spawnl", "spawnv", "system", "wait", "waitpid",
+    "spawnl", "spawnv", "system", "wait", "waitid", "waitpid",
 )  # fmt: skip
 """A project may import these, and is refused when it calls one. `fork` is missing, since libraries look for it."""
 _OS_ADVICE = {
@@ -55,6 +55,11 @@ def _process_id(host: CodeHost) -> int:
 
 def _refuse(name: str, *args: object, **options: object) -> NoReturn:
     raise UsageError(f"server code may not use os.{name}: {_OS_ADVICE[name]}")
+
+
+def _pidfd_open(pid: int, flags: int = 0) -> NoReturn:
+    """Fails as on an old kernel. Libraries that miss the function turn to ctypes."""
+    raise failure(errno.ENOSYS, hint=_USE_THREADS)
 
 
 def _kill(host: Any, process: int, signal: int, /) -> None:
@@ -96,6 +101,7 @@ def os_namespace(
     if host.bundle.project:
         own |= {name: functools.partial(_refuse, name) for name in _OF_PROCESSES}
         own["kill"] = functools.partial(_kill, host)
+        own["pidfd_open"] = _pidfd_open
     contents = {**_shared_os(), **{name: staticmethod(each) for name, each in own.items()}, "path": path}
     advise = advising("os", _OS_ADVICE, "it is not simulated")
     contents["__getattr__"] = lambda name: host.loader.import_module(name) if name == "sys" else advise(name)

@@ -1,6 +1,7 @@
 """A project imports whatever is installed, gets plain Python's answers, and never reaches the real machine."""
 
 import contextlib
+import gc
 import os
 import subprocess
 import sys
@@ -14,7 +15,7 @@ from tester.clusters.run import Options, Run
 
 END = "\nwith open('answer', 'w') as file: file.write(repr(answer))\n"
 LIBRARIES = {
-    "counting/__init__.py": "calls = []\ndef fail(): raise KeyError(7)",
+    "counting/__init__.py": "calls = []\ndef fail(): raise KeyError(7) from OSError(6)",
     "counting/words.txt": "words",
     "counting-1.5.dist-info/METADATA": "Name: counting\nVersion: 1.5",
     "counting-1.5.dist-info/entry_points.txt": "[counters]\nfirst = counting:calls",
@@ -55,8 +56,44 @@ answer = [os.path.getsize(name) for name in 'abc']""",
     "threads": """import _thread, queue; from multiprocessing.pool import ThreadPool
 box = queue.Queue(); _thread.start_new_thread(box.put, (1,))
 with ThreadPool(2) as pool: answer = box.get(), pool.map(abs, [-2, -3])""",
+    "repr of builtins": "answer = repr(license)",
+    "patched traceback": """from traceback import TracebackException as it
+answer = hasattr(it, 'patched'); it.patched = True""",
+    "checks of an event loop": """import signal, threading
+answer = signal.set_wakeup_fd(-1), type(threading.RLock()).__module__""",
     "native": "import msgspec; answer = msgspec.json.encode([1])",
 }
+ON_LINUX = {
+    "probes": """import ctypes.util, resource; from os import waitid
+resource.setrlimit(resource.RLIMIT_NOFILE, (100, 200))
+try: resource.setrlimit(resource.RLIMIT_NOFILE, (300, 200))
+except ValueError: answer = resource.getrlimit(resource.RLIMIT_NOFILE), ctypes.util.find_library('absent')""",
+    "interfaces": """import socket as s
+answer = s.if_indextoname(s.if_nametoindex('lo')) in dict(s.if_nameindex()).values()""",
+    "scattered read": """import socket
+a, b = socket.socketpair(); a.send(b'abcde'); parts = [bytearray(2), bytearray(4)]
+answer = b.recvmsg_into(parts)[:3], parts""",
+    "epoll wakes for a new entry": """import os, select, threading
+poller, (r, w) = select.epoll(), os.pipe()
+answer = poller.poll(0.01)
+threading.Timer(0.01, poller.register, [r]).start(); threading.Timer(0.05, os.write, [w, b'x']).start()
+answer += [(fd == r, events) for fd, events in poller.poll()]""",
+    "generated calls of epoll": """import os, random, select, socket
+draw, answer = random.Random(1).choice, []
+for _ in range(40):
+    poller = select.epoll()
+    fds = [*os.pipe(), *(each.detach() for each in socket.socketpair())]
+    for fd in fds: os.set_blocking(fd, False)
+    calls = [lambda: poller.register(fd, mask), lambda: poller.modify(fd, mask), lambda: os.write(fd, b'x')] * 3
+    calls += [lambda: poller.unregister(fd), lambda: os.read(fd, 9), lambda: os.close(fd)]
+    for _ in range(25):
+        fd, mask = draw(fds), draw([0, 1, 4, 5]) | draw([0, select.EPOLLONESHOT])
+        try: answer.append(draw(calls)())
+        except OSError as error: answer.append(error.errno)
+        answer.append(sorted((fds.index(fd), events) for fd, events in poller.poll(0)))""",
+}
+if sys.platform == "linux":
+    PROGRAMS |= ON_LINUX
 WEB = """import flask, requests, threading, time
 app = flask.Flask(__name__)
 app.get('/<name>')(lambda name: flask.render_template('page.html', name=name))
@@ -126,6 +163,36 @@ def test_the_sandbox_keeps_its_list_of_modules(answers):
         answers("import zipfile; answer = zipfile.ZIP_STORED", servers="processes", sandbox=True)
 
 
+def test_a_host_reaches_a_name_with_a_hyphen(tmp_path):
+    write(tmp_path, {"main.py": f"import socket; answer = socket.gethostbyname('node-2'){END}input()"})
+    with contextlib.closing(Run(1, Options())) as run:
+        servers = dict.fromkeys(["node-1", "node-2"], Script("main.py"))
+        cluster = OwnCluster(run, servers, settings=ProjectSettings(tmp_path))
+        cluster.sleep(1)
+        assert cluster.files("node-1")["/answer"] == b"'10.0.0.2'"
+
+
+def test_pidfd_open_fails_as_on_an_old_kernel(answers):
+    text = "import errno, os\ntry: os.pidfd_open(1)\nexcept OSError as error: answer = error.errno == errno.ENOSYS"
+    assert answers(text) == ["True"]
+
+
+def test_selectors_keep_poll_as_their_default(answers):
+    assert answers("import selectors; answer = selectors.DefaultSelector.__name__") == ["'PollSelector'"]
+
+
+def test_only_the_garbage_of_ended_hosts_fails_in_silence(answers, tmp_path, monkeypatch):
+    reported = []
+    monkeypatch.setattr(sys, "unraisablehook", lambda it: reported.append(it.exc_value.args))
+    text = "def wait():\n try: yield\n finally: raise KeyError(__name__)\nwaiting = wait(); next(waiting)"
+    write(tmp_path, {"site-packages/suspended.py": text})
+    answers("import suspended; answer = suspended.__name__")
+    exec(text, {"__name__": "of the test"})
+    gc.collect()
+    assert ("of the test",) in reported
+    assert ("suspended",) not in reported
+
+
 def test_a_parsed_set_keeps_its_order(answers):
     members = "{'a', 'b', 'c', 'd', 'e', 'f', 'g'}"
     assert answers(f"import ast; answer = ast.literal_eval({members!r})") == [members]
@@ -152,6 +219,7 @@ def test_the_projects_frames_come_before_a_librarys(answers):
     with pytest.raises(CodeFault, match=r"at main\.py:2") as caught:
         answers("import counting\ncounting.fail()")
     assert caught.value.detail.index("main.py") < caught.value.detail.index("__init__.py")
+    assert caught.value.detail.endswith("OSError: 6")
 
 
 @pytest.mark.parametrize(
@@ -161,6 +229,7 @@ def test_the_projects_frames_come_before_a_librarys(answers):
         ("multiprocessing", "Process().start()", "multiprocessing.Process is not simulated"),
         ("ssl", "create_default_context().wrap_socket(None)", "turn TLS off"),
         ("ctypes", "CDLL('absent')", "ctypes.CDLL is not simulated"),
+        ("select", "epoll().register(0, select.EPOLLET)", "select.EPOLLET is not simulated"),
         ("shlex", "shlex('').sourcehook('secret')", "uses the real file secret through shlex"),
         ("shlex", "sys.modules['io'].open('made', 'w')", "uses the real file made"),
         ("shlex", "sys.modules['os'].remove('secret')", "uses the real file secret"),

@@ -19,8 +19,8 @@ SUITES = [
     ("test_socket", "GeneralModuleTests|TestExceptions|InheritanceTest|NonblockConstantTest|CreateServer.*"),
     ("test_socket", "Basic(TCP|UDP|SocketPair)Test2?|TCPCloserTest|NonBlockingTCPTests|(TCP|UDP)TimeoutTest"),
     ("test_socket", ".*FileObjectClassTestCase|NetworkConnection.*|BufferIOTest|ContextManagersTest"),
-    ("test_socket", "(Send|Recv)msg(TCP|UDP)Test"),
-    ("test_selectors", "(Default|Select|Poll)SelectorTestCase"),
+    ("test_socket", "(Sendmsg|Recvmsg|RecvmsgInto)(TCP|UDP)Test"),
+    ("test_selectors", "(Default|Select|Poll|Epoll)SelectorTestCase"),
     *(
         (f"test_asyncio.test_{name}", ".*")
         for name in (

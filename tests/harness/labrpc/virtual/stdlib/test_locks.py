@@ -103,7 +103,7 @@ def test_reprs_and_copies_of_locks_show_no_address(run: Run) -> None:
     )
     assert outcome.lines[:6] == [
         "<unlocked threading.Lock object at server-0/1>",
-        "<locked threading.RLock object owner='MainThread' count=1 at server-0/2>",
+        "<locked _thread.RLock object owner='MainThread' count=1 at server-0/2>",
         "<threading.Event at server-0/3: unset>",
         "<threading.Semaphore at server-0/4: value=2>",
         "<threading.Barrier at server-0/5: waiters=0/2>",
