@@ -29,10 +29,15 @@ def watch_variables() -> None:
     def putenv(key: Any, value: Any, /) -> None:
         put(key, value)
         name, test = os.fsdecode(key), os.environ.get(_TEST, "")
+        if name == _TEST and os.fsdecode(value).endswith("(setup)"):
+            _of_tests.clear()  # or a run would depend on the tests before it
         if name.startswith(_OF_TOOLS):
             return
-        if _shell.get(name) == os.fsdecode(value) and (name not in os.environ or test.endswith("(teardown)")):
+        if _shell.get(name) == os.fsdecode(value) and (
+            os.environ.get(name) != _shell[name] or test.endswith("(teardown)")
+        ):
             _of_tests.discard(name)  # `monkeypatch` or `mock.patch.dict` restores it
+            _lasting.discard(name)
         elif test != _shell.get(_TEST, ""):
             _of_tests.add(name)
         else:
