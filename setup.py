@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import bz2
 import importlib.util
-import lzma
 import platform
+import re
 import shutil
 import struct
 import sys
@@ -30,6 +31,12 @@ NOT_ARCHIVED = ("tests/labs/", "tests/conftest.py", "LICENSE", "constraints.txt"
 
 ARCHIVED_DATA = ("*.css", "*.html", "*.js", "autograder/*", "release/release.toml", "release/student/*")
 """Such files of the packages are archived too; see `tester.base.material_archive`."""
+
+WEB = (".css", ".html", ".js", ".svg")
+"""Such files compress better apart from the others."""
+
+CHECKOUT_ONLY = re.compile(rb"(?ms)^\[+tool\.(importlinter|mypy|ruff)\b.*?(?=^\[|\Z)|(?<=[,\[])  +# [^\r\n]*")
+"""What the packaged pyproject.toml lacks: the tables of linters, and the comments in lists."""
 
 REPLACED = ("Makefile", "README.md")
 """A release checks that these exist, but makes the students' from templates. So they are archived empty."""
@@ -67,10 +74,11 @@ def ignored_names() -> list[str]:
 
 def archive_of(files: dict[str, bytes]) -> bytes:
     """The files, compressed together in the format of `tester.base.material_archive`."""
-    fields = [*map(str.encode, files), *files.values()]
-    content = b"\0\0".join(field.replace(b"\0", b"\0\1") for field in fields)
-    filters = [{"id": lzma.FILTER_LZMA2, "preset": 6 | lzma.PRESET_EXTREME, "pb": 0}]  # text is unaligned
-    return lzma.compress(content, filters=filters)
+    web = [name for name in files if name.endswith(WEB)]
+    rest = [name for name in files if name not in web]
+    header = map(str.encode, [str(len(files)), *rest, *web])
+    streams = [[*header, *(files[name] for name in rest)], [files[name] for name in web]]
+    return b"".join(bz2.compress(b"".join(it.replace(b"\0", b"\0\1") + b"\0\0" for it in each)) for each in streams)
 
 
 class BuildWithMaterial(build_py):
@@ -96,7 +104,8 @@ class BuildWithMaterial(build_py):
                     if any(map(file.match, ARCHIVED_DATA)) and root not in file.parents:
                         archived[file.relative_to(built).as_posix()] = file.read_bytes()
                         file.unlink()
-                (root / "archive.xz").write_bytes(archive_of(archived))
+                (root / "archive.bz2").write_bytes(archive_of(archived))
+                (root / "pyproject.toml").write_bytes(CHECKOUT_ONLY.sub(b"", Path("pyproject.toml").read_bytes()))
 
     def get_source_files(self) -> list[str]:
         return [*super().get_source_files(), *material()]

@@ -1,6 +1,7 @@
 """Reads the archive in which the full package holds most files that are not modules. setup.py writes it.
 
-It is one xz stream of fields: all paths, then all contents. The bytes 0 0 separate fields, and 0 1 stands for a 0.
+It is a bzip2 file of fields: the number of files, all paths, then all contents.
+The bytes 0 0 end a field, and 0 1 stands for a 0.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from tester.base.material import MATERIAL
 
 __all__ = ["ARCHIVE", "archived_files", "installed_file"]
 
-ARCHIVE = "archive.xz"
+ARCHIVE = "archive.bz2"
 """Its name in the folder `MATERIAL`."""
 
 
@@ -29,15 +30,16 @@ def archived_files(material: Path) -> Mapping[str, bytes]:
     archive = material / ARCHIVE
     if not archive.is_file():
         return {}
-    import lzma  # not above: some Pythons are built without it, and students have no archive
+    import bz2  # not above: some Pythons are built without it, and students have no archive
 
+    packed = archive.read_bytes()
     try:
-        content = lzma.decompress(archive.read_bytes())
-    except lzma.LZMAError:
+        content = bz2.decompress(packed)
+        count, *fields, _ = (field.replace(b"\0\1", b"\0") for field in content.split(b"\0\0"))
+        # bz2 silently ignores a damaged second stream; the count reveals it.
+        return dict(zip(map(bytes.decode, fields[: int(count)]), fields[int(count) :], strict=True))
+    except (OSError, ValueError):
         raise UsageError(f"{archive} is damaged; install the package again") from None
-    fields = [field.replace(b"\0\1", b"\0") for field in content.split(b"\0\0")]
-    count = len(fields) // 2
-    return dict(zip(map(bytes.decode, fields[:count]), fields[count:], strict=True))
 
 
 def installed_file(path: Path) -> bytes:
