@@ -19,8 +19,8 @@ from rich.table import Table
 
 from tester.clusters.run import Options
 from tester.engine.attempt import Attempt
+from tester.engine.first import first
 from tester.instructor import mutants
-from tester.instructor.gallery.first import first
 from tester.report.timeline.decisions_in_words import remaining_text
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import CannotShrink, shrink_run

@@ -40,7 +40,6 @@ from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
 from tester.engine.graded import GradedTest, graded_test, tests_in
 from tester.instructor import mutants
-from tester.instructor.gallery.terminal_svg import svg
 from tester.instructor.matrix.report_figures import printed_report
 from tester.judge.trace.journal_reader import read
 from tester.judge.trace.run_elements import Reading
@@ -48,6 +47,7 @@ from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
 from tester.report.timeline import terminal
+from tester.report.timeline.terminal_svg import svg
 from tester.tools.shrink.delta_debugging import parse_budget
 from tester.tools.shrink.run import shrink_run
 

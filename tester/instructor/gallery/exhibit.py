@@ -15,9 +15,9 @@ from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault, StuckServer, UsageError
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import Attempt, attempt
+from tester.engine.first import first
 from tester.engine.graded import GradedTest, graded_test
 from tester.instructor.gallery.entries import GalleryEntry
-from tester.instructor.gallery.first import first
 from tester.instructor.mutants import Mutant
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.second_run import later_symptoms

@@ -6,9 +6,9 @@ import textwrap
 from collections.abc import Sequence
 
 from tester.instructor.gallery.exhibit import WIDTH, Exhibit
-from tester.instructor.gallery.terminal_svg import svg
 from tester.instructor.markdown import escaped
 from tester.report.timeline import terminal
+from tester.report.timeline.terminal_svg import svg
 
 __all__ = ["INDEX", "index", "pages"]
 

@@ -23,10 +23,10 @@ from labrpc.simulation.disturbance import SCHEDULES
 from tester.cli import app
 from tester.clusters.run import Options
 from tester.engine import interrupts
+from tester.engine.first import first
 from tester.engine.graded import graded_tests
 from tester.engine.result import Result
 from tester.instructor import mutants
-from tester.instructor.gallery.first import first
 from tester.instructor.matrix import kill_matrix, measure_reports
 from tester.instructor.matrix.kept_results import Results, StoredRun
 from tester.instructor.matrix.mutant_result import MutantResult

@@ -34,11 +34,11 @@ from tester.clusters.kv_traffic import run_traffic
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
-from tester.instructor.gallery.terminal_svg import svg
 from tester.judge.trace.journal_reader import read
 from tester.report.causes.event_rows import DETAIL, KEY, ROUTINE, Row, rows_of
 from tester.report.causes.row_selection import Gap, between, names, near, single_out
 from tester.report.timeline.terminal import lines
+from tester.report.timeline.terminal_svg import svg
 from tests.harness.verdicts import golden
 
 
