@@ -131,9 +131,10 @@ def _all_of(reader: int, deadline: float) -> bytes:
     """All data up to the end of the pipe; empty if the end does not come before `deadline`."""
     parts: list[bytes] = []
     size = 0
+    waiting = select.poll()  # `select.select` fails in a process with more than 1,023 open files
+    waiting.register(reader, select.POLLIN)
     while True:
-        ready, _, _ = select.select([reader], [], [], max(0.0, deadline - time.monotonic()))
-        if not ready:
+        if not waiting.poll(1000 * max(0.0, deadline - time.monotonic())):
             return b""
         part = os.read(reader, 1 << 20)
         if not part:

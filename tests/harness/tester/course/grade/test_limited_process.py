@@ -1,7 +1,9 @@
 """Reading a submission does not depend on the process that reads it."""
 
+import contextlib
 import gc
 import mmap
+import os
 import sys
 
 import pytest
@@ -43,3 +45,13 @@ def test_the_child_collects_its_own_garbage_but_not_its_parents(collects):
         assert gc.isenabled() == collects
     finally:
         gc.enable()
+
+
+def test_a_parent_may_have_many_open_files():
+    with contextlib.ExitStack() as stack:
+        try:
+            for _ in range(1100):
+                stack.callback(os.close, os.open(os.devnull, os.O_RDONLY))
+        except OSError:
+            pytest.skip("this process may not open so many files")
+        assert apart(lambda: 7) == 7
