@@ -97,7 +97,7 @@ def test_a_broken_rule_is_found_and_told_with_the_way_to_the_virtual_clock(run_p
     with (solution / "raft" / "__init__.py").open("a") as file:
         file.write("Raft.get_state = lambda self: (1, True)\n")
     result = run_pytest(
-        "--clock", "real", "--seed", "3", "-k", "initial", "--solution", str(solution), own_process=True
+        "-v", "--clock", "real", "--seed", "3", "-k", "initial", "--solution", str(solution), own_process=True
     )
     text = result.stdout.str()
     # The machine decides whether a server leads term 1 by the time that the first impostor is asked.

@@ -15,7 +15,7 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
 TEST = str(ROOT / "tests" / "labs" / "test_2a_election.py") + "::test_many_elections"
-PYTEST = ("pytest", TEST, "--seed=2", "--solution=double-vote", "--rootdir=.", "-p", "no:cacheprovider", "-n0")
+PYTEST = ("pytest", TEST, "--seed=2", "--solution=double-vote", "--rootdir=.", "-p", "no:cacheprovider", "-n0", "-v")
 
 
 @functools.cache
