@@ -23,7 +23,7 @@ from tester.judge.data_races import describe
 from tester.parts import PARTS
 
 ROOT = Path(__file__).parent.parent
-DESIGNS = ["a-thread-a-call", "many-locks", "store"]
+DESIGNS = ["a-thread-a-call", "thread-a-peer", "store", "many-locks"]
 
 app = typer.Typer()
 
