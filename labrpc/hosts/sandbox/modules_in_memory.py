@@ -18,7 +18,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from importlib.machinery import BuiltinImporter, FrozenImporter, ModuleSpec
 from pathlib import Path
-from types import ModuleType
+from types import CodeType, ModuleType
 from typing import NamedTuple
 
 from labrpc.hosts.sandbox import bubblewrap
@@ -50,7 +50,11 @@ def install() -> None:
     for name, folder in bubblewrap.packages().items():
         files.update(_modules_below(folder, f"{name}."))
     _import_compiled_modules()
-    sys.meta_path[:] = [BuiltinImporter, FrozenImporter, _Finder(files)]
+    sys.meta_path[:] = [BuiltinImporter, FrozenImporter, finder := _Finder(files)]
+    for name in files.keys() & sys.modules.keys():  # a host may ask for their code, to execute a copy of its own
+        spec = getattr(sys.modules[name], "__spec__", None)
+        if spec is not None and spec.name == name and spec.has_location:
+            spec.loader = sys.modules[name].__loader__ = finder
 
 
 def _modules_below(folder: Path, prefix: str) -> Iterator[tuple[str, _File]]:
@@ -99,7 +103,10 @@ class _Finder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
             spec.submodule_search_locations = [str(file.path.parent)]
         return spec
 
+    def get_code(self, name: str) -> CodeType:
+        file = self._files[name]
+        code: CodeType = marshal.loads(file.content) if file.is_compiled else compile(file.content, file.path, "exec")
+        return code
+
     def exec_module(self, module: ModuleType) -> None:
-        file = self._files[module.__name__]
-        code = marshal.loads(file.content) if file.is_compiled else compile(file.content, file.path, "exec")
-        exec(code, vars(module))
+        exec(self.get_code(module.__name__), vars(module))
