@@ -17,7 +17,8 @@ _TEST = "PYTEST_CURRENT_TEST"
 _OF_TOOLS = ("COV_CORE_", "COVERAGE_", "PYTEST_", "PYTHON", "RAFTLAB_")
 
 _shell = dict(os.environ)
-_lasting = set(_shell.get(_INHERITED, "").split())
+_of_parent = frozenset(_shell.get(_INHERITED, "").split())
+_lasting = set(_of_parent)
 _of_tests: set[str] = set()
 
 
@@ -37,7 +38,7 @@ def watch_variables() -> None:
             os.environ.get(name) != _shell[name] or test.endswith("(teardown)")
         ):
             _of_tests.discard(name)  # `monkeypatch` or `mock.patch.dict` restores it
-            _lasting.discard(name)
+            _lasting.difference_update({name} - _of_parent)
         elif test != _shell.get(_TEST, ""):
             _of_tests.add(name)
         else:
