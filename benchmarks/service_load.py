@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import contextlib
 import itertools
 import os
 import shutil
@@ -25,6 +26,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -33,14 +35,21 @@ from benchmarks.ports import free_ports
 from kvraft.bench.machine import cpu_seconds, memory_bytes
 from kvraft.load import Histogram, Load, Recorded, Second, run
 from kvraft.service import AsyncClient, Unavailable
+from kvraft.service.process.signals import wait_or_kill
 
 MODES = ("log", "index", "lease")
 
 
 class Cluster:
-    """Nodes as processes, on free ports, with data in a temporary directory."""
+    """Nodes as processes, on free ports, with data in a temporary directory.
 
-    def __init__(self, nodes: int, *options: str) -> None:
+    Attributes:
+        tree: the checkout whose code a node runs when it is started; None: this one.
+        module: the module that stands for the command `kvraft`.
+    """
+
+    def __init__(self, nodes: int, *options: str, tree: Path | None = None, module: str = "kvraft") -> None:
+        self.tree, self.module, self.founders = tree, module, nodes
         self.folder = Path(tempfile.mkdtemp(prefix="kvraft-bench-"))
         self.peers = [f"127.0.0.1:{port}" for port in free_ports(nodes)]
         self.options = options
@@ -48,11 +57,26 @@ class Cluster:
         for node in range(nodes):
             self.start(node)
 
+    def __enter__(self) -> Cluster:
+        return self
+
+    def __exit__(self, error: object, *_details: object) -> None:
+        for log in sorted(self.folder.glob("*.log")) if error else ():
+            print(f"the log of node {log.stem} ends:", *log.read_text().splitlines()[-15:], sep="\n  ", file=sys.stderr)
+        self.close()
+
     def start(self, node: int) -> None:
-        command = [sys.executable, "-m", "kvraft", "serve", "--id", str(node), "--peers", ",".join(self.peers)]
+        command = [sys.executable, "-m", self.module, "serve", "--id", str(node)]
+        command += ["--peers" if node < self.founders else "--join", ",".join(self.peers[: self.founders])]
         command += ["--data", str(self.folder / str(node)), *self.options]
         with open(self.folder / f"{node}.log", "ab") as output:
-            self.processes[node] = subprocess.Popen(command, stderr=output, stdout=output)
+            self.processes[node] = subprocess.Popen(command, stderr=output, stdout=output, cwd=self.tree)
+
+    def join(self, address: str) -> None:
+        """Starts the member that has been added at `address`."""
+        self.peers.append(address)
+        self.processes.append(None)
+        self.start(len(self.peers) - 1)
 
     def kill(self, node: int) -> None:
         self.processes[node].kill()
@@ -61,8 +85,7 @@ class Cluster:
     def close(self) -> None:
         for process in self.processes:
             process.send_signal(signal.SIGTERM)
-        for process in self.processes:
-            process.wait(15)
+        wait_or_kill(self.processes, 15)
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def cpu_seconds(self) -> list[float]:
@@ -159,6 +182,16 @@ async def leader_of(peers: list[str]) -> int:
                 if status.role == "leader":
                     return int(status.id)
             await asyncio.sleep(0.05)
+
+
+async def status_when(node: str, condition: Callable[[Any], bool] = lambda _: True, *, seconds: float = 300) -> Any:
+    """Waits until the status of `node` meets `condition`, and returns it. Raises: TimeoutError: after `seconds`."""
+    async with asyncio.timeout(seconds), AsyncClient([node]) as client:
+        while True:
+            with contextlib.suppress(Unavailable):
+                if condition(status := await client.status(node)):
+                    return status
+            await asyncio.sleep(0.1)
 
 
 async def restart(cluster: Cluster, megabytes: int) -> None:
