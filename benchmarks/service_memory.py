@@ -80,6 +80,12 @@ class LargeClients:
     async def put(self) -> None:
         self._count(await next(self._shared).Put(self._put()))
 
+    async def stalled_get(self) -> None:
+        self.connect(stalls=True)
+        # gRPC itself would read the answer of a unary call.
+        get = self.channels[-1].unary_stream("/kvraft.KV/Get", pb.GetRequest.SerializeToString)
+        await self._stall(get(pb.GetRequest(key=next(self._keys))))
+
     async def stalled_backup(self) -> None:
         await self._stall(self.connect(stalls=True).Backup(pb.BackupRequest()))
 
@@ -125,6 +131,7 @@ CASES: dict[str, Callable[[LargeClients, int], list[Awaitable[None]]]] = {
     "gets-streams": lambda clients, count: [clients.gets(DEPTH) for _ in range(count)],
     "gets-stalled": lambda clients, count: [clients.gets(DEPTH, stalls=True) for _ in range(count)],
     "gets-unary": lambda clients, count: [clients.get() for _ in range(count)],
+    "unary-stalled": lambda clients, count: [clients.stalled_get() for _ in range(count)],
     "gets-log": lambda clients, count: [clients.gets(count, pb.LOG)],
     "watchers": lambda clients, count: [clients.watches(count)],
     "watchers-stalled": lambda clients, count: [clients.watches(count, stalls=True)],
