@@ -51,6 +51,12 @@ groups:
         annotations:
           summary: On node {{ $labels.node }} one fsync of a hundred takes {{ $value | humanizeDuration }} or longer.
 
+      - alert: KvraftNodeSick
+        expr: max_over_time(raft_sick[1m]) == 1  # a very slow disk is sick only at the end of each fsync
+        labels: {severity: critical}
+        annotations:
+          summary: Writes do not become durable on node {{ $labels.node }} (reason {{ $labels.reason }}); see its log.
+
       - alert: KvraftFailovers
         expr: round(sum(increase(raft_leader_elected_total[10m]))) > 3  # increase() extrapolates, and so returns a bit more
         labels: {severity: warning}

@@ -1,14 +1,15 @@
-"""The parts of `EventRaft` that serve elections: the timer, and the record of who leads. Neither knows Raft's rules."""
+"""The parts of `EventRaft` that serve elections: their timing, and the record of who leads. None knows Raft's rules."""
 
 from __future__ import annotations
 
 import asyncio
+import random
 import time
 from collections.abc import Callable
 
 from kvraft.service.consensus.events import Listeners
 
-__all__ = ["ElectionTimer", "Leadership"]
+__all__ = ["ElectionTimer", "Leadership", "VoteDelay"]
 
 
 class ElectionTimer:
@@ -46,6 +47,24 @@ class ElectionTimer:
             self._was_late = False
             self._on_timeout()
         self.set(self._deadline)
+
+
+class VoteDelay:
+    """How much longer a candidate waits for votes because disks are slow: each voter saves its vote first.
+
+    It goes by this server's last two saves of a term or vote. The quicker one counts, so a single stall does not.
+    """
+
+    def __init__(self, least: float, most: float) -> None:
+        self._least, self._most = least, most
+        self._latest = self._usual = 0.0
+
+    def saved(self, seconds: float) -> None:
+        self._usual, self._latest = min(self._latest, seconds, self._most), seconds
+
+    def draw(self) -> float:
+        """Random, so that candidates begin more than one save apart, and do not split the votes again (§5.2)."""
+        return self._usual * random.uniform(2, 6) if self._usual > self._least else 0.0
 
 
 class Leadership:

@@ -35,7 +35,8 @@ from functools import partial
 from itertools import count
 from typing import Any, Protocol
 
-from kvraft.service.consensus.elections import ElectionTimer, Leadership
+from kvraft.service.consensus.catch_up import CATCH_UP_SECONDS, CatchUp
+from kvraft.service.consensus.elections import ElectionTimer, Leadership, VoteDelay
 from kvraft.service.consensus.entry_kinds import is_administrative, membership_command, membership_in
 from kvraft.service.consensus.events import Listeners
 from kvraft.service.consensus.log_store import Change, LogStore, Save, SnapshotFile
@@ -46,7 +47,7 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.consensus.transport import Sender
 from labrpc import decode, encode
 from raft.messages import AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, LogEntry
-from raft.production import Options, ProductionRaft
+from raft.production import Options, ProductionRaft, TimeoutNowArgs, TimeoutNowReply
 from raft.raft import MAX_BATCH, Role
 
 __all__ = ["EventRaft", "Service"]
@@ -58,6 +59,9 @@ MOST_IN_FLIGHT = 24
 
 MOST_APPEND_BYTES = 1 << 17
 """Most bytes of entries in one append, unless a single entry is larger. So answers keep coming on a slow link, too."""
+
+SICK = -2
+"""The conflict_index with which a sick server accepts an append. Older nodes read that field only in a refusal."""
 
 
 class Service(Protocol):
@@ -113,6 +117,11 @@ class EventRaft(ProductionRaft):
         self.election_timeout = self.timing.election
         self.election_timer = ElectionTimer(self._on_election_timeout, self.timing.heartbeat)
         self.leadership = Leadership(self.listeners)
+        self._vote_delay = VoteDelay(self.timing.election[0] / 4, self.timing.disk_timeout)
+        # Set by the node while its disk hangs or its directory is lost. Then this server starts no election.
+        self.is_sick = False
+        # The transfer of leadership that waits for its successor. Invariant: only a leader has one.
+        self.catch_up: CatchUp | None = None
         self.reads = ReadRounds(
             self,
             transport,
@@ -224,8 +233,17 @@ class EventRaft(ProductionRaft):
         if self.hard_state != (self.current_term, self.voted_for):
             self.hard_state = (self.current_term, self.voted_for)
             self.hard_state_save = save
+            save.then(partial(self._on_hard_state_durable, save))
         self.durable_cuts = log.cuts
         save.then(partial(self._on_durable, log.last_index, log.cuts))
+
+    def _on_hard_state_durable(self, save: Save) -> None:
+        """Only now do requests for votes, or the vote, leave. So the election's time begins here."""
+        with self.mu:
+            if save is self.hard_state_save:
+                self._vote_delay.saved(time.monotonic() - save.handed_at)
+                if self.voted_for is not None:
+                    self._reset_election_timer_locked()
 
     def _on_durable(self, last_index: int, cuts: int) -> None:
         with self.mu:
@@ -241,10 +259,13 @@ class EventRaft(ProductionRaft):
         led, entered = self.role is Role.LEADER, term > self.current_term
         super()._become_follower_locked(term)
         if led or entered:
+            self.catch_up = None
             self.leadership.lost(by_me=led)
             self.loop.call_soon(self._tell_role)
 
     def _become_candidate_locked(self) -> None:
+        if self.is_sick:  # since it asked for pre-votes
+            return
         self.leadership.sought()
         # Scheduled before the base class acts, which in a cluster of one wins the election at once.
         self.loop.call_soon(self.listeners.tell, "election_started", self.current_term + 1)
@@ -257,6 +278,7 @@ class EventRaft(ProductionRaft):
         # Before the new role is told: whoever counts failovers asks whether there was a leader before.
         self.leadership.won(self.me, self.current_term, self.leader_heard_at)
         super()._become_leader_locked()
+        self._reset_election_timer_locked()  # a candidate's deadline may be far off
         self.loop.call_soon(self._tell_role)
 
     def _tell_role(self) -> None:
@@ -266,26 +288,84 @@ class EventRaft(ProductionRaft):
 
     def _reset_election_timer_locked(self) -> None:
         self.election_deadline = time.monotonic() + random.uniform(*self.election_timeout)
+        if self.role is Role.CANDIDATE:
+            self.election_deadline += self._vote_delay.draw()
         self.election_timer.set(self.election_deadline)
 
     def _on_election_timeout(self) -> None:
         with self.mu:
             if self.role is not Role.LEADER:
                 self.leadership.sought()
-            self._election_timeout_locked()
+            if self.role is not Role.LEADER and (self.is_sick or not self.hard_state_save.done()):
+                self._reset_election_timer_locked()
+            else:
+                self._election_timeout_locked()
         self.loop.call_soon(self._tell_role)
+
+    # -------------------------------------------------------------- giving up the lead
+
+    def successors(self) -> list[int]:
+        """The other voters that this leader reaches, unless they are sick."""
+        voters = (peer for peer in self.membership.voters if peer != self.me)
+        return [peer for peer in voters if self.transport.is_connected(peer) and not self.progress_of[peer].is_sick]
+
+    def hand_over(self) -> bool:
+        """Begins a transfer to the first voter that catches up. False: this server does not lead, or there is none."""
+        with self.mu:
+            if self.role is not Role.LEADER or self.killed or not self.successors():
+                return False
+            self._begin_catch_up_locked(None)
+            return True
+
+    def step_down(self) -> None:
+        """Becomes a follower, without a successor."""
+        with self.mu:
+            self._become_follower_locked(self.current_term)
+
+    def timeout_now(self, args: TimeoutNowArgs) -> TimeoutNowReply:
+        """See `ProductionRaft.timeout_now`. A sick server does not take over."""
+        return TimeoutNowReply(self.current_term) if self.is_sick else super().timeout_now(args)
+
+    def _hand_over_locked(self, target: int) -> None:
+        """Unlike in `ProductionRaft`, writes go on until `target` has caught up."""
+        if self._may_lead_locked():
+            self._begin_catch_up_locked(target)
+        else:  # it has just committed its removal, so the voter that has most of the log has caught up
+            super()._hand_over_locked(max(self.successors(), key=self.match_index.__getitem__, default=target))
+
+    def _begin_catch_up_locked(self, target: int | None) -> None:
+        deadline = time.monotonic() + max(CATCH_UP_SECONDS, self.election_timeout[1])
+        if self.transfer_target is None:
+            self.catch_up = CatchUp(target, self._propose_locked(None), deadline)
+        elif target != self.transfer_target:  # a new entry would cost that one its election; wait for its end
+            self.catch_up = CatchUp(target, self.log.last_index, deadline)
+
+    def _check_catch_up_locked(self, catch_up: CatchUp, peer: int, now: float) -> None:
+        """`peer` has answered. If it is the successor and keeps up, writes stop and it takes over."""
+        catch_up.committed(self.commit_index, now)
+        if now > catch_up.deadline:
+            self.catch_up = None
+        elif catch_up.is_reached_by(peer, self.match_index[peer]) and peer in self.successors():
+            if catch_up.lag(now) < self.election_timeout[0]:
+                self.catch_up = None
+                super()._hand_over_locked(peer)
+            else:
+                self.catch_up = CatchUp(catch_up.target, self._propose_locked(None), catch_up.deadline)
 
     # -------------------------------------------------------------- interface to the service
 
-    def propose(self, command: bytes) -> tuple[int, int] | None:
+    def propose(self, command: bytes | None) -> tuple[int, int] | None:
         """As `start`: (index, term) of the entry, or None from a server that does not lead or is handing over."""
         with self.mu:
             if self.role is not Role.LEADER or self.killed or self.transfer_target is not None:
                 return None
-            index = self.log.append(LogEntry(self.current_term, command))
-            self._save_locked()
-            self._send_now_locked()
-            return index, self.current_term
+            return self._propose_locked(command), self.current_term
+
+    def _propose_locked(self, command: bytes | None) -> int:
+        index = self.log.append(LogEntry(self.current_term, command))
+        self._save_locked()
+        self._send_now_locked()
+        return index
 
     def read(self, callback: Callback) -> None:
         """Calls back with an index, as `read_index` returns it, or with None."""
@@ -364,6 +444,8 @@ class EventRaft(ProductionRaft):
             acknowledged = args.prev_log_index + len(args.entries) if reply.success else 0
             if acknowledged <= self.durable_index:
                 promised = self.hard_state_save
+            if self.is_sick and reply.success:
+                reply.conflict_index = SICK
         if isinstance(args, (AppendEntriesArgs, InstallSnapshotArgs)) and args.term == self.current_term:
             known = self.leader_id
             self.leadership.found(args.leader_id)
@@ -464,6 +546,7 @@ class EventRaft(ProductionRaft):
         with self.mu:
             self.sent_at[peer] = flight.sent_at
             if isinstance(reply, AppendEntriesReply) and request.term == reply.term == self.current_term:
+                progress.is_sick = reply.conflict_index == SICK
                 if not reply.success:
                     if self._has_lost_its_log_locked(peer, request):
                         return
@@ -475,8 +558,12 @@ class EventRaft(ProductionRaft):
                     progress.matched()
             self._handle_reply_locked(peer, request, reply)
             self.reads.check_locked()
+            if self.catch_up is not None and self.transfer_target is None:
+                self._check_catch_up_locked(self.catch_up, peer, now)
             if self.role is Role.LEADER and self.next_index[peer] <= self.log.last_index:
                 self._send_now_locked(peer)  # there is room in the window
+            elif peer == self.transfer_target and getattr(request, "entries", None):
+                self._send_now_locked(peer)  # its log may be complete now, and writes wait
 
     def _has_lost_its_log_locked(self, peer: int, request: AppendEntriesArgs) -> bool:
         """Whether `peer` refuses what it has acknowledged in this term: its disk has been emptied or put back.

@@ -22,6 +22,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kvraft.service.consensus.events import SaveTimes
+from kvraft.service.consensus.watched_files import DiskCalls, WatchedFiles
 from labrpc.errors import UsageError
 from labrpc.storage import wal
 from labrpc.storage.durable_log import DurableLog, checked_snapshot, snapshot_name
@@ -37,6 +38,8 @@ FORMAT_TEXT = b"kvraft node, format 1\n"
 
 _PIECE = 1 << 20
 _ENTRIES_A_RECORD = 20_000
+_MOST_UNSYNCED = 32 << 20
+"""Bytes of a snapshot between two fsyncs, so that a large one does not look like a hung disk."""
 
 
 class Change(NamedTuple):
@@ -176,6 +179,9 @@ class LogStore(Contents):
             time of the acknowledgement.
         files: replaces the directory, for tests.
         least_records: what `records` is known to have been.
+        calls: lists the store's calls of the file system while they are under way.
+
+    While the directory or the log is not in its place, saves wait; see `WatchedFiles`.
 
     The attributes of `Contents` are those found at opening; only `snapshot` follows later saves.
 
@@ -196,9 +202,10 @@ class LogStore(Contents):
         files: Files | None = None,
         log_limit: int = LOG_LIMIT,
         least_records: int = 0,
+        calls: DiskCalls | None = None,
     ) -> None:
         super().__init__()
-        self._files = RealFiles(directory) if files is None else files
+        self._files = WatchedFiles(RealFiles(directory) if files is None else files, calls or DiskCalls())
         self._deliver = deliver
         self._on_failure = on_failure
         self._on_commit = on_commit
@@ -223,6 +230,11 @@ class LogStore(Contents):
         self._new_ref: wal.SnapshotRef | None = None
         # Whether the changes describe the whole state and begin a new log.
         self._begins_log = False
+        # Other work for the writer, which it does before the pending saves.
+        self._chores: list[Callable[[], object]] = []
+        # Whether a probe waits or runs, and the number of saves at the last one.
+        self._is_probing = False
+        self._probed_saves = 0
         self._closed = False
         self._failed = False
         self._saves = 0
@@ -252,6 +264,25 @@ class LogStore(Contents):
             self._work.notify()
         return save
 
+    def write_first(self, name: str, write: Callable[[], object]) -> None:
+        """Has the writer call `write`, for the file `name`, before any later save. If that raises, the store fails."""
+        self._add_chore(lambda: self._files.in_folder(f"writing {name}", write))
+
+    def probe(self, on_missing: Callable[[SnapshotFile, Exception], object]) -> None:
+        """Has the writer check the directory, and write to the disk unless there was a save since the last probe.
+
+        `on_missing` is called on the store's thread if the snapshot in force is gone.
+        """
+        if not self._is_probing:
+            is_idle, self._probed_saves = self._probed_saves == self._saves, self._saves
+            self._is_probing = True
+            self._add_chore(lambda: self._probe(is_idle, on_missing))
+
+    def _add_chore(self, chore: Callable[[], object]) -> None:
+        with self._work:
+            self._chores.append(chore)
+            self._work.notify()
+
     def write_snapshot(self, pieces: Iterable[bytes]) -> SnapshotFile:
         """Writes a snapshot to the disk, durably. Any thread may call it.
 
@@ -263,7 +294,7 @@ class LogStore(Contents):
             self._next_snapshot += 1
             name = snapshot_name(number)
             file = self._files.create(f"{name}.tmp")
-        length = crc = 0
+        length = synced = crc = 0
         try:
             for piece in pieces:
                 if self._is_released:
@@ -271,6 +302,9 @@ class LogStore(Contents):
                 file.write(length, piece)
                 length += len(piece)
                 crc = zlib.crc32(piece, crc)
+                if length - synced >= _MOST_UNSYNCED:
+                    file.fsync()
+                    synced = length
             file.fsync()
         except BaseException:
             with self._directory():
@@ -310,6 +344,7 @@ class LogStore(Contents):
         with self._work:
             self._closed = True
             self._work.notify()
+        self._files.give_up()
         self._writer.join()
 
     # -------------------------------------------------------------- the writer thread
@@ -318,13 +353,19 @@ class LogStore(Contents):
         try:
             while True:
                 with self._work:
-                    self._work.wait_for(lambda: self._pending or self._closed)
-                    if not self._pending:
+                    self._work.wait_for(lambda: self._pending or self._chores or self._closed)
+                    if not (self._pending or self._chores):
                         break
+                    chores, self._chores = self._chores, []
                     saves, self._pending = self._pending, []
                     changes, self._changes = self._changes, []
                     ref, self._new_ref = self._new_ref, None
                     begins_log, self._begins_log = self._begins_log, False
+                self._files.wait_for_log(self._log.size)  # after the saves were taken, so none is newer than this check
+                for chore in chores:
+                    chore()
+                if not saves:
+                    continue
                 began = time.monotonic()
                 size = self._commit(changes, ref, begins_log)
                 self._deliver(lambda saves=saves: _acknowledge(saves))  # type: ignore[misc]
@@ -333,6 +374,7 @@ class LogStore(Contents):
                     times = SaveTimes(handed, began, 0.0, self._log.fsync_seconds, begins_log)
                     self._on_commit(len(saves), size, time.monotonic() - began, times)
                 self._settle(ref is not None)
+            self._files.wait_for_log(self._log.size)
             self._log.fsync()  # the last confirmation
             self.records = self._log.records
         except BaseException as error:
@@ -341,6 +383,15 @@ class LogStore(Contents):
             self._deliver(lambda: self._on_failure(cause))
         finally:
             self._release()
+
+    def _probe(self, is_idle: bool, on_missing: Callable[[SnapshotFile, Exception], object]) -> None:
+        if is_idle and not self._pending:
+            self._log.confirm()  # an fsync with nothing to write need not reach the disk
+            self._log.fsync()
+        snapshot = self.snapshot
+        if snapshot is not None and snapshot_name(snapshot.ref.number) not in self._files.list():
+            self._deliver(lambda: on_missing(snapshot, wal.corruption(snapshot.path, 0, "it is missing")))
+        self._is_probing = False
 
     def _commit(self, changes: list[Change], ref: wal.SnapshotRef | None, begins_log: bool) -> int:
         """Makes `changes` durable. Returns the number of bytes written."""

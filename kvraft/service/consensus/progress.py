@@ -55,6 +55,8 @@ class Progress:
         self.answered_at = now
         # Whether it has lost what it acknowledged in this term. Then it gets nothing but heartbeats.
         self.has_lost_log = False
+        # Whether its latest acknowledgement said that its disk is sick.
+        self.is_sick = False
 
     def has_room(self) -> bool:
         """Whether entries, or a snapshot in their place, may be sent now.

@@ -9,6 +9,8 @@ __all__ = ["LONGEST_SILENCE", "Timing"]
 LONGEST_SILENCE = 60.0
 """A peer may take at most so many seconds to answer before its stream is closed."""
 
+SHORTEST_DISK_TIMEOUT = 0.1
+
 
 @dataclass(frozen=True)
 class Timing:
@@ -20,12 +22,14 @@ class Timing:
         vote_retry: before a peer that has not answered is asked again for its vote.
         silence: after which a peer's stream is closed and opened anew. Each time in a row the peer may be silent for
             twice as long, up to `LONGEST_SILENCE`: what was sent may be large, and the link slow.
+        disk_timeout: after which a call of the file system, or an entry that is not committed, makes a node sick.
     """
 
     heartbeat: float = 0.05
     election: tuple[float, float] = (0.15, 0.30)
     vote_retry: float = 0.05
     silence: float = 1.0
+    disk_timeout: float = 5.0
 
     @property
     def text(self) -> str:
@@ -33,6 +37,8 @@ class Timing:
         return f"{self.election[0]:g}-{self.election[1]:g}"
 
     def __post_init__(self) -> None:
+        if not self.disk_timeout >= SHORTEST_DISK_TIMEOUT:  # nan, too
+            raise ValueError(f"the disk timeout must be at least {SHORTEST_DISK_TIMEOUT} s, not {self.disk_timeout}")
         low, high = self.election
         if not 0 < self.heartbeat * 2 <= low < high:
             raise ValueError(

@@ -11,6 +11,7 @@ from prometheus_client.registry import Collector
 
 from kvraft.service.metrics.tallies import gauge
 from kvraft.service.net.server import Server
+from kvraft.service.node.health import REASONS
 from kvraft.service.node.node import Node
 from raft.raft import Role
 
@@ -79,7 +80,10 @@ class NodeGauges(Collector):
             if raft.role is Role.LEADER
         }
         links = {(me, str(peer)): float(node.transport.is_connected(peer)) for peer in raft.others}
+        sickness = node.health.sickness
+        sick = {(me, reason): float(sickness is not None and sickness.reason == reason) for reason in REASONS}
         found = [
+            gauge("raft_sick", "1 for the reason why its writes do not become durable.", ["node", "reason"], sick),
             gauge("raft_role", "1 for the role that the node has.", ["node", "role"], roles),
             mine("raft_current_term", "The latest term it has seen.", raft.current_term),
             mine("raft_start_index", "The last entry of its log.", log.last_index),

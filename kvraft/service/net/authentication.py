@@ -60,7 +60,8 @@ class Admission:
 
     async def _check(self, caller: str, refusal: Refusal | None, context: Any) -> None:
         if refusal is None and not self._node.is_started:
-            refusal = _NOT_STARTED
+            sickness = self._node.health.sickness
+            refusal = (grpc.StatusCode.UNAVAILABLE, sickness.text) if sickness else _NOT_STARTED
         if refusal is not None:
             await self.refuse(caller, refusal, context)
 

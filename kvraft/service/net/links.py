@@ -193,8 +193,9 @@ class Link:
 
     async def _frames(self, head: bytes, snapshot: SnapshotFile) -> Any:
         yield pb.Frame(payload=head)
+        pieces, run = iter(snapshot.pieces()), self.links.node.health.calls.run
         try:
-            for piece in snapshot.pieces():
+            while piece := await asyncio.to_thread(run, "reading the snapshot", lambda: next(pieces, b"")):
                 yield pb.Frame(payload=piece)
         except (DiskCorruption, OSError) as error:
             self.links.node.cannot_read(snapshot, error)

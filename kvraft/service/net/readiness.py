@@ -2,7 +2,8 @@
 
     the leader says: committed up to N --> the store has applied N --> the next N is taken, and so on
 
-A node is stale if one such step takes too long: it is cut off, cannot keep up, or holds half of a backup.
+A node is stale if one such step takes too long: it is cut off, cannot keep up, or holds half of a backup. Whether it is
+sick is decided in kvraft/service/node/health.py.
 """
 
 from __future__ import annotations
@@ -54,6 +55,8 @@ class Readiness(Listener):
         self._follow_leader()
         if node.is_stopping:
             return "it is stopping"
+        if node.health.sickness:
+            return node.health.sickness.text
         if node.raft.leader_id is None:
             return "it knows no leader"
         if node.store.is_restoring:

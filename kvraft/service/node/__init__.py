@@ -7,6 +7,7 @@ batch_delay.py         how long the next log entry waits for more operations
 reads.py               gets that do not go through the log
 snapshots.py           snapshots taken, received and installed
 service_store.py       the lab's store, with watchers and snapshots in pieces
+health.py              whether writes become durable, and what a sick node does
 settings.py            how a node is configured
 identity.py            the file that says whose a data directory is
 seen.py                the file by which a lost log, an emptied directory or a copy shows

@@ -30,11 +30,12 @@ from kvraft.service.consensus.log_store import LogStore, SnapshotFile
 from kvraft.service.consensus.transport import Sender
 from kvraft.service.node.admission_control import Intake
 from kvraft.service.node.batch_delay import WAIT_SECONDS, Company
+from kvraft.service.node.health import Health
 from kvraft.service.node.identity import FORMAT, check_identity, claim, mark_format_2
 from kvraft.service.node.members import Members
 from kvraft.service.node.operations import Operation, decode_entry, encode_entry
 from kvraft.service.node.reads import Gets, Reads
-from kvraft.service.node.seen import Seen
+from kvraft.service.node.seen import SEEN, Seen
 from kvraft.service.node.service_store import RESTORING, ServiceStore
 from kvraft.service.node.settings import Settings
 from kvraft.service.node.snapshots import Snapshots
@@ -86,6 +87,7 @@ class Node:
         format: that of its data directory.
         seen: what it has seen of its log and of its peers' directories; None before `start`.
         store: the store, as far as it has applied the log.
+        health: whether its writes become durable.
         failed: completes with the error when the node cannot go on.
         writes, reads, saves: puts and gets answered, and fsyncs of the log, since the start.
 
@@ -109,6 +111,7 @@ class Node:
         self.listeners = Listeners(listeners)
         self.store = ServiceStore()
         self.intake = Intake(settings, self.listeners)
+        self.health = Health(self)
         # These are made by `start`.
         self.log_store: LogStore = None  # type: ignore[assignment]
         self.raft: EventRaft = None  # type: ignore[assignment]
@@ -140,23 +143,12 @@ class Node:
         loop = asyncio.get_running_loop()
         self.failed = loop.create_future()
         settings = self.settings
-        found_format = check_identity(settings)
-        self.seen = Seen(settings)
-        self.log_store = LogStore(
-            settings.log_folder,
-            deliver=lambda function: _deliver(loop, function),
-            on_failure=self.fail,
-            on_commit=lambda *numbers: _deliver(loop, lambda: self._saved(*numbers)),
-            files=self._files(settings.log_folder),
-            least_records=max(self.seen.record.records, 1) if found_format else 0,
-        )
-        self._began_empty = not self.log_store.term
-        self.format = claim(settings, found_format)
-        self.seen.log_has(self.log_store.records)
-        commands = (command for _, command in self.log_store.entries)
-        if self.format < FORMAT and (self.log_store.membership or any(map(is_administrative, commands))):
-            self.format = FORMAT  # an older identity.json has been put back
-            mark_format_2(settings)
+        self.health.start()
+        try:
+            await asyncio.to_thread(self._open_directory, loop)
+        except BaseException:
+            self.health.stop()
+            raise
         if self.log_store.dropped:
             log.warning("dropped %d bytes that a crash had cut short; nobody was told of them", self.log_store.dropped)
         if self.log_store.snapshot is not None:
@@ -179,32 +171,48 @@ class Node:
         self.transport.start(self)
         self._run(self._applier())
 
+    def _open_directory(self, loop: asyncio.AbstractEventLoop) -> None:
+        settings, run = self.settings, self.health.calls.run
+        found_format = run("opening the directory", check_identity, settings)
+        self.seen = run(f"reading {SEEN}", Seen, settings)
+        self.log_store = LogStore(
+            settings.log_folder,
+            deliver=lambda function: _deliver(loop, function),
+            on_failure=self.fail,
+            on_commit=lambda *numbers: _deliver(loop, lambda: self._saved(*numbers)),
+            files=run("opening the directory", self._files, settings.log_folder),
+            calls=self.health.calls,
+            least_records=max(self.seen.record.records, 1) if found_format else 0,
+        )
+        self._began_empty = not self.log_store.term
+        self.format = run("writing the identity", claim, settings, found_format)
+        run(f"writing {SEEN}", self.seen.log_has, self.log_store.records)
+        commands = (command for _, command in self.log_store.entries)
+        if self.format < FORMAT and (self.log_store.membership or any(map(is_administrative, commands))):
+            self.format = FORMAT  # an older identity.json has been put back
+            run("writing the identity", mark_format_2, settings)
+
     async def stop(self) -> None:
         """Finishes what is under way, hands over if it leads, makes all durable and unlocks the directory."""
         self.intake.is_closed = True
         if self.is_started and not self.raft.killed:
             await self._until(lambda: not self.under_way, self.settings.drain_seconds)
-            await self._hand_over()
+            if self.raft.hand_over():
+                await self._until(lambda: self.raft.role is not Role.LEADER, 2 * self.settings.timing.election[1])
             self.raft.kill()
         self._refuse_all()
         await self.transport.close()
         for task in self._tasks:
             task.cancel()
         if self.log_store is not None:
-            records = self.log_store.records
-            await asyncio.to_thread(self.log_store.close)
-            if self.log_store.records > records:
-                with contextlib.suppress(OSError):  # the count of the start stays, which is safe
-                    self.seen.log_has(self.log_store.records)
+            await self.health.finish(self._close_directory)
 
-    async def _hand_over(self) -> None:
-        """Transfers the leadership to the follower that has most of the log."""
-        raft = self.raft
-        successors = [peer for peer in raft.membership.voters if peer != raft.me and self.transport.is_connected(peer)]
-        if raft.role is Role.LEADER and successors:
-            target = max(successors, key=lambda peer: raft.match_index[peer])
-            if raft.transfer_leadership(target):
-                await self._until(lambda: raft.role is not Role.LEADER, 2 * self.settings.timing.election[1])
+    def _close_directory(self) -> None:
+        records = self.log_store.records
+        self.log_store.close()
+        if self.log_store.records > records:
+            with contextlib.suppress(OSError):  # the count of the start stays, which is safe
+                self.health.calls.run(f"writing {SEEN}", self.seen.log_has, self.log_store.records)
 
     async def _until(self, condition: Callable[[], bool], seconds: float) -> None:
         deadline = time.monotonic() + seconds
@@ -441,16 +449,12 @@ class Node:
         self.listeners.tell("members_changed")
 
     def needs_format_2(self) -> None:
-        """Marks the data directory. That happens once in its life, so the event loop may wait for the disk."""
+        """Marks the data directory, before the next save."""
         if self.format < FORMAT:
             self.format = FORMAT
             for peer in self.members.outdated:  # it gets no new stream
                 self.raft.loop.call_soon(self.transport.reset, peer)
-            try:
-                mark_format_2(self.settings)
-            except OSError as error:
-                self.log_store.close()  # so that the entry is not saved
-                self.raft.loop.call_soon(self.fail, error)
+            self.log_store.write_first("the identity", lambda: mark_format_2(self.settings))
 
     def commit_moved(self) -> None:
         """Wakes the applier."""
@@ -486,10 +490,8 @@ class Node:
 
     def meets(self, peer: int, directory: str | None) -> bool:
         """Whether this node may talk to `peer`, which has the directory with this id: not if it had another."""
-        try:
-            self.seen.meet(peer, directory)
-        except OSError as error:
-            self.fail(error)
+        if self.seen.meet(peer, directory):
+            self.log_store.write_first(SEEN, self.seen.save)
         return not self.seen.knows_otherwise(peer, directory)
 
     def learn_of_loss(self, teller: int, directory: str) -> None:

@@ -91,17 +91,22 @@ class Seen:
         if not self._owner.exists():
             replace_durably(self._owner, f"{self.record.directory}\n".encode())
         self.record.records = records
-        self._save()
+        self.save()
 
     def knows_otherwise(self, peer: int, directory: str | None) -> bool:
         """Whether `peer` had another directory before. None: its program is too old to tell its directory."""
         return directory is not None and self.record.founders.get(peer, directory) != directory
 
-    def meet(self, peer: int, directory: str | None) -> None:
-        """Notes the directory of a founder, once. For nodes that were added, `kvraft serve --join` does the check."""
-        if directory is not None and peer < self._settings.founding_size and peer not in self.record.founders:
-            self.record.founders[peer] = directory
-            self._save()
+    def meet(self, peer: int, directory: str | None) -> bool:
+        """Notes the directory of a founder, once. Returns whether there is something to `save`.
 
-    def _save(self) -> None:
+        For nodes that were added, `kvraft serve --join` does the check.
+        """
+        if directory is None or peer >= self._settings.founding_size or peer in self.record.founders:
+            return False
+        self.record.founders = {**self.record.founders, peer: directory}  # another thread may be saving the old ones
+        return True
+
+    def save(self) -> None:
+        """Writes the record durably."""
         replace_durably(self._settings.data / SEEN, msgspec.json.encode(self.record) + b"\n")

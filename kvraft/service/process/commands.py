@@ -9,6 +9,7 @@ import logging
 import re
 import sys
 import time
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -25,8 +26,7 @@ from kvraft.service.process.exits import DONE, NOT_DONE
 from kvraft.service.process.exits import one_line_errors as _errors
 from kvraft.service.process.joining import join as ask_to_join
 from kvraft.service.process.options import Access, AsJson, Nodes, Timeout, parse_election, with_access
-from kvraft.service.process.serve import log_to_stderr
-from kvraft.service.process.serve import serve as serve_node
+from kvraft.service.process.serve import log_to_stderr, serve_as_process
 from kvraft.service.process.signals import end_with_stdin
 from kvraft.service.process.survey import Survey
 from labrpc.errors import UsageError
@@ -37,7 +37,7 @@ STATUS_SECONDS = 2.0
 """How long a node may take to tell its status."""
 
 TRANSFER_SECONDS = 2.0
-"""Between two requests to hand over. The leader takes no writes while it tries."""
+"""Between two requests to hand over. Each holds for longer than this, while the successor catches up."""
 
 
 class _TakesText(typer.core.TyperCommand):
@@ -123,6 +123,9 @@ def serve(
     election: Annotated[
         str, typer.Option(help="Shortest and longest election timeout in seconds, the same on all nodes.")
     ] = "0.15-0.3",
+    disk_timeout: Annotated[
+        float, typer.Option(help="Seconds that a call of the disk, or a commit, may take before the node is sick.")
+    ] = Timing.disk_timeout,
     snapshot_bytes: Annotated[
         int, typer.Option(help="Size of the log at which a snapshot replaces it.")
     ] = Settings.snapshot_bytes,
@@ -168,13 +171,13 @@ def serve(
             token=token,
             tls=tls,
             limits=Limits(max_key, max_value, max_message, max_operations, max_clients, max_connections, max_idle),
-            timing=_timing(heartbeat, election),
+            timing=replace(_timing(heartbeat, election), disk_timeout=disk_timeout),
             snapshot_bytes=snapshot_bytes,
             batches=batches,
             metrics_port=metrics_port,
             metrics_host=metrics_host,
         )
-        code = run(serve_node(settings))
+        code = serve_as_process(settings)
     raise typer.Exit(code)
 
 
@@ -315,7 +318,8 @@ def watch(
 def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
     """Shows the role, term, log and counts of every member.
 
-    Exit code 1: clients are not served, because no node leads, the leader has no majority, or a restore has not ended.
+    Exit code 1: clients are not served, because no node leads, the leader has no majority or is sick, or a restore has
+    not ended.
     """
     from google.protobuf.json_format import MessageToDict
 
@@ -350,11 +354,11 @@ def transfer(
         deadline, ask_at, done = time.monotonic() + timeout, 0.0, f"node {to} leads already"
         while not (survey := Survey(client, parse_peers(nodes), STATUS_SECONDS)).leads(to):
             leader, now = survey.leader, time.monotonic()
-            is_away = to in {member.id for member in survey.members.members} - survey.with_leader
+            obstacle = survey.obstacle_to_leading(to)
             if now > deadline or not survey.answers:
-                why = "the leader does not hear from it" if is_away else "it was not elected in time; see kvraft status"
+                why = obstacle or "it did not catch up, or was not elected in time; see kvraft status"
                 raise Unavailable(f"node {to} does not lead: {survey.problem or why}")
-            if leader is not None and not is_away and now >= ask_at:
+            if leader is not None and not obstacle and now >= ask_at:
                 ask_at, done = now + TRANSFER_SECONDS, f"{leader.address} hands over to node {to}"
                 with contextlib.suppress(Unavailable):  # the next survey shows what has happened
                     client.transfer_leadership(leader.address, to, timeout=STATUS_SECONDS)

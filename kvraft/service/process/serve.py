@@ -6,7 +6,9 @@ import asyncio
 import contextlib
 import gc
 import logging
+import os
 import signal
+import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -15,10 +17,11 @@ from kvraft.service.net.links import Links
 from kvraft.service.net.server import Server
 from kvraft.service.node.node import Node
 from kvraft.service.node.settings import Settings
+from kvraft.service.process.event_loop import run
 from labrpc.errors import UsageError
 from labrpc.storage.files import Files, RealFiles
 
-__all__ = ["log_to_stderr", "serve"]
+__all__ = ["log_to_stderr", "serve", "serve_as_process"]
 
 log = logging.getLogger("kvraft")
 
@@ -32,6 +35,27 @@ def log_to_stderr(*, verbose: bool = False) -> None:
     )
     if not verbose:
         logging.getLogger("asyncio").setLevel(logging.WARNING)
+
+
+def serve_as_process(settings: Settings) -> int:
+    """Runs `serve` on a new event loop. If a thread hangs in the disk after that, it ends the process with code 1."""
+
+    def leave() -> None:
+        log.error("node %d ends without waiting for its disk", settings.id)
+        os._exit(1)
+
+    last_resort = threading.Timer(min(settings.timing.disk_timeout, threading.TIMEOUT_MAX), leave)
+
+    async def main() -> int:
+        try:
+            return await serve(settings)
+        finally:
+            last_resort.start()
+
+    try:
+        return run(main())
+    finally:
+        last_resort.cancel()
 
 
 async def serve(
@@ -67,7 +91,7 @@ async def _run(node: Node, server: Server, stopping: asyncio.Event, on_ready: Ca
     settings, loop = node.settings, asyncio.get_running_loop()
     await server.start()  # first, so that a taken port is reported before the disk is touched
     try:
-        await node.start()
+        await _start(node, stopping)
     except BaseException:
         await server.stop(0)
         raise
@@ -85,6 +109,7 @@ async def _run(node: Node, server: Server, stopping: asyncio.Event, on_ready: Ca
     if node.failed.done():
         await server.stop(0)
         await node.transport.close()
+        node.health.stop()
     else:
         log.info("node %d stops", settings.id)
         await server.announce_stop()
@@ -94,6 +119,17 @@ async def _run(node: Node, server: Server, stopping: asyncio.Event, on_ready: Ca
         return 2 if isinstance(node.failed.result(), UsageError) else 1
     log.info("node %d has stopped", settings.id)
     return 0
+
+
+async def _start(node: Node, stopping: asyncio.Event) -> None:
+    """Starts `node`. It waits for a hung disk only until `stopping` is set."""
+    starting, signalled = asyncio.create_task(node.start()), asyncio.create_task(stopping.wait())
+    try:
+        await asyncio.wait([starting, signalled], return_when=asyncio.FIRST_COMPLETED)
+        await node.health.wait_for(starting)
+    finally:
+        starting.cancel()
+        signalled.cancel()
 
 
 @contextlib.contextmanager

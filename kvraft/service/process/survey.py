@@ -102,6 +102,15 @@ class Survey:
         latest = (status for status in self.answers.values() if status.term == term and status.leader)
         return any(peer.id == node and peer.address == status.leader for status in latest for peer in status.peers)
 
+    def obstacle_to_leading(self, node: int) -> str:
+        """Why the leader should not be asked to hand over to the member `node` now; "" if it may be."""
+        if node not in {member.id for member in self.members.members}:
+            return ""  # the leader's refusal says more
+        if node not in self.with_leader:
+            return "the leader does not hear from it"
+        problem = next((status.problem for status in self.answers.values() if status.id == node), "")
+        return "" if self.leader is not None and problem == self.leader.status.problem else problem
+
     @property
     def problem(self) -> str:
         """Why clients are not served; "" if they are."""

@@ -21,8 +21,10 @@ tests:
       - {series: 'kv_client_requests_total{method="put"}', values: "0+1000x120"}
       - {series: 'kv_client_failures_total{method="put",reason="unavailable"}', values: "0+1x120"}
       - {series: 'kv_client_failures_total{method="put",reason="version"}', values: "0+100x120"}
+      - {series: 'raft_sick{node="0",reason="disk"}', values: "0x120"}
     alert_rule_test:
       - {eval_time: 9m, alertname: KvraftNoLeader}
+      - {eval_time: 9m, alertname: KvraftNodeSick}
       - {eval_time: 9m, alertname: KvraftNodeDown}
       - {eval_time: 9m, alertname: KvraftPeerCutOff}
       - {eval_time: 9m, alertname: KvraftReplicationLag}
@@ -49,6 +51,7 @@ tests:
       - {series: 'kv_ops_total{instance="a:1",method="put",status="error",reason="busy"}', values: "0+1x120"}
       - {series: 'kv_client_requests_total{method="put"}', values: "0+1000x120"}
       - {series: 'kv_client_failures_total{method="put",reason="unavailable"}', values: "0+20x120"}
+      - {series: 'raft_sick{node="0",reason="disk"}', values: "1x120"}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 9m
@@ -59,6 +62,7 @@ tests:
           - {labels: '{alertname="KvraftReplicationLag"}', value: 1}
           - {labels: '{alertname="KvraftApplyLag"}', value: 1}
           - {labels: '{alertname="KvraftDiskSlow"}', value: 1}
+          - {labels: '{alertname="KvraftNodeSick"}', value: 1}
           - {labels: '{alertname="KvraftFailovers"}', value: 1}
           - {labels: '{alertname="KvraftBusy"}', value: 1}
           - {labels: '{alertname="KvraftRequestsFail"}', value: 1}

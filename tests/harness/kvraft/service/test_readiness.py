@@ -128,7 +128,10 @@ def test_a_follower_serves_once_it_has_applied_what_a_leader_of_this_term_has_co
     log = SimpleNamespace(last_included_index=0, last_index=99, term_at=lambda index: 1 if index < 10 else 2)
     raft = SimpleNamespace(current_term=2, leader_id=1, commit_index=0, log=log, timing=Timing())
     store = SimpleNamespace(index=0, is_restoring=False)
-    ready = readiness.Readiness(SimpleNamespace(raft=raft, store=store, is_started=True, is_stopping=False))
+    well = SimpleNamespace(sickness=None)
+    ready = readiness.Readiness(
+        SimpleNamespace(raft=raft, store=store, health=well, is_started=True, is_stopping=False)
+    )
 
     def serves(at: float, committed: int, applied: int) -> bool:
         clock.monotonic.return_value, store.index = at, applied

@@ -12,7 +12,7 @@ import pytest
 
 from kvraft.scenarios.clock import SkewedClock
 from kvraft.service.consensus import read_rounds
-from kvraft.service.consensus.event_raft import MOST_IN_FLIGHT, EventRaft
+from kvraft.service.consensus.event_raft import MOST_IN_FLIGHT, SICK, EventRaft
 from kvraft.service.consensus.log_store import Change, Save
 from kvraft.service.consensus.progress import WINDOW, State
 from kvraft.service.consensus.timing import Timing
@@ -26,7 +26,7 @@ from raft.messages import (
     RequestVoteArgs,
     RequestVoteReply,
 )
-from raft.production import Options
+from raft.production import Options, TimeoutNowArgs
 from raft.raft import Role
 
 NEVER = Timing(heartbeat=1000, election=(5000, 10000), vote_retry=1000)
@@ -480,3 +480,64 @@ async def test_the_heartbeats_of_reads_keep_no_entries_from_a_follower():
     await settle()
 
     assert [request.entries for _, _, request in world.take() if request.entries] == [[LogEntry(1, b"first")]]
+
+
+async def accept(raft: EventRaft, world: World, peer: int, conflict_index: int = 0) -> None:
+    """`peer` accepts the appends that were sent to it."""
+    await settle()
+    for sent in [each for each in world.sent if each[0] == peer and isinstance(each[2], AppendEntriesArgs)]:
+        world.sent.remove(sent)
+        raft.on_reply(peer, sent[1], encode(AppendEntriesReply(1, True, 0, conflict_index)))
+
+
+@on_a_loop
+async def test_a_transfer_stops_writes_only_once_its_target_keeps_up():
+    raft, _, world = await leader()
+    assert raft.transfer_leadership(2)
+    await accept(raft, world, 1)
+    assert raft.propose(b"under load the target never has the whole log")
+
+    raft.on_reply(2, world.take(2)[0][1], encode(AppendEntriesReply(1, True)))
+
+    assert raft.propose(b"x") is None
+    await accept(raft, world, 2)
+    await settle()
+    assert [request for _, _, request in world.take(2)] == [TimeoutNowArgs(1, 0)]
+
+
+@pytest.mark.parametrize("why", ["sick", "late", "expired"])
+@on_a_loop
+async def test_writes_go_on_if_the_target_is_not_fit(why):
+    raft, disk, world = await leader()
+    raft.transfer_leadership(2)
+    disk.complete()
+    await accept(raft, world, 1)
+    raft.catch_up.committed_at -= NEVER.election[0] * (why == "late")
+    raft.catch_up.deadline -= NEVER.election[1] * (why == "expired")
+
+    await accept(raft, world, 2, SICK if why == "sick" else 0)
+
+    assert raft.propose(b"x")
+    await accept(raft, world, 2)
+    assert raft.transfer_target == (None if why == "expired" else 2)
+
+
+@on_a_loop
+async def test_a_leader_that_leaves_hands_over_to_a_voter_whose_disk_works():
+    raft, _, world = await leader()
+    assert raft.hand_over()
+    await accept(raft, world, 2)
+    assert raft.transfer_target == 2
+
+
+@pytest.mark.parametrize("is_sick", [False, True])
+@pytest.mark.parametrize("is_asked", [False, True], ids=["timeout", "handover"])
+@on_a_loop
+async def test_a_sick_server_starts_no_election(is_sick, is_asked):
+    raft, _, _ = node()
+    raft.is_sick = is_sick
+    if is_asked:
+        answers(raft, TimeoutNowArgs(0, 1))
+    else:
+        raft._on_election_timeout()
+    assert raft.role is (Role.FOLLOWER if is_sick else Role.CANDIDATE)

@@ -152,7 +152,7 @@ def test_labels_take_few_values_that_are_known_beforehand(local):
         "role": {"follower", "candidate", "leader"},
         "kind": {*SNAPSHOTS, "log", "new_log", "snapshot"},
         "status": {status for status, _ in OUTCOMES.values()},
-        "reason": {*(reason for _, reason in OUTCOMES.values()), *CLIENT_FAILURES},
+        "reason": {"disk", "folder", "commit"} | {*(reason for _, reason in OUTCOMES.values()), *CLIENT_FAILURES},
         "event": {"elected", "serving", "client"},
         "mode": {"index", "lease"},
         "party": {"peers", "clients"},

@@ -1,6 +1,7 @@
 """One storm on the simulated service: gets, puts, changes of members, handovers and restarts, under drawn faults.
 
 In the calm every learner must become a voter, all members must reach the same state, and a put must succeed.
+Half of all storms then end with one of `DiskTrials`.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from tester.clusters.storm import FAULTS, Storm
 from tester.clusters.storm.draws import Draws
 from tester.judge.convergence import CONVERGES
 from tester.porcupine import KvInput
+from tests.harness.kvraft.service.simulated.disk_trials import DiskTrials
 from tests.harness.kvraft.service.simulated.simulated_service import SimulatedService
 
 SECONDS, MOST_RESTARTS, MOST_MESSAGES = 4, 4, 300
@@ -48,11 +50,15 @@ def service_storm(run: Run, changed: Mapping[str, Path] | None = None) -> Simula
     faults = [name for name in FAULTS if name != "echo" and not (name == "hurry" and has_leases)]
     work = Work(cluster, ("index", "log", "lease", "lease") if has_leases else ("index", "index", "log"))
     jobs = {work.clients: range(2), work.change_members: range(2), work.hand_over: range(1), work.restart: range(1)}
+    jobs[work.hang_disk] = range(1)
     cluster.spawn(work.steady_client, draw.choice(0.1, 0.2, 0.4))
     operator = cluster.spawn(work.operator, draw)
     storm.rage(cluster, jobs, faults=faults, until=work.is_enough)
     storm.settle(operator.join)
     work.demand_progress()
+    if draw.one_in(2):
+        DiskTrials(cluster, draw, work.put_new_key).run_one()
+    work.read_all()
     cluster.assert_linearizable()
     return cluster
 
@@ -106,6 +112,13 @@ class Work:
     def hand_over(self, random: Draws, actor: int) -> None:
         self._cluster.call(self._cluster.leader, "transfer", random.below(60))
 
+    def hang_disk(self, random: Draws, actor: int) -> None:
+        cluster = self._cluster
+        node = cluster.leader if random.one_in(2) else random.shuffled(cluster.members)[0]
+        cluster.call(node, "disk", "hang")
+        cluster.sleep(random.seconds(0.5, 2.5))
+        cluster.call(node, "disk", "mend")
+
     def restart(self, random: Draws, actor: int) -> None:
         cluster = self._cluster
         node = cluster.leader if random.one_in(2) else random.shuffled(cluster.members)[0]
@@ -126,6 +139,9 @@ class Work:
             self._get(node, key, reads)
         return bool(done and done.err == "OK")
 
+    def put_new_key(self, node: str) -> bool:
+        return self._put(node, f"key {self._puts}", "index")
+
     def demand_progress(self) -> None:
         cluster = self._cluster
         if not cluster.wait_until(lambda: self._put(cluster.leader, "a", "index"), within=30, every=0.2):
@@ -133,8 +149,10 @@ class Work:
         if not cluster.wait_until(self._all_agree, within=30, every=0.2):
             states = {node: cluster.call(node, "state") for node in cluster.members}
             raise CONVERGES.failed(f"after 30 s without any fault, the members have these states: {states}")
-        for key in "abc":
-            self._get(cluster.leader, key, "log")
+
+    def read_all(self) -> None:
+        for key in sorted({*"abc", *self._versions}):
+            self._get(self._cluster.leader, key, "log")
 
     def _all_agree(self) -> bool:
         cluster = self._cluster

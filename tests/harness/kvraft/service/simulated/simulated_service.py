@@ -24,6 +24,7 @@ from tests.harness.kvraft.service.simulated.service_judge import ServiceJudge
 
 _UNDER_TEST = (
     "kvraft/rpc.py", "kvraft/store.py", "kvraft/service/consensus", "kvraft/service/node",
+    "kvraft/service/net/readiness.py",
     "labrpc/storage/durable_log.py", "labrpc/storage/files.py", "labrpc/storage/wal.py", "raft",
 )  # fmt: skip
 _ONLY_COMPUTE = (
@@ -39,6 +40,8 @@ _PROGRAMS = {f"{__package__}.programs.{file.stem}": file for file in (Path(__fil
 SPARE_HOSTS = 4
 TIMING = 0.15, (0.3, 0.6)
 """The heartbeat and the election timeout. The latter is the lab's, for which a storm's faults are timed."""
+
+DISK_TIMEOUT = 1.0
 
 _PATIENCE_NS = 30_000_000_000
 
@@ -79,7 +82,7 @@ class SimulatedService(Cluster):
         """The nodes that have started, and are not known to be removed."""
         self.restarts = 0
         self._settings = {**settings, "founders": founders}
-        self._config = {"timing": TIMING, "limits": dict(limits), "log_limit": log_limit}
+        self._config = {"timing": TIMING, "disk_timeout": DISK_TIMEOUT, "limits": dict(limits), "log_limit": log_limit}
         self._peers: dict[str, list[str]] = {}
         self._avoided_until: dict[str, float] = defaultdict(float)
         self._added = 0

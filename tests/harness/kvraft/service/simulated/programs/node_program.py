@@ -1,7 +1,7 @@
 """Runs one node of the service on a simulated host, and tells the judge what no message shows.
 
 The run fails if the node fails, if it logs an error, or if an exception ends a callback or a task. A storm damages no
-disk, so there is no reason for any of these.
+disk, so there is no reason for any of these, except that a node which stops does not wait for a hung disk.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ from kvraft.service.consensus.entry_kinds import membership_in
 from kvraft.service.consensus.events import Listener
 from kvraft.service.consensus.log_store import Change, Contents, LogStore, Save
 from kvraft.service.consensus.timing import Timing
+from kvraft.service.net.readiness import Readiness
 from kvraft.service.node import node as node_module
 from kvraft.service.node.operations import Operation
 from kvraft.service.node.settings import Settings
@@ -29,6 +30,7 @@ from labrpc.hosts.host_program import ProgramHost
 from labrpc.storage import wal
 from raft.messages import ApplyMsg
 from raft.raft import Role
+from tests.harness.kvraft.service.simulated.programs.faulty_disk import FaultyDisk
 from tests.harness.kvraft.service.simulated.programs.rpc_transport import RpcTransport
 
 
@@ -79,15 +81,19 @@ class Durable:
 
 
 class Program(Listener, logging.Handler):
-    """The node's process. The test calls `operate`, `change`, `transfer`, `state` and `stop`."""
+    """The node's process. The test calls `operate`, `change`, `transfer`, `disk`, `problem`, `state` and `stop`."""
 
     def __init__(self, host: ProgramHost) -> None:
         logging.Handler.__init__(self, logging.ERROR)
         self._host = host
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._transport = RpcTransport(host.ends, self._spawn)
-        settings = {**host.config["settings"], "timing": Timing(*host.config["timing"])}
+        timing = Timing(*host.config["timing"], disk_timeout=host.config["disk_timeout"])
+        settings = {**host.config["settings"], "timing": timing}
         self._node = node_module.Node(Settings(data=Path("data"), **settings), self._transport, [self])
+        self._disk, self._readiness = FaultyDisk(), Readiness(self._node)
+        self._node.listeners.append(self._readiness)
+        self._is_leaving = False
         self._tap()
         logging.getLogger("kvraft").addHandler(self)
         self._is_running = threading.Event()
@@ -113,6 +119,7 @@ class Program(Listener, logging.Handler):
     async def _stop_after(self, event: asyncio.Event) -> None:
         await event.wait()
         if not self._node.is_stopping:
+            self._is_leaving = True
             await self._node.stop()
             self._stopped.set()
 
@@ -182,10 +189,15 @@ class Program(Listener, logging.Handler):
         annotate(mode, f"{gets} gets are confirmed")
 
     def failed(self, error: BaseException) -> None:
-        if not self._error.done():
+        if not self._error.done() and not self._is_excused(error):
             self._error.set_result(error)
 
+    def _is_excused(self, error: object) -> bool:
+        return self._is_leaving and isinstance(error, TimeoutError)
+
     def emit(self, record: logging.LogRecord) -> None:
+        if any(map(self._is_excused, record.args or ())):
+            return
         error = record.exc_info[1] if record.exc_info else AssertionError(f"it logs: {record.getMessage()}")
         self._loop.call_soon(self.failed, error)  # later, so that the cause of a node's failure comes first
 
@@ -213,8 +225,18 @@ class Program(Listener, logging.Handler):
     async def transfer(self, choice: int) -> None:
         """Has a leader hand over to one of the other voters."""
         raft = self._node.raft
-        if self._node.is_leading and (others := [each for each in raft.membership.voters if each != raft.me]):
+        if self._node.is_leading and (others := sorted(set(raft.membership.voters) - {raft.me})):
             raft.transfer_leadership(others[choice % len(others)])
+
+    async def disk(self, fault: str, *args: Any) -> None:
+        """Calls a method of `FaultyDisk`."""
+        annotate("disk fault", " ".join(map(str, (fault, *args))))
+        getattr(self._disk, fault)(*args)
+
+    async def problem(self) -> str:
+        """What the health check goes by."""
+        self._readiness.problem()  # a server asks at each heartbeat, so its last answer is never old
+        return self._readiness.problem()
 
     async def state(self) -> Any:
         """(the index applied, the voters, the store's entries); None while the node starts or stops."""

@@ -1,0 +1,39 @@
+"""The first half of a transfer of leadership: the successor catches up while writes go on. Pure: no lock, no clock.
+
+    a new entry --> committed --> the successor has it soon after --> writes stop, and it takes over (thesis §3.10)
+         ^------------------------ or late: another round
+
+Deviation: the thesis stops writes at once. The rounds are like those for a new server (§4.2.1). The entry is new, so
+that a successor with a hung disk does not pass even in an idle cluster.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+__all__ = ["CATCH_UP_SECONDS", "CatchUp"]
+
+CATCH_UP_SECONDS = 5.0
+"""A request to hand over holds for so long, or for the longest election timeout if that is longer."""
+
+
+@dataclass
+class CatchUp:
+    """One round, in which `target` is to reach index `goal` before `deadline`. `target` None: any voter may."""
+
+    target: int | None
+    goal: int
+    deadline: float
+    committed_at: float | None = None
+
+    def committed(self, index: int, now: float) -> None:
+        """The leader has committed up to `index`."""
+        if self.committed_at is None and index >= self.goal:
+            self.committed_at = now
+
+    def is_reached_by(self, peer: int, match_index: int) -> bool:
+        return self.target in (None, peer) and match_index >= self.goal
+
+    def lag(self, now: float) -> float:
+        """How many seconds a peer that reaches the goal now is behind the majority."""
+        return 0.0 if self.committed_at is None else now - self.committed_at
