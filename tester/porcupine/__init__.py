@@ -1,6 +1,6 @@
 """Checks whether a history of concurrent operations is linearizable. The library does not depend on this project.
 
-    history --> validate_history --> partitions --> the model's own decision: decide_versioned, decide_register
+    history --> validate_history --> partitions --> the model's own decision: decide_versioned, decide_register, …
      (Operations or Events)          (one a key)    |  if it has none, or cannot decide:
                                                     +-> wing_gong_search   the textbook search, with a small budget
                                                     +-> unknown_outcomes   if operations never returned; in turns with

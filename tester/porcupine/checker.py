@@ -41,7 +41,8 @@ def check_operations(
 
     Args:
         timeout: seconds after which the check gives up and returns UNKNOWN; None: it never gives up. A step of the
-            model that is under way then is finished. Memory use is bounded in both cases.
+            model that is under way then is finished. Memory use is bounded in both cases, except that
+            `transaction_model` keeps a clause for each dead end.
         clients: the only client ids that are allowed; None: any.
 
     Raises:

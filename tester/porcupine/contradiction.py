@@ -43,9 +43,11 @@ def find_contradiction(
     if info.culprit is None:
         return None
     partition, culprit = info.culprit
-    if isinstance(model, Model) and model.contradiction and (own := model.contradiction(info.partitions[partition])):
-        return replace(own, partition=partition)
-    answers = _Answers(model, info.partitions[partition], TimeLimit(timeout))
+    limit = TimeLimit(timeout)
+    with contextlib.suppress(OutOfTime):
+        if (find_own := limit.watched(model).contradiction) and (own := find_own(info.partitions[partition])):
+            return replace(own, partition=partition)
+    answers = _Answers(model, info.partitions[partition], limit)
     places: list[int] = []
     with contextlib.suppress(OutOfTime, ModelError):
         count = answers.illegal_beginning(culprit)

@@ -136,7 +136,7 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """An exact verdict on one partition, without a search.
+    """An exact verdict on one partition, by a method of the model's own.
 
     Attributes:
         legal: whether the partition is linearizable.

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import reprlib
 from collections.abc import Sequence
+from contextvars import copy_context
 
-from tester.porcupine.dependency_graph import Anomaly, analyse
+from tester.porcupine.decide_transactions import analyse, legal_beginning
+from tester.porcupine.dependency_graph import Anomaly
 from tester.porcupine.errors import HistoryError
 from tester.porcupine.explain import where
 from tester.porcupine.model import Contradiction, Decision, Finding, Model, Operation, Traits
@@ -13,6 +15,9 @@ from tester.porcupine.ready_models import KvOutput
 from tester.porcupine.transaction_effects import ENDINGS, TxnInput, claim_of
 
 __all__ = ["TxnInput", "transaction_model"]
+
+_SHORT = 500
+"""For an illegal history of up to so many operations, the general search finds the orders to draw: it finds several."""
 
 _State = frozenset[tuple[str, tuple[str, int]]]
 """The items of key -> (value, version)."""
@@ -28,11 +33,12 @@ def transaction_model(*, late: float = 0) -> Model:
         late: for how long after its return an operation still counts as running: its requests may be under way.
     """
 
-    def decide(operations: Sequence[Operation]) -> Decision | None:
+    def decide(operations: Sequence[Operation]) -> Decision:
         found = analyse(operations, late)
         if isinstance(found, Anomaly):
-            return Decision(False, lambda: Finding([], found.operations[-1], _explanation(operations, found)))
-        return None if found is None else Decision(True, lambda: Finding(found))
+            context = copy_context()  # it has the check's deadline
+            return Decision(False, lambda: context.run(_finding, operations, found, late))
+        return Decision(True, lambda: Finding(found))
 
     def contradiction(operations: Sequence[Operation]) -> Contradiction | None:
         found = analyse(operations, late)
@@ -99,6 +105,12 @@ def _describe(input: TxnInput, output: KvOutput | None) -> str:
         f"{key!r} at {at}{f' = {reprlib.repr(writes[key])}' if key in writes else ''}" for key, at in input.expected
     )
     return f"commit({', '.join(keys)}) -> {ending}"
+
+
+def _finding(operations: Sequence[Operation], anomaly: Anomaly, late: float) -> Finding:
+    answered = [index for index in anomaly.operations if operations[index].return_time is not None]
+    order = legal_beginning(operations, late) if len(operations) > _SHORT else []
+    return Finding(order, (answered or anomaly.operations)[-1], _explanation(operations, anomaly))
 
 
 def _explanation(operations: Sequence[Operation], anomaly: Anomaly) -> str:

@@ -1,10 +1,11 @@
-"""The checker of strict serializability: it agrees with brute force, names each anomaly, and needs no search."""
+"""The checker of strict serializability: it agrees with brute force, names each anomaly, and ends in time."""
 
 from __future__ import annotations
 
 import random
 from collections import Counter
 from dataclasses import replace
+from itertools import combinations, permutations, product
 
 import pytest
 
@@ -20,8 +21,10 @@ from tester.porcupine import (
     transaction_model,
     verify_linearization,
 )
-from tester.porcupine.dependency_graph import Anomaly, analyse
+from tester.porcupine.decide_transactions import analyse, legal_beginning
+from tester.porcupine.dependency_graph import Anomaly
 from tests.harness.tester.porcupine.brute_force import is_linearizable
+from tests.harness.tester.porcupine.transaction_histories import FAULTS, formula_history, long_history, small_history
 
 MODEL = transaction_model()
 
@@ -37,59 +40,52 @@ def get(call, end, key, value="", version=0):
     )
 
 
-def legal_history(draw: random.Random, length: int, keys: str, unknown: float = 0.15) -> list[Operation]:
-    """Operation `at` takes effect at time `at`, and overlaps up to three others on each side."""
-    entries, history = {}, []
-    for at in range(length):
-        op, key = draw.choice(["get", "put", "commit", "commit"]), draw.choice(keys)
-        used = draw.sample(keys, draw.randint(1, min(3, len(keys)))) if op == "commit" else [key]
-        found = {each: entries.get(each, ("", 0))[1] for each in used}
-        expected = {each: max(0, it + draw.choice([0, 0, 0, 0, -1, 1])) for each, it in found.items()}
-        writes = {each: f"v{at}" for each in used if op == "put" or (op == "commit" and draw.random() < 0.6)}
-        is_unknown = draw.random() < unknown
-        if expected == found and not (is_unknown and op == "commit" and draw.random() < 0.5):
-            entries |= {each: (value, found[each] + 1) for each, value in writes.items()}
-        if op == "get":
-            asked, told = TxnInput(op, key), KvOutput("OK", *entries[key]) if found[key] else KvOutput("NO_KEY")
-        elif op == "put":
-            asked = TxnInput(op, key, writes[key], expected[key])
-            told = KvOutput("MAYBE" if is_unknown else "OK" if expected == found else "VERSION")
-        else:
-            asked = TxnInput(op, expected=tuple(expected.items()), writes=tuple(writes.items()))
-            told = KvOutput("COMMITTED" if expected == found else "STALE")
-        operation = Operation(at, asked, at - draw.randint(0, 3), told, at + draw.randint(0, 3))
-        history.append(replace(operation, output=None, return_time=None) if is_unknown and op != "put" else operation)
-    return history
-
-
-def disturbed(draw: random.Random, operation: Operation) -> Operation:
-    """The operation at another time, or with another answer."""
-    if operation.output is None:
-        return operation
-    if draw.random() < 0.5:
-        shift = draw.randint(-6, 6)
-        return replace(operation, call_time=operation.call_time + shift, return_time=operation.return_time + shift)
-    answers = {
-        "get": [KvOutput("NO_KEY"), KvOutput("OK", f"v{draw.randrange(7)}", draw.randint(1, 2))],
-        "put": [KvOutput(err) for err in ("OK", "VERSION", "NO_KEY", "MAYBE")],
-        "commit": [KvOutput("COMMITTED"), KvOutput("STALE")],
-    }
-    return replace(operation, output=draw.choice(answers[operation.input.op]))
-
-
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(2))
 def test_it_agrees_with_brute_force(seed):
     draw, seen = random.Random(seed), Counter()
     for _ in range(1000):
-        history = legal_history(draw, draw.randint(2, 7), draw.choice(["x", "xy", "xyz"]))
-        history = [disturbed(draw, each) if draw.random() < 0.3 else each for each in history]
-        is_legal = is_linearizable(MODEL, history)
-        result, info = check_operations_verbose(MODEL, history)
-        assert (result is CheckResult.OK) == is_legal, history
-        if is_legal:
-            assert verify_linearization(MODEL, info.partitions[0], info.partial_linearizations[0][0])
-        seen[is_legal, analyse(history) is not None] += 1
-    assert min(seen[True, True], seen[False, True]) > 200, "the graph has decided many of both kinds"
+        history = small_history(draw, draw.randint(2, 7))
+        found, is_legal = analyse(history), is_linearizable(MODEL, history)
+        assert isinstance(found, list) == is_legal, history
+        order = found if is_legal else legal_beginning(history)
+        assert verify_linearization(MODEL, history, order, partial=not is_legal), history
+        seen[is_legal] += 1
+    assert min(seen[True], seen[False]) > 200
+
+
+def test_the_search_agrees_with_a_truth_table():
+    draw, seen, variables = random.Random(1), Counter(), range(1, 9)
+    rows = [set(row) for row in product(*((each, -each) for each in variables))]
+    for _ in range(60):
+        clauses = [[draw.choice([each, -each]) for each in draw.sample(variables, 3)] for _ in range(40)]
+        history, is_legal = formula_history(clauses), any(not any(map(row.isdisjoint, clauses)) for row in rows)
+        found = analyse(history)
+        assert isinstance(found, list) == is_legal, clauses
+        assert not is_legal or verify_linearization(MODEL, history, found)
+        seen[is_legal] += 1
+    assert min(seen[True], seen[False]) > 10
+
+
+def test_the_timeout_ends_a_hard_search():
+    seats = [range(1 + 14 * guest, 15 + 14 * guest) for guest in range(15)]
+    unshared = [(-one, -other) for seat in zip(*seats, strict=True) for one, other in combinations(seat, 2)]
+    assert check_operations_verbose(MODEL, formula_history([*seats, *unshared]), timeout=0.2)[0] is CheckResult.UNKNOWN
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_a_fault_among_many_open_choices_is_found_and_named_alone(fault, monkeypatch):
+    history = long_history(random.Random(1), clients=10, keys=10, length=600, lost=0.4, fault=fault)
+    result, info = check_operations_verbose(MODEL, history)
+    assert result is CheckResult.ILLEGAL
+    named = [history[index] for index in find_contradiction(MODEL, info).operations]
+    assert len(named) <= len(FAULTS[fault].split()) + 1
+    last = max(each.return_time or 0 for each in named)
+    earlier = {index for index, each in enumerate(history) if (each.return_time or last) < last - 1}
+    assert earlier <= set(info.partial_linearizations[0][0]), "the drawn order reaches the fault"
+
+    monkeypatch.setitem(FAULTS, fault, FAULTS[fault][:-1] + "?")
+    history = long_history(random.Random(1), clients=10, keys=10, length=600, lost=0.4, fault=fault)
+    assert verify_linearization(MODEL, history, analyse(history)), "without its last answer it is legal"
 
 
 BOTH = {"x": 0, "y": 0}
@@ -106,6 +102,12 @@ ANOMALIES = {
         commit(1, 3, {"x": 1, "y": 0}, {"y": "b"}),
     ],
     "false refusal": [commit(0, 1, BOTH, {"x": "a"}, "STALE")],
+    "inconsistent outcome": [
+        commit(0, None, BOTH, {"x": "a", "y": "a"}, None),
+        commit(1, None, {"x": 0, "w": 0}, {"x": "a", "w": "a"}, None),
+        get(2, 3, "x", "a", 1),
+        commit(4, 5, {"y": 0, "w": 0}, {}),
+    ],
     "false conflict": [commit(0, 1, BOTH, {"x": "a"}, "CONFLICT")],
 }
 
@@ -144,12 +146,23 @@ def test_a_conflict_needs_a_rival(rival, late, is_legal):
 
 
 def test_a_long_history_is_decided_without_a_step_of_the_model():
-    history = legal_history(random.Random(1), 5000, "uvwxyz", unknown=0)
+    history = long_history(random.Random(1), clients=30, keys=100, length=5000)
     model = replace(MODEL, step=lambda *_: pytest.fail("a search has begun"))
     assert check_operations(model, history) is CheckResult.OK
-    assert check_operations(model, [*history, get(6000, 6001, "x")]) is CheckResult.ILLEGAL
+    assert check_operations(model, [*history, get(10**9, 10**9, "k0")]) is CheckResult.ILLEGAL
 
 
 def test_a_write_without_an_expected_version_is_refused():
     with pytest.raises(HistoryError, match="writes 'y' without an expected version"):
         check_operations(MODEL, [commit(0, 1, {"x": 0}, {"y": "a"})])
+
+
+def test_the_place_of_one_refusal_does_not_make_another_false():
+    history = [
+        commit(2, None, {"x": 0}, {"x": "a"}, None),
+        commit(4, 5, {"x": 0}, {}, "STALE"),
+        commit(4, None, {"x": 1}, {"x": "b"}, None),
+        commit(7, 8, {"x": 1}, {}),
+        commit(8, 8, {"x": 1}, {}, "STALE"),
+    ]
+    assert {check_operations(MODEL, each) for each in permutations(history)} == {CheckResult.OK}

@@ -1,0 +1,186 @@
+"""Searches for options that settle all choices, and whose edges leave a `TimedGraph` with an order.
+
+An *option* is a set of edges, and a *choice* needs at least one of its options. The method is conflict-driven clause
+learning. Each dead end yields a clause that rules out its cause, and the search jumps back to that cause. So choices
+that do not affect each other add to the time, and do not multiply it. The search is exact, and at worst exponential.
+
+Options are positive numbers. The *literal* `n` says that option `n` is taken, and `-n` that it is not. `KNOWN` is the
+option that is always taken. An option that is still unassigned at the end is not taken.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict, defaultdict
+from collections.abc import Collection, Iterable, Sequence
+from typing import NamedTuple
+
+from tester.porcupine.time_limit import check_time
+from tester.porcupine.timed_graph import KNOWN, TimedGraph
+
+__all__ = ["ChoiceSearch"]
+
+
+class _Clause(NamedTuple):
+    """At least one of `literals` holds. The first two are watched. It follows from the nodes in `blamed`."""
+
+    literals: list[int]
+    blamed: Collection[int] = ()
+
+
+class ChoiceSearch:
+    """Add the options and the choices, then call `refute` once."""
+
+    def __init__(self, graph: TimedGraph) -> None:
+        self._graph = graph
+        self._edges: dict[int, Sequence[tuple[int, int]]] = {KNOWN: ()}
+        self._rivals: dict[int, list[Sequence[int]]] = defaultdict(list)
+        self._choices: list[tuple[int, Sequence[int]]] = []
+        """The condition and the options of each choice."""
+        self._opened_by: dict[int, list[int]] = defaultdict(list)
+        self._settled_by: dict[int, list[int]] = defaultdict(list)
+        self._agenda: OrderedDict[int, None] = OrderedDict()
+        """Choices, the most urgent last. Invariant: after propagation it has each choice that still needs an option."""
+        self._watchers: dict[int, list[_Clause]] = defaultdict(list)
+        self._levels: dict[int, int] = {}
+        """Each literal that holds -> the number of guesses in force when it was assigned."""
+        self._trail: list[tuple[int, _Clause]] = []
+        """The same literals in order, each with the clause that forced it. That of a guess is empty."""
+        self._propagated = 0
+        """The consequences of so many literals of the trail have been drawn."""
+        self._guesses: list[tuple[int, tuple[int, int]]] = []
+        """The length of the trail, and the graph's mark, before each guess."""
+
+    def add_option(self, edges: Sequence[tuple[int, int]] = ()) -> int:
+        option = KNOWN + len(self._edges)
+        self._edges[option] = edges
+        return option
+
+    def add_choice(self, options: Sequence[int], blamed: Collection[int] = (), *, condition: int = KNOWN) -> None:
+        """If `condition` is taken, one of `options` must be, because of the nodes `blamed`. They are tried in order."""
+        self._opened_by[condition].append(len(self._choices))
+        for option in options:
+            self._settled_by[option].append(len(self._choices))
+        self._choices.append((condition, options))
+        self._watch(_Clause([-condition, *(options or [-KNOWN])], blamed))
+
+    def add_rivals(self, options: Sequence[int]) -> None:
+        """At most one of `options` may be taken."""
+        for option in options:
+            self._rivals[option].append(options)
+
+    def is_taken(self, option: int) -> bool:
+        return option in self._levels
+
+    def refute(self) -> set[int] | None:
+        """The nodes that rule out every solution; or None if there is one, whose edges are then in the graph.
+
+        Raises:
+            OutOfTime: see `check_time`.
+        """
+        self._assign(KNOWN, _Clause([]))
+        while True:
+            if conflict := self._propagate():
+                learned, involved = self._resolve(conflict)
+                if not self._guesses:
+                    return set(learned.blamed)
+                check_time()
+                self._jump_back(self._levels[-learned.literals[1]], involved)
+                self._watch(learned)
+                self._assign(learned.literals[0], learned)
+            elif option := self._next_guess():
+                self._guesses.append((len(self._trail), self._graph.mark()))
+                self._assign(option, _Clause([]))
+            else:
+                return None
+
+    def _watch(self, clause: _Clause) -> None:
+        for literal in clause.literals[:2]:
+            self._watchers[literal].append(clause)
+
+    def _assign(self, literal: int, reason: _Clause) -> None:
+        self._levels[literal] = len(self._guesses)
+        self._trail.append((literal, reason))
+
+    def _schedule(self, choices: Iterable[int], *, is_urgent: bool) -> None:
+        for choice in choices:
+            self._agenda[choice] = None
+            self._agenda.move_to_end(choice, last=is_urgent)
+
+    def _next_guess(self) -> int | None:
+        while self._agenda:
+            condition, options = self._choices[self._agenda.popitem()[0]]
+            if self.is_taken(condition) and not any(map(self.is_taken, options)):
+                return next(option for option in options if -option not in self._levels)
+        return None
+
+    def _propagate(self) -> _Clause | None:
+        """Draws all consequences of the trail. Like the next two methods, it returns a violated clause, if any."""
+        while self._propagated < len(self._trail):
+            literal, _ = self._trail[self._propagated]
+            self._propagated += 1
+            if conflict := (literal > 0 and self._take(literal)) or self._visit_watchers(-literal):
+                return conflict
+        return None
+
+    def _take(self, option: int) -> _Clause | None:
+        for rivals in self._rivals[option]:
+            for rival in rivals:
+                if rival != option and -rival not in self._levels:
+                    clause = _Clause([-rival, -option])
+                    if self.is_taken(rival):
+                        return clause
+                    self._assign(-rival, clause)
+        for first, second in self._edges[option]:
+            if path := self._graph.add_edge(first, second, option):
+                return _Clause([-label for _, label in path], [node for node, _ in path])
+        self._schedule(self._opened_by[option], is_urgent=True)
+        return None
+
+    def _visit_watchers(self, false: int) -> _Clause | None:
+        """Each clause that watches `false` finds another literal to watch, or forces its last one."""
+        holds, watchers = self._levels, self._watchers[false]
+        for place in reversed(range(len(watchers))):
+            clause = watchers[place]
+            literals = clause.literals
+            if literals[0] == false:
+                literals[:2] = literals[1], false
+            if literals[0] in holds:
+                continue
+            if other := next((at for at in range(2, len(literals)) if -literals[at] not in holds), None):
+                literals[1], literals[other] = literals[other], false
+                self._watchers[literals[1]].append(watchers.pop(place))
+            elif -literals[0] in holds:
+                return clause
+            else:
+                self._assign(literals[0], clause)
+        return None
+
+    def _resolve(self, conflict: _Clause) -> tuple[_Clause, set[int]]:
+        """Replaces the causes of a conflict by their reasons, until only one depends on the last guess.
+
+        Without a guess it replaces all. Returns the clause that forbids the causes, the latest first, and all literals
+        that were involved.
+        """
+        level, blamed = len(self._guesses), set(conflict.blamed)
+        causes = {KNOWN, *(-each for each in conflict.literals)}
+        involved = set(causes)
+        for literal, reason in reversed(self._trail):
+            if literal in causes:
+                if level and sum(self._levels[each] == level for each in causes) == 1:
+                    break
+                causes.remove(literal)
+                causes.update(-each for each in reason.literals if each != literal)
+                involved |= causes
+                blamed.update(reason.blamed)
+        ordered = sorted(causes, key=lambda each: (-self._levels[each], each))
+        return _Clause([-each for each in ordered], tuple(blamed)), involved
+
+    def _jump_back(self, level: int, involved: set[int]) -> None:
+        """Keeps `level` guesses. Choices that were not involved go last, or each dead end would repeat them all."""
+        self._propagated, mark = self._guesses[level]
+        del self._guesses[level:]
+        self._graph.undo(mark)
+        for literal, _ in self._trail[self._propagated :]:
+            del self._levels[literal]
+            self._schedule(self._settled_by.get(literal, ()), is_urgent=literal in involved)
+        del self._trail[self._propagated :]

@@ -1,0 +1,272 @@
+"""Decides whether a history of versioned transactions is strictly serializable, or names its anomaly.
+
+    history --> dependency_graph: what is known --> what is left open --> choice_search --> an order, or an anomaly
+
+The known graph leaves two kinds of choices:
+
+- A refusal comes before one of its versions is written, or after one is replaced. A put that ended in MAYBE has these
+  options too, and that of taking effect.
+- A version without a known writer is *open*. If anything needs it, exactly one operation with an unknown outcome wrote
+  it. That operation in turn needs the versions that it expected.
+
+An open version has two nodes, so that its readers are ordered before its writer is chosen:
+
+    readers of version 3 --> entry of 4 --> (the writer) --> exit of 4 --> readers of version 4
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import chain
+from typing import NamedTuple
+
+from tester.porcupine.choice_search import ChoiceSearch
+from tester.porcupine.dependency_graph import Anomaly, DependencyGraph, Version
+from tester.porcupine.model import Operation, Time
+from tester.porcupine.time_limit import OutOfTime, check_time
+from tester.porcupine.timed_graph import TimedGraph
+from tester.porcupine.transaction_effects import TxnInput, claim_of
+
+__all__ = ["analyse", "legal_beginning"]
+
+
+def analyse(operations: Sequence[Operation], late: float = 0) -> list[int] | Anomaly:
+    """A serial order of the operations, as indices; or why there is none.
+
+    Args:
+        late: see `transaction_model`.
+    """
+    found = _decide(operations, late)
+    if isinstance(found, Anomaly) and len(found.operations) > 2 and not found.edges:
+        return _shortened(found, operations, late)
+    return found
+
+
+def _decide(operations: Sequence[Operation], late: float) -> list[int] | Anomaly:
+    known = DependencyGraph(operations)
+    if anomaly := known.find_writers() or known.find_cycle():
+        return anomaly
+    choices = _Choices(operations, known)
+    return choices.add_writers() or choices.add_refusals() or _lone_conflict(operations, late) or choices.settle()
+
+
+def _shortened(anomaly: Anomaly, operations: Sequence[Operation], late: float) -> Anomaly:
+    """The search may blame later operations than it needs. The shortest illegal beginning has none of them."""
+    returns = {operations[index].return_time for index in anomaly.operations}
+    found = _bisect(operations, late, (math.nextafter(end, math.inf) for end in returns if end is not None))
+    # A read may seem to have no writer only because the beginning lacks it.
+    others = [each for each in found if isinstance(each, Anomaly) and each.name not in ("garbage read", "dirty read")]
+    return min([anomaly, *others], key=lambda each: len(each.operations))
+
+
+def legal_beginning(operations: Sequence[Operation], late: float = 0) -> list[int]:
+    """An order of an illegal history up to its first answer that fits none. It is shorter if the time runs out."""
+    found = _bisect(operations, late, (each.return_time for each in operations if each.return_time is not None))
+    return next((each for each in reversed(found) if not isinstance(each, Anomaly)), [])
+
+
+def _bisect(operations: Sequence[Operation], late: float, instants: Iterable[Time]) -> list[list[int] | Anomaly]:
+    """Looks for the first of `instants` before which the history is illegal. Returns the result of each check."""
+    results: list[list[int] | Anomaly] = []
+
+    def is_illegal_before(instant: Time) -> bool:
+        check_time()
+        called = [index for index, each in enumerate(operations) if each.call_time <= instant]
+        found = _decide([_before(instant, operations[index]) for index in called], late)
+        if isinstance(found, Anomaly):
+            results.append(replace(found, operations=tuple(called[place] for place in found.operations)))
+            return True
+        results.append([called[place] for place in found])
+        return False
+
+    with suppress(OutOfTime):
+        bisect_left(sorted(set(instants)), True, key=is_illegal_before)
+    return results
+
+
+def _before(instant: Time, operation: Operation) -> Operation:
+    """The operation without an answer from `instant` on. If it wrote nothing, it can only cause a CONFLICT."""
+    if operation.return_time is None or operation.return_time < instant:
+        return operation
+    asked = operation.input
+    if not claim_of(asked, operation.output).writes:
+        asked = TxnInput("commit", expected=tuple((key, 0) for key in asked.keys))
+    return Operation(operation.client_id, asked, operation.call_time)
+
+
+class _Place(NamedTuple):
+    """An option of a refusal."""
+
+    is_impossible: bool
+    narrowing: Time
+    """By how much it narrows the interval of the write; at most 0 if it constrains nothing."""
+    edges: list[tuple[int, int]]
+    needs: list[Version]
+
+
+class _Choices:
+    """The choices that a dependency graph without cycles leaves. An operation's node is its index."""
+
+    def __init__(self, operations: Sequence[Operation], known: DependencyGraph) -> None:
+        self._operations, self._known = operations, known
+        self._graph = TimedGraph([each.call_time for each in operations], list(known.returns))
+        self._search = ChoiceSearch(self._graph)
+        self._entries, self._exits = dict(known.writers), dict(known.writers)
+        """A version that may be written -> the nodes around its write. A known writer is both."""
+        self._written: dict[Version, int] = {}
+        """An open version -> the option that it is written."""
+        self._effects: dict[int, int] = {}
+        """An operation whose outcome is open -> the option that it takes effect."""
+
+    def add_writers(self) -> Anomaly | None:
+        """Adds the known edges, and the choice of a writer for each open version."""
+        known, search = self._known, self._search
+        candidates = {version: its for version, its in known.candidates.items() if version not in known.writers}
+        for version, writers in candidates.items():
+            first_call = min(self._operations[each].call_time for each in writers)
+            self._entries[version] = self._graph.add_node(first_call, math.inf)
+            self._exits[version] = self._graph.add_node(first_call, math.inf)
+            self._written[version] = search.add_option()
+        for first, second in chain(known.edges(), *map(self._edges_around, sorted(candidates))):
+            if path := self._graph.add_edge(first, second):
+                return self._anomaly(node for node, _ in path)
+        for version, writers in candidates.items():
+            options = [self._effect_of(each) for each in writers]
+            search.add_choice(options, writers, condition=self._written[version])
+            search.add_rivals(options)
+            if readers := known.readers.get(version):
+                search.add_choice([self._written[version]], readers[:1])
+        return None
+
+    def _edges_around(self, version: Version) -> Iterator[tuple[int, int]]:
+        """The edges of an open version that hold whoever writes it."""
+        previous = version[0], version[1] - 1
+        if previous in self._exits:
+            yield self._exits[previous], self._entries[version]
+        yield from ((reader, self._entries[version]) for reader in self._known.readers.get(previous, ()))
+        yield self._entries[version], self._exits[version]
+        yield from ((self._exits[version], reader) for reader in self._known.readers.get(version, ()))
+
+    def _effect_of(self, index: int) -> int:
+        """The option that an operation with an unknown outcome takes effect."""
+        if index not in self._effects:
+            if obstacles := self._known.obstacles(index):
+                self._effects[index] = self._search.add_option()
+                self._search.add_choice([], obstacles[:1], condition=self._effects[index])
+            else:
+                needs = self._known.claims[index].versions.items()
+                self._effects[index] = self._option(list(self._edges_of_effect(index)), needs)
+        return self._effects[index]
+
+    def _edges_of_effect(self, index: int) -> Iterator[tuple[int, int]]:
+        claim = self._known.claims[index]
+        for key, number in claim.versions.items():
+            if (key, number) in self._exits:
+                yield self._exits[key, number], index
+            if key in claim.writes:
+                yield self._entries[key, number + 1], index
+                yield index, self._exits[key, number + 1]
+            elif (key, number + 1) in self._entries:
+                yield index, self._entries[key, number + 1]
+
+    def _option(self, edges: list[tuple[int, int]], needs: Iterable[Version]) -> int:
+        """An option that can be taken only if the keys reach the versions `needs`."""
+        option = self._search.add_option(edges)
+        for version in needs:
+            if version in self._written:
+                self._search.add_choice([self._written[version]], condition=option)
+            elif version[1] and version not in self._known.writers:
+                self._search.add_choice([], condition=option)
+        return option
+
+    def add_refusals(self) -> Anomaly | None:
+        """Adds the choice of each operation that returned and is not known to have taken effect."""
+        known = self._known
+        refusals = [index for index, end in enumerate(known.returns) if end < math.inf and index not in known.before]
+        latest = self._graph.latest() if refusals else []
+        for index in refusals:
+            places = sorted(self._places(index, latest))
+            if known.claims[index].is_refused:
+                if not places or places[0].is_impossible:
+                    proof = "each key had the expected version during the whole call"
+                    return Anomaly("false refusal", (index,), (proof,))
+                if places[0].narrowing <= 0:  # it fits every solution, so there is nothing to choose
+                    for edge in places[0].edges:
+                        self._graph.add_edge(*edge)
+                    continue
+            options = [self._option(place.edges, place.needs) for place in places]
+            if known.claims[index].may_be_refused and all(place.edges for place in places):  # else a version is missing
+                options.append(self._effect_of(index))
+            self._search.add_choice(options, [index])
+        return None
+
+    def _places(self, index: int, latest: Sequence[Time]) -> Iterator[_Place]:
+        call, end, earliest = self._operations[index].call_time, self._known.returns[index], self._graph.earliest
+        for key, number in self._known.claims[index].versions.items():
+            if (node := self._entries.get((key, number))) is not None:
+                yield _Place(latest[node] < call, call - earliest[node], [(index, node)], [])
+            elif number:  # the key never gets there
+                yield _Place(False, -math.inf, [], [])
+            if (node := self._exits.get((key, number + 1))) is not None:
+                yield _Place(earliest[node] > end, latest[node] - end, [(node, index)], [(key, number + 1)])
+
+    def settle(self) -> list[int] | Anomaly:
+        """Searches the choices. The order omits the unanswered operations that it does not need."""
+        if (blamed := self._search.refute()) is not None:
+            return self._anomaly(blamed)
+        placed = {index for index, option in self._effects.items() if self._search.is_taken(option)}
+        placed.update(self._known.before, (index for index, end in enumerate(self._known.returns) if end < math.inf))
+        return [node for node in self._graph.order() if node in placed]
+
+    def _anomaly(self, nodes: Iterable[int]) -> Anomaly:
+        """Describes a refutation: its answers by the time of their return, then its unanswered operations."""
+        known, blamed = self._known, set(nodes)
+        for version in self._written:
+            if self._entries[version] in blamed or self._exits[version] in blamed:
+                blamed.update(known.candidates[version])
+        named = [node for node in sorted(blamed) if node < len(self._operations)]
+        for index in named:
+            if index in known.witnesses and known.witnesses[index] not in named:
+                named.append(known.witnesses[index])
+        named.sort(key=lambda index: (known.returns[index], index))
+        name = "false refusal" if any(known.claims[index].is_refused for index in named) else "inconsistent outcome"
+        return Anomaly(name, tuple(named), tuple(self._proof(index, named) for index in named))
+
+    def _proof(self, index: int, named: list[int]) -> str:
+        claim = self._known.claims[index]
+        if claim.is_refused:
+            return f"it was refused, so it did not find {_listed(claim.versions.items())}"
+        proof = f"it read {_listed(claim.versions.items())}"
+        if claim.writes:
+            proof += f", and wrote {_listed(self._known.made_by(index))}"
+        if index in self._known.witnesses:
+            return f"({named.index(self._known.witnesses[index]) + 1}) saw its effect, so {proof}"
+        return f"if it took effect, {proof}" if claim.may_be_refused else proof
+
+
+def _listed(versions: Iterable[Version]) -> str:
+    return " with ".join(f"version {number} of {key!r}" for key, number in versions)
+
+
+def _lone_conflict(operations: Sequence[Operation], late: float) -> Anomaly | None:
+    """The first commit that ended in CONFLICT, though no other operation on its keys was running."""
+    spans: dict[str, list[tuple[Time, Time]]] = defaultdict(list)
+    for each in operations:
+        for key in each.input.keys:
+            spans[key].append((each.call_time, math.inf if each.return_time is None else each.return_time + late))
+    calls = {key: sorted(call for call, _ in its) for key, its in spans.items()}
+    ends = {key: sorted(end for _, end in its) for key, its in spans.items()}
+    for index, each in enumerate(operations):
+        if each.return_time is not None and each.output is not None and each.output.err == "CONFLICT":
+            running = (
+                bisect_right(calls[key], each.return_time) - bisect_left(ends[key], each.call_time)
+                for key in each.input.keys
+            )
+            if max(running, default=0) < 2:
+                return Anomaly("false conflict", (index,), ("no other operation on its keys was running",))
+    return None

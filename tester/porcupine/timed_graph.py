@@ -1,0 +1,104 @@
+"""A graph of events that grows edge by edge, and rejects an edge that leaves no order.
+
+Each node has an interval. It happens no earlier than the latest start among the nodes that lead to it. There is an
+order as long as the graph has no cycle, and that instant is within each node's interval.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from tester.porcupine.model import Time
+
+__all__ = ["KNOWN", "Step", "TimedGraph"]
+
+KNOWN = 1
+"""The label of the edges that depend on no choice."""
+
+Step = tuple[int, int]
+"""A node, and the label of the edge over which it is reached."""
+
+
+class TimedGraph:
+    """Nodes are numbered from 0. Each edge has a label, by which the caller knows why it is there."""
+
+    def __init__(self, starts: list[Time], ends: list[Time]) -> None:
+        self.earliest = starts
+        """The first instant at which each node can happen. Invariant: it never falls along an edge."""
+        self._ends = ends
+        self._after: list[list[Step]] = [[] for _ in starts]
+        self._causes: dict[int, Step | None] = {}
+        """A node that is later than its start -> the predecessor that delays it."""
+        self._added: list[int] = []
+        """The first node of each edge, in the order in which they were added."""
+        self._delays: list[tuple[int, Time, Step | None]] = []
+        """Each delayed node, with its instant and its cause before the delay."""
+
+    def add_node(self, start: Time, end: Time) -> int:
+        self.earliest.append(start)
+        self._ends.append(end)
+        self._after.append([])
+        return len(self._after) - 1
+
+    def add_edge(self, first: int, second: int, label: int = KNOWN) -> list[Step]:
+        """Adds an edge and returns []. If that leaves no order, it changes nothing and returns the path to blame."""
+        earliest, instant = self.earliest, self.earliest[first]
+        if earliest[second] <= instant:
+            parents, reached = {second: (first, label)}, [second]
+            for node in reached:
+                if node == first or self._ends[node] < instant:
+                    return list(self._path(node, first, parents))
+                for later, its_label in self._after[node]:
+                    if earliest[later] <= instant and later not in parents:  # a later node cannot lead to `first`
+                        parents[later] = node, its_label
+                        reached.append(later)
+            for node in reached:
+                if earliest[node] < instant:
+                    self._delays.append((node, earliest[node], self._causes.get(node)))
+                    earliest[node], self._causes[node] = instant, parents[node]
+        self._after[first].append((second, label))
+        self._added.append(first)
+        return []
+
+    def _path(self, last: int, first: int, parents: dict[int, Step]) -> Iterator[Step]:
+        """Goes back from `last` to `first`. Unless that is a cycle, it goes on to the node that starts too late."""
+        yield last, KNOWN
+        yield (step := parents[last])
+        while step[0] != first:
+            yield (step := parents[step[0]])
+        while last != first and (cause := self._causes.get(step[0])):
+            yield (step := cause)
+
+    def mark(self) -> tuple[int, int]:
+        """The present state, for `undo`."""
+        return len(self._added), len(self._delays)
+
+    def undo(self, mark: tuple[int, int]) -> None:
+        """Removes the edges that were added since `mark`."""
+        while len(self._added) > mark[0]:
+            self._after[self._added.pop()].pop()
+        while len(self._delays) > mark[1]:
+            node, instant, cause = self._delays.pop()
+            self.earliest[node], self._causes[node] = instant, cause
+
+    def latest(self) -> list[Time]:
+        """The last instant at which each node can happen."""
+        latest = list(self._ends)
+        for node in reversed(self.order()):
+            for later, _ in self._after[node]:
+                latest[node] = min(latest[node], latest[later])
+        return latest
+
+    def order(self) -> list[int]:
+        """All nodes, in an order that agrees with the edges and the intervals."""
+        waits = [0] * len(self._after)
+        for steps in self._after:
+            for later, _ in steps:
+                waits[later] += 1
+        ready = [node for node, count in enumerate(waits) if not count]
+        for node in ready:
+            for later, _ in self._after[node]:
+                waits[later] -= 1
+                if not waits[later]:
+                    ready.append(later)
+        return sorted(ready, key=self.earliest.__getitem__)

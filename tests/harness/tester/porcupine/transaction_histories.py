@@ -1,0 +1,174 @@
+"""Generates histories of the store with transactions: small ones of any shape, and long ones whose verdict is known."""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterator, Mapping, Sequence
+from random import Random
+
+from tester.porcupine import KvOutput, Operation, TxnInput
+
+__all__ = ["FAULTS", "formula_history", "long_history", "small_history"]
+
+_MEAN_DELAY = 1000
+
+
+class _Store:
+    """A correct store, and a history in which each operation has a client of its own."""
+
+    def __init__(self) -> None:
+        self.entries: dict[str, tuple[str, int]] = {}
+        self.history: list[Operation] = []
+
+    def versions(self, *keys: str) -> dict[str, int]:
+        return {key: self.entries.get(key, ("", 0))[1] for key in keys}
+
+    def read(self, key: str) -> KvOutput:
+        return KvOutput("OK", *self.entries[key]) if key in self.entries else KvOutput("NO_KEY")
+
+    def apply(self, asked: TxnInput) -> KvOutput:
+        expected = dict(asked.expected)
+        if self.versions(*expected) != expected:
+            return KvOutput("STALE")
+        self.entries |= {key: (value, expected[key] + 1) for key, value in asked.writes}
+        return KvOutput("COMMITTED")
+
+    def record(self, asked: TxnInput, call: float, told: KvOutput | None = None, end: float | None = None) -> None:
+        self.history.append(Operation(len(self.history), asked, call, told, None if told is None else end))
+
+
+def _commit(expected: Mapping[str, int], written: Sequence[str] = (), value: str = "v") -> TxnInput:
+    return TxnInput("commit", expected=tuple(expected.items()), writes=tuple((key, value) for key in written))
+
+
+def small_history(draw: Random, length: int) -> list[Operation]:
+    """Has repeated requests, equal values and times, guessed versions and lost answers. Some answers are wrong."""
+    store, commits = _Store(), list[TxnInput]()
+    keys, values = "wxyz"[: draw.randint(1, 4)], draw.choice(["a", "a", "ab", "abcdef"])
+    lost, spread, wrong = draw.choice([0.2, 0.5, 0.9]), draw.choice([0, 1, 3, 6]), draw.choice([1, 2]) / length
+    for at in range(length):
+        op = draw.choice(["get", "put", "commit", "commit", "commit"])
+        used = draw.sample(keys, draw.randint(1, min(3, len(keys))) if op == "commit" else 1)
+        expected = {key: it + draw.choice([0] * 9 + [-1, -1, 1]) for key, it in store.versions(*used).items()}
+        written = [key for key in used if op == "put" or (op == "commit" and draw.random() < 0.6)]
+        asked = _commit(expected, written, value := draw.choice(values))
+        if op == "commit":
+            commits.append(asked := draw.choice(commits) if commits and draw.random() < 0.2 else asked)
+        is_lost = draw.random() < (lost if asked.writes else 0.1)
+        told = KvOutput("STALE") if is_lost and draw.random() < 0.5 else store.apply(asked)
+        if is_wrong := draw.random() < wrong:
+            told = KvOutput(draw.choice(["STALE", "STALE", "COMMITTED"]))
+        if op == "get":
+            asked = TxnInput(op, used[0])
+            told = KvOutput("OK", value, draw.randint(0, 2)) if is_wrong else store.read(used[0])
+        elif op == "put":
+            asked = TxnInput(op, used[0], value, expected[used[0]])
+            told = KvOutput("MAYBE" if draw.random() < lost else "VERSION" if told.err == "STALE" else "OK")
+            is_lost &= draw.random() < 0.7
+        instant = at + (draw.randint(-6, 6) if draw.random() < wrong else 0)
+        call, end = instant - draw.randint(0, length if is_lost else spread), instant + draw.randint(0, spread)
+        store.record(asked, call, None if is_lost else told, end)
+    return draw.sample(store.history, length)
+
+
+def formula_history(clauses: Sequence[Sequence[int]]) -> list[Operation]:
+    """A history that is legal exactly if a formula in conjunctive normal form is satisfiable.
+
+    Each literal is an unanswered commit that excludes its opposite. Each clause is a refusal that needs one of them.
+    """
+    store = _Store()
+    for literal in sorted({each for clause in clauses for each in clause}):
+        keys = [str(literal), f"variable {abs(literal)}"]
+        store.record(_commit(store.versions(*keys), keys), 0)
+    for clause in clauses:
+        store.record(_commit(store.versions(*map(str, clause))), 1, KvOutput("STALE"), 2)
+    return store.history
+
+
+FAULTS = {
+    "lost update": "Xy+ Xz+",
+    "stale read": "X+ x+",
+    "write skew": "Xy+ xY+",
+    "half of a repeated commit": "XY? XY? x'+ y+",
+    "half of either commit": "XY? XZ? x'+ yz+",
+    "stale read of either commit": "Xy? Xz? x'+ x+",
+    "refusal for a commit that never happened": "XY? x- y+",
+    "refusals for both of two rivals": "XZ? YZ? x- y-",
+    "refusals for a write skew": "Xy? xY? x- y-",
+    "refusals for two of three rivals": "Xyz? xYz? xyZ? xy- yz- xz-",
+}
+"""Commits on three keys, one after the other, that are illegal if nothing else writes these keys meanwhile.
+
+A commit expects the version that a key had before the first of them, or the next one if the key has a prime. It writes
+the keys in capitals. It ends in COMMITTED (+), in STALE (-), or without an answer (?).
+"""
+
+
+def long_history(
+    draw: Random, *, clients: int, keys: int, length: int, lost: float = 0.1, fault: str | None = None
+) -> list[Operation]:
+    """Clients read up to three keys, and commit some of them. The history is legal unless it has one of `FAULTS`.
+
+    The share `lost` of the commits gets no answer. These take effect at once, much later or never, and half of them are
+    sent again. In some histories all values are equal, or clients know the versions without a get.
+    """
+    store, names = _Store(), [f"k{number}" for number in range(keys)]
+    values, reads = draw.choice([1, 3, 10**9]), draw.choice([0.2, 1, 1])
+
+    def delay() -> int:
+        return 1 + int(draw.expovariate(1 / _MEAN_DELAY))
+
+    def late(asked: TxnInput) -> Iterator[int]:
+        store.apply(asked)
+        yield from ()
+
+    def client(end: int) -> Iterator[int]:
+        """Yields the instant of each effect."""
+        while True:
+            expected = store.versions(*draw.sample(names, draw.randint(1, 3)))
+            for key in list(expected) if draw.random() < reads else ():
+                yield (instant := end + delay())
+                expected |= store.versions(key)
+                store.record(TxnInput("get", key), end + 1, store.read(key), end := instant + delay())
+            asked = _commit(expected, [key for key in expected if draw.random() < 0.7], f"v{draw.randrange(values)}")
+            while True:
+                yield (instant := end + delay())
+                call, end = end + 1, instant + delay()
+                if draw.random() >= lost:
+                    store.record(asked, call, store.apply(asked), end)
+                    break
+                store.record(asked, call)
+                if draw.random() < 0.7:
+                    when = instant + draw.choice([0, 0, 10 * delay()])
+                    heapq.heappush(due, (when, -len(store.history), late(asked)))
+                if draw.random() < 0.5:
+                    break
+
+    due = [(0, number, client(0)) for number in range(clients)]
+    fault_at = draw.randrange(length // 10, length * 9 // 10)
+    while len(store.history) < length:
+        now, number, process = heapq.heappop(due)
+        if (following := next(process, None)) is not None:
+            heapq.heappush(due, (following, number, process))
+        if fault and len(store.history) >= fault_at and due[0][0] > now:
+            _add_fault(store, FAULTS[fault], draw.sample(names, 3), now)
+            fault = None
+    return sorted(store.history, key=lambda each: each.call_time)
+
+
+def _add_fault(store: _Store, script: str, keys: Sequence[str], now: int) -> None:
+    """Runs a script between `now` and `now + 1`, amid the clients' operations, and on their keys.
+
+    No client's commit can explain it. A commit before it makes new versions, and the script's last commits leave them
+    behind before any client has seen them, so no client expects them.
+    """
+    store.record(first := _commit(store.versions(*keys), keys), now + 0.01, store.apply(first), now + 0.02)
+    start, named = store.versions(*keys), dict(zip("xyz", keys, strict=True))
+    for place, word in enumerate(script.split(), 1):
+        expected = {key: start[key] + (f"{it}'" in word) for it, key in named.items() if it in word.lower()}
+        asked = _commit(expected, [key for it, key in named.items() if it.upper() in word])
+        told = {"+": KvOutput("COMMITTED"), "-": KvOutput("STALE"), "?": None}[word[-1]]
+        store.record(asked, now + place / 10, told, now + place / 10 + 0.05)
+    for key in keys:  # unanswered, so that they do not reveal who wrote the next versions
+        store.record(last := _commit({key: start[key]}, [key]), now + 0.9)
+        store.apply(last)
