@@ -41,7 +41,7 @@ from kvraft.service.consensus.entry_kinds import is_administrative, membership_c
 from kvraft.service.consensus.events import Listeners
 from kvraft.service.consensus.log_store import Change, LogStore, Save, SnapshotFile
 from kvraft.service.consensus.memory_log import RecordedLog
-from kvraft.service.consensus.progress import Flight, Progress, State
+from kvraft.service.consensus.progress import Flight, Progress, State, size_of
 from kvraft.service.consensus.read_rounds import Callback, ReadRounds
 from kvraft.service.consensus.timing import Timing
 from kvraft.service.consensus.transport import Sender
@@ -97,6 +97,8 @@ class EventRaft(ProductionRaft):
 
     log: RecordedLog
     snapshot_data: Any
+    window_bytes = 1 << 30
+    """The most bytes of commands in flight to all peers together. A node sets it from its budget."""
     _membership_in = staticmethod(membership_in)
     _command_of = staticmethod(membership_command)
 
@@ -185,6 +187,10 @@ class EventRaft(ProductionRaft):
 
     def persist_bytes(self) -> int:
         return self.log.size
+
+    def bytes_in_flight(self) -> int:
+        """The size of the commands that peers have been sent and have not answered."""
+        return sum(progress.bytes_in_flight for progress in self.progress_of)
 
     def is_needed(self, index: int) -> bool:
         """Whether a follower that can be reached has yet to get the entry at `index` from this leader."""
@@ -492,7 +498,7 @@ class EventRaft(ProductionRaft):
             return request
         first = self.next_index[peer]
         if leads and first <= self.log.last_index:
-            if progress.has_room():
+            if progress.has_room() and self._fits_window(progress, first):
                 self.next_send[peer] = now + self.timing.heartbeat
                 if first <= self.log.last_included_index:
                     return self._request_locked(peer)  # the snapshot
@@ -507,6 +513,13 @@ class EventRaft(ProductionRaft):
         self.next_send[peer] = now + self.timing.heartbeat
         known = self.match_index[peer]
         return self._append_request_locked(known if known >= self.log.last_included_index else 0, [])
+
+    def _fits_window(self, progress: Progress, first: int) -> bool:
+        """Whether the append from index `first` on fits into a peer's share of `window_bytes`. A single one does."""
+        if not progress.flights or first <= self.log.last_included_index or not (taken := progress.bytes_in_flight):
+            return True
+        size = size_of(self.log.entries_up_to(first, MAX_BATCH, MOST_APPEND_BYTES))
+        return (taken + size) * len(self.others) <= self.window_bytes
 
     def _append_request_locked(self, prev_log_index: int, entries: list[LogEntry]) -> AppendEntriesArgs:
         # Index 0 has term 0 in every log, so that a server about which nothing is known can be asked about it.

@@ -10,15 +10,21 @@ The states are those of etcd's tracker/progress.go. Deviation: next_index, match
 from __future__ import annotations
 
 import enum
+from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from kvraft.service.consensus.timing import LONGEST_SILENCE
-from raft.messages import AppendEntriesArgs
+from raft.messages import AppendEntriesArgs, LogEntry
 
-__all__ = ["WINDOW", "Flight", "Progress", "State"]
+__all__ = ["WINDOW", "Flight", "Progress", "State", "size_of"]
 
 WINDOW = 16
 """Most appends in flight to one peer."""
+
+
+def size_of(entries: Iterable[LogEntry]) -> int:
+    """The bytes of the commands in `entries`."""
+    return sum([len(entry.command or b"") for entry in entries])
 
 
 class State(enum.IntEnum):
@@ -34,6 +40,7 @@ class Flight(NamedTuple):
 
     request: Any
     sent_at: float
+    size: int = 0
 
 
 class Progress:
@@ -68,11 +75,16 @@ class Progress:
             taken = sum(bool(getattr(flight.request, "entries", None)) for flight in self.flights.values())
         return taken < self.state and not self.has_lost_log
 
+    @property
+    def bytes_in_flight(self) -> int:
+        """The size of the commands in all unanswered appends."""
+        return sum(flight.size for flight in self.flights.values())
+
     def sent(self, sequence: int, request: Any, now: float) -> None:
         if not self.flights:
             self.answered_at = now
         self.asked_at = now
-        self.flights[sequence] = Flight(request, now)
+        self.flights[sequence] = Flight(request, now, size_of(getattr(request, "entries", ())))
 
     def answered(self, sequence: int, now: float) -> Flight | None:
         """The request that has been answered; None if it was forgotten."""

@@ -6,11 +6,12 @@ import asyncio
 import concurrent.futures
 from collections.abc import Iterable
 
-from prometheus_client.core import Metric
+from prometheus_client.core import CounterMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from kvraft.service.metrics.tallies import gauge
 from kvraft.service.net.server import Server
+from kvraft.service.node.budget import Budget
 from kvraft.service.node.health import REASONS
 from kvraft.service.node.node import Node
 from raft.raft import Role
@@ -130,13 +131,25 @@ class NodeGauges(Collector):
             gauge("kv_state_entries", "Keys in the store.", [], {(): float(len(node.store))}),
             gauge("kv_snapshot_bytes", "Bytes of the store's snapshot in force.", [], {(): float(snapshot)}),
         ]
+        found += _of_budget(node.intake.budget)
         if self._server is not None:
+            text = "The longest pause of the event loop in the last minute."
+            found.append(mine("kv_longest_pause_seconds", text, self._server.pauses.longest))
             streams = {
                 (me, "clients"): float(len(self._server.clients.streams)),
                 (me, "peers"): float(len(self._server.peers.streams)),
             }
             found.append(gauge("kv_streams", "gRPC streams that are open here.", ["node", "party"], streams))
         return found
+
+
+def _of_budget(budget: Budget) -> list[Metric]:
+    held = {(pool,): float(size) for pool, size in budget.held().items()}
+    return [
+        gauge("kv_waiting_bytes", "Bytes that wait: requests, replies, peers, backlog.", ["pool"], held),
+        gauge("kv_waiting_limit_bytes", "The budget for all of them: --max-waiting.", [], {(): float(budget.limit)}),
+        CounterMetricFamily("kv_dropped_readers_total", "Slow readers dropped to keep the budget.", budget.dropped),
+    ]
 
 
 def _running_loop() -> asyncio.AbstractEventLoop | None:

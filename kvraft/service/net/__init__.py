@@ -4,11 +4,12 @@ links.py            streams to the peers: the `Transport` of a node on a network
 server.py           Server: the port, TLS, health, reflection
 peers.py            service Raft: requests and snapshots of the peers
 clients.py          service KV: gets, puts, watches, status
-watches.py          one watch
+callers.py          each call's account in the budget; disconnects a caller that does not read
+pauses.py           the longest pause of the event loop
 readiness.py        whether the node serves: for health checks, watches and status
 administration.py   changes of members, backup, restore
 channels.py         options of connections, and advice when one fails
 warnings.py         warnings that are logged once
 authentication.py   who may call
-streams.py          open streams, and the outbox of each
+streams.py          open streams, and the outbox of a peer's
 """

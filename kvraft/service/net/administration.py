@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
+import grpc
+
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.entry_kinds import RESTORE
 from kvraft.service.net.authentication import Admission
-from kvraft.service.net.streams import until_the_caller_leaves
+from kvraft.service.net.callers import Callers
 from kvraft.service.node import Node
-from kvraft.service.node.service_store import RESTORING, parts_of
+from kvraft.service.node.service_store import RESTORING
+from kvraft.service.node.watches import send_backup
 from labrpc.errors import UsageError
 
 __all__ = ["Administration"]
@@ -20,6 +23,7 @@ class Administration:
 
     def __init__(self, node: Node, admission: Admission) -> None:
         self.node, self.admission = node, admission
+        self.callers = Callers(node.intake.budget)
 
     async def ChangeMembers(self, request: Any, context: Any) -> Any:
         is_change = request.HasField("remove") or request.add
@@ -33,15 +37,14 @@ class Administration:
 
     async def Backup(self, request: Any, context: Any) -> None:
         await self.admission.admit_client(context)
-        store = self.node.store
-        with until_the_caller_leaves():
-            if not await self.node.is_up_to_date():
-                await context.write(self._not_leading())
-            elif store.is_restoring:
-                await context.write(pb.AdminResponse(err=pb.INVALID, detail=RESTORING))
-            else:
-                for part in parts_of((key, *entry) for key, entry in store.frozen().items()):
-                    await context.write(pb.AdminResponse(err=pb.OK, part=part))
+        store, account = self.node.store, self.callers.account(context)
+        if not await self.node.is_up_to_date():
+            await account.send(self._not_leading())
+        elif store.is_restoring:
+            await account.send(pb.AdminResponse(err=pb.INVALID, detail=RESTORING))
+        elif not await send_backup(store, account):
+            detail = "too much has changed during the backup; try again over a faster link, or raise --max-waiting"
+            await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, detail)
 
     async def Restore(self, request: Any, context: Any) -> Any:
         await self.admission.admit_operator(context)

@@ -15,16 +15,18 @@ from kvraft.service.consensus.events import Listener
 from kvraft.service.net.administration import Administration
 from kvraft.service.net.authentication import Admission
 from kvraft.service.net.readiness import Readiness
-from kvraft.service.net.streams import Outbox, Streams, greet
-from kvraft.service.net.watches import Watch
+from kvraft.service.net.streams import Streams, greet
 from kvraft.service.node import Node, Operation
-from kvraft.service.node.reads import READ_MODES, Gets
-from kvraft.service.node.settings import ADMITTED, CLIENT_MESSAGE_BYTES, TAKES_MEMBERS
+from kvraft.service.node.budget import bytes_of
+from kvraft.service.node.pipeline import Pipeline
+from kvraft.service.node.reads import READ_MODES
+from kvraft.service.node.settings import ADMITTED, TAKES_MEMBERS
+from kvraft.service.node.watches import Watch
 
 __all__ = ["Clients"]
 
-MOST_UNANSWERED = 10_000
-"""The node reads no more from a stream while so many of its operations have no answer that the client has taken."""
+CALL_BYTES = 16 << 10
+"""About what a call costs in gRPC while it waits."""
 
 
 class Clients(Administration, Listener):
@@ -64,6 +66,8 @@ class Clients(Administration, Listener):
     async def Get(self, request: Any, context: Any) -> Any:
         await self.admission.admit_client(context)
         result = await self._one(request.key, None, 0, READ_MODES.get(request.reads))
+        if result is None:
+            return await self._long_value(request.key, context)
         return pb.GetResponse(
             value=result.value,
             version=result.version,
@@ -79,92 +83,70 @@ class Clients(Administration, Listener):
         return pb.PutResponse(err=result.err, leader=result.leader, detail=result.detail, started=result.started)
 
     async def _one(self, key: str, value: str | None, version: int, reads: str | None) -> Any:
+        """Returns the operation's `Result`; None if it is a get that was deferred."""
         done: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
-        def finish(result: Any) -> None:
+        def finish(result: Any = None) -> None:
             if not done.done():  # else the caller is gone
                 done.set_result(result)
 
-        self.node.submit(Operation(finish, key, value, version, reads))
+        self.node.submit(Operation(finish, key, value, version, reads, defer=finish))
         return await done
+
+    async def _long_value(self, key: str, context: Any) -> Any:
+        """The `GetResponse` of a deferred get. It holds its room until gRPC has sent it."""
+
+        def peek(most: int) -> tuple[tuple[str, int], int]:
+            [value], [version] = self.node.store.look([key])
+            return (value, version), bytes_of(value)
+
+        account = self.callers.account(context)
+        pool = account.budget.requests
+        if not account.try_take(pool, min(CALL_BYTES, pool.largest), is_first=True):
+            return pb.GetResponse(err=pb.BUSY, detail=self.node.intake.no_room)
+        value, version = await account.room_for(peek)
+        account.begin_write()
+        return pb.GetResponse(value=value, version=version, err=pb.OK)
 
     async def Pipeline(self, _requests: Any, context: Any) -> None:
         await self.admission.admit_client(context)
-        limits = self.node.settings.limits
         await self._admit_one_more(self.streams, "clients are connected", context, is_final=self.node.is_leading)
-        outbox = Outbox(context, self._gather)
+        pipeline = Pipeline(self.node, self.callers.account(context))
         try:
             with self.streams.one(), contextlib.ExitStack() as stack:
                 await greet(context, (ADMITTED, "yes"))
                 if TAKES_MEMBERS in dict(context.invocation_metadata() or ()).items():
-                    stack.enter_context(self._telling_members(lambda new: outbox.announce(pb.ResultBatch(members=new))))
+                    stack.enter_context(self._telling_members(pipeline.tell_members))
                 self.node.listeners.tell("client_connected", len(self.streams))
                 while (batch := await context.read()) is not grpc.aio.EOF:
-                    size, most = batch.ByteSize(), limits.message_bytes
-                    self.node.listeners.tell("client_bytes", size, 0)
-                    if size > most and len(batch.operations) + len(batch.gets) > 1:  # one alone is answered INVALID
-                        detail = f"a message of {size} bytes, this cluster takes at most {most}"
-                        await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, detail)
-                    for each in batch.operations:
-                        self._submit(each, outbox)
-                    for gets in batch.gets:
-                        if len(gets.ids) != len(gets.keys):
-                            detail = f"gets with {len(gets.ids)} ids and {len(gets.keys)} keys"
-                            await context.abort(grpc.StatusCode.INVALID_ARGUMENT, detail)
-                        self._submit_gets(gets, outbox)
-                    await outbox.drained(MOST_UNANSWERED)
-                await outbox.drained()
+                    if refusal := self._check_batch(batch):
+                        await context.abort(*refusal)
+                    await pipeline.submit(batch)
+                    del batch  # it would stay in memory until the next one comes
+                    await pipeline.drained()
+                await pipeline.drained(0)
         finally:
-            outbox.close()
-            self.node.hung_up(outbox)
+            pipeline.close()
             self.node.listeners.tell("client_connected", len(self.streams))
 
-    def _gather(self, answers: list[Any]) -> list[Any]:
-        batch = _result_batch(answers)
-        size = batch.ByteSize()
-        self.node.listeners.tell("client_bytes", 0, size)
-        return [batch] if size <= CLIENT_MESSAGE_BYTES else _in_parts(answers)
-
-    def _submit(self, each: Any, outbox: Outbox) -> None:
-        outbox.expected += 1
-        number = each.id
-
-        def finish(result: Any) -> None:
-            result.id = number
-            outbox.put(result)
-
-        kind = each.WhichOneof("kind")
-        if kind == "put":
-            put = each.put
-            self.node.submit(Operation(finish, put.key, put.value, put.version, client=outbox))
-        elif kind == "get":
-            self.node.submit(Operation(finish, each.get.key, None, 0, READ_MODES.get(each.get.reads), outbox))
-        else:
-            finish(pb.Result(err=pb.INVALID, detail="the operation is neither a get nor a put"))
-
-    def _submit_gets(self, gets: Any, outbox: Outbox) -> None:
-        reads = READ_MODES.get(gets.reads) or self.node.settings.reads
-        if reads == "log":
-            for number, key in zip(gets.ids, gets.keys, strict=True):
-                self._submit(pb.Operation(id=number, get=pb.GetRequest(key=key, reads=gets.reads)), outbox)
-            return
-        outbox.expected += len(gets.ids)
-
-        def finish(answer: Any) -> None:
-            if isinstance(answer, list):
-                for result in answer:
-                    outbox.put(result)
-            else:
-                outbox.put(answer, len(answer.ids))
-
-        self.node.gets.submit(Gets(finish, gets.ids, gets.keys, reads))
+    def _check_batch(self, batch: Any) -> tuple[grpc.StatusCode, str] | None:
+        """Counts the bytes of a message, and returns why it ends its stream, if it does."""
+        size, most = batch.ByteSize(), self.node.settings.limits.message_bytes
+        self.node.listeners.tell("client_bytes", size, 0)
+        if size > most and len(batch.operations) + len(batch.gets) > 1:  # one alone is answered INVALID
+            return grpc.StatusCode.RESOURCE_EXHAUSTED, f"a message of {size} bytes, this cluster takes at most {most}"
+        for gets in batch.gets:
+            if len(gets.ids) != len(gets.keys):
+                return grpc.StatusCode.INVALID_ARGUMENT, f"gets with {len(gets.ids)} ids and {len(gets.keys)} keys"
+        return None
 
     async def Watch(self, request: Any, context: Any) -> None:
         await self.admission.admit_client(context)
         if not request.key and not request.prefix:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, "the key is empty; with prefix, that means all keys")
         await self._admit_one_more(self.watches, "watches are open", context, is_final=True)
-        watch, most = Watch(self.node, request, context), self.node.settings.limits.watch_events
+        most = self.node.settings.limits.watch_events
+        watch = Watch(self.node.store, request, self.callers.account(context), most)
         with self.watches.one(), self._telling_members(watch.tell_members):
             await greet(context)
             self._running_watches.add(watch)
@@ -203,31 +185,3 @@ class Clients(Administration, Listener):
             code = grpc.StatusCode.RESOURCE_EXHAUSTED if is_final else grpc.StatusCode.UNAVAILABLE
             refusal = code, f"{most} {what} already (--max-clients)"
             await self.admission.refuse("client", refusal, context)
-
-
-def _result_batch(answers: list[Any]) -> Any:
-    """One message with `answers`, which are `Result`s and `Got`s."""
-    got = [answer for answer in answers if isinstance(answer, pb.Got)]
-    if not got:
-        return pb.ResultBatch(results=answers)
-    return pb.ResultBatch(results=[answer for answer in answers if not isinstance(answer, pb.Got)], got=got)
-
-
-def _in_parts(answers: list[Any]) -> list[Any]:
-    """Messages with `answers`, each no longer than a client's may be, unless a single value is."""
-    parts: list[list[Any]] = [[]]
-    total = 0
-    for answer in answers:
-        for each in _one_by_one(answer) if isinstance(answer, pb.Got) else [answer]:
-            size = each.ByteSize()
-            total += size
-            if total > CLIENT_MESSAGE_BYTES and parts[-1]:
-                parts.append([])
-                total = size
-            parts[-1].append(each)
-    return [_result_batch(part) for part in parts]
-
-
-def _one_by_one(got: Any) -> Iterator[Any]:
-    for number, value, version in zip(got.ids, got.values, got.versions, strict=True):
-        yield pb.Got(ids=[number], values=[value], versions=[version])

@@ -173,7 +173,9 @@ class Link:
 
     async def send_snapshot(self, request: InstallSnapshotArgs, snapshot: SnapshotFile) -> None:
         """Sends a snapshot over a connection of its own, and gives Raft the reply, or None."""
-        payload = None
+        payload, pool = None, self.links.node.intake.budget.peers
+        held = min(len(snapshot), SNAPSHOT_BYTES)  # one piece at a time, in the place of this peer's appends
+        pool.held += held
         try:
             async with self.links.connect(self.address) as channel:
                 stub = rpc.RaftStub(channel)
@@ -189,6 +191,8 @@ class Link:
                 raise
             self.links.warnings.warn(f"a snapshot for node {self.peer} did not arrive: {_reason(error)}")
             await asyncio.sleep(PAUSE_SECONDS[1])
+        finally:
+            pool.held -= held
         self.raft.on_snapshot_sent(self.peer, request, payload)
 
     async def _frames(self, head: bytes, snapshot: SnapshotFile) -> Any:

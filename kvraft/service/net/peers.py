@@ -94,6 +94,9 @@ class Peers(Listener):
             self.node.receive_snapshot(peer, args, _until_none(pieces))  # type: ignore[arg-type]
         )
         length, crc, is_whole = 0, 0, False
+        pool = self.node.intake.budget.peers
+        held = pool.limit - pool.largest  # what appends leave free
+        pool.held += held
         try:
             # If the task is done while pieces are still to come, it has failed, and nobody takes them.
             while not (is_whole or installing.done()):
@@ -110,9 +113,10 @@ class Peers(Listener):
                     await context.abort(grpc.StatusCode.DATA_LOSS, problem)
                 else:
                     is_whole = frame.sequence == length
-                while pieces.qsize() > 16 and not installing.done():
+                while pieces.qsize() * len(frame.payload) > held // 2 and not installing.done():
                     await asyncio.sleep(0.005)  # the disk is slower than the network
         finally:
+            pool.held -= held
             pieces.put(None if is_whole else b"")
             if not is_whole:
                 installing.cancel()

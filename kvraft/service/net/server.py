@@ -19,6 +19,7 @@ from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.net.authentication import Admission
 from kvraft.service.net.channels import MESSAGE_BYTES, PINGS
 from kvraft.service.net.clients import Clients
+from kvraft.service.net.pauses import Pauses
 from kvraft.service.net.peers import Peers
 from kvraft.service.node import Node
 from labrpc.errors import UsageError
@@ -41,7 +42,8 @@ class Server:
         limits = node.settings.limits
         self.admission = Admission(node)
         self.health = health.aio.HealthServicer()
-        self._reporter: asyncio.Task[None] | None = None
+        self.pauses = Pauses()
+        self._tasks: list[asyncio.Task[None]] = []
         self._server = grpc.aio.server(
             options=[
                 ("grpc.so_reuseport", 0),
@@ -76,7 +78,7 @@ class Server:
         await self._server.start()
         for listener in (self.clients.readiness, self.clients, self.peers):
             self.node.listeners.append(listener)
-        self._reporter = asyncio.get_running_loop().create_task(self._report_readiness())
+        self._tasks = [asyncio.create_task(work) for work in (self._report_readiness(), self.pauses.run())]
 
     async def announce_stop(self) -> None:
         """Sets all services to NOT_SERVING for good. Call it before the node drains, for load balancers."""
@@ -85,8 +87,8 @@ class Server:
     async def stop(self, grace: float | None = 1.0) -> None:
         """Refuses new calls, and ends those that are left after `grace` seconds."""
         await self.announce_stop()
-        if self._reporter is not None:
-            self._reporter.cancel()
+        for task in self._tasks:
+            task.cancel()
         self.clients.streams.end()
         self.clients.watches.end()
         self.peers.streams.end()

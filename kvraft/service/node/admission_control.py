@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.consensus.events import Listeners
+from kvraft.service.node.budget import Budget
+from kvraft.service.node.operations import Operation
 from kvraft.service.node.settings import Settings
 from raft.raft import Role
 
@@ -22,6 +24,7 @@ class Intake:
 
     Attributes:
         raft: the node's Raft; None until the node has read its log.
+        budget: counts the bytes that wait.
         address_of: returns a node's address.
         is_closed: the node is stopping, and takes no more operations.
         under_way: operations taken and not answered.
@@ -32,6 +35,7 @@ class Intake:
         self.settings, self.listeners = settings, listeners
         self.raft: EventRaft | None = None
         self.address_of: Callable[[int], str] = settings.peers.__getitem__
+        self.budget = Budget(settings.limits.waiting_bytes)
         self.is_closed = False
         self.under_way = self.writes = self.reads = 0
 
@@ -67,6 +71,23 @@ class Intake:
     def busy(self) -> str:
         """What those are told who are beyond it."""
         return f"{self.settings.limits.operations} operations are under way; try again later"
+
+    @property
+    def no_room(self) -> str:
+        """What a client is told whose operation does not fit into the budget."""
+        return f"the node's budget of {self.budget.limit} bytes (--max-waiting) has no room for it; try again later"
+
+    def reserve(self, operation: Operation, size: int) -> bool:
+        """Takes `size` bytes of the budget for `operation`, until `release`. Returns False if there is no room."""
+        pool = self.budget.requests
+        size = min(size, pool.largest // 2)  # the other half is for its stream
+        if has_room := self.budget.take(pool, size):
+            operation.size = size
+        return has_room
+
+    def release(self, operations: Iterable[Operation]) -> None:
+        """Gives back what `reserve` has taken."""
+        self.budget.give_back(self.budget.requests, sum(each.size for each in operations))
 
     def answered(self, kind: str, err: int, count: int, began: float) -> None:
         """`count` operations that were taken at `began` are answered with `err`. `kind`: "get" or "put"."""

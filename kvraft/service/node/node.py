@@ -21,7 +21,7 @@ from collections.abc import Callable, Coroutine, Iterable
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol
 
-from kvraft.rpc import GetArgs, PutArgs
+from kvraft.rpc import GetArgs, GetReply, PutArgs
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.entry_kinds import RESTORE, is_administrative
 from kvraft.service.consensus.event_raft import EventRaft
@@ -30,11 +30,12 @@ from kvraft.service.consensus.log_store import LogStore, SnapshotFile
 from kvraft.service.consensus.transport import Sender
 from kvraft.service.node.admission_control import Intake
 from kvraft.service.node.batch_delay import WAIT_SECONDS, Company
+from kvraft.service.node.budget import bytes_of
 from kvraft.service.node.health import Health
 from kvraft.service.node.identity import FORMAT, check_identity, claim, mark_format_2
 from kvraft.service.node.members import Members
 from kvraft.service.node.operations import Operation, decode_entry, encode_entry
-from kvraft.service.node.reads import Gets, Reads
+from kvraft.service.node.reads import SHORT_LENGTH, Gets, Reads
 from kvraft.service.node.seen import SEEN, Seen
 from kvraft.service.node.service_store import RESTORING, ServiceStore
 from kvraft.service.node.settings import Settings
@@ -55,6 +56,9 @@ MOST_BATCH_BYTES = 512 << 10
 
 OPERATIONS_A_SLICE = 500
 """After applying so many operations, the applier lets others run on the event loop."""
+
+BYTES_AN_OPERATION = 32
+"""So many bytes of an entry count as one more operation there, because it may hold long values or part of a backup."""
 
 _VERSION = lab_version()
 _NUMBERS = dict(pb.Err.items())
@@ -166,6 +170,10 @@ class Node:
         )
         self.members = Members(settings, self.raft, is_copy=self.seen.is_copy)
         self.intake.address_of = self.members.address_of
+        self.raft.window_bytes, self.intake.budget.in_flight = (
+            self.intake.budget.peers.largest,
+            self.raft.bytes_in_flight,
+        )
         self.gets = Reads(self.raft, self.store, self.intake)
         self.snapshots = Snapshots(self.raft, self.store, self.log_store, self.listeners, settings.snapshot_bytes)
         self.transport.start(self)
@@ -249,7 +257,7 @@ class Node:
     def submit(self, operation: Operation) -> None:
         """Takes an operation; its `finish` is called with the result, perhaps at once."""
         if operation.value is None and (operation.reads or self.settings.reads) != "log":
-            self.gets.submit(Gets.one(operation.finish, operation.key, operation.reads))
+            self.gets.submit(Gets.one(operation))
             return
         operation.began = time.monotonic()
         intake = self.intake
@@ -260,6 +268,8 @@ class Node:
             self._finish(operation, pb.Result(err=pb.BUSY, detail=intake.busy))
         elif not intake.is_leading:
             self._refuse(operation, started=False)
+        elif not intake.reserve(operation, len(operation.key) + bytes_of(operation.value or "")):
+            self._finish(operation, pb.Result(err=pb.BUSY, detail=intake.no_room))
         else:
             self._batch.append(operation)
             self._company.asked(operation.client, operation.began)
@@ -278,7 +288,10 @@ class Node:
         operation = Operation(done.set_result, "", "")
         operation.began = time.monotonic()
         self.intake.under_way += 1
-        self._propose(command, [operation])
+        if self.intake.reserve(operation, len(command)):
+            self._propose(command, [operation])
+        else:
+            self._finish(operation, pb.Result(err=pb.BUSY, detail=self.intake.no_room))
         return await asyncio.shield(done)
 
     def hung_up(self, client: object) -> None:
@@ -289,6 +302,7 @@ class Node:
         """
         kept = [operation for operation in self._batch if operation.client is not client]
         self.intake.under_way -= len(self._batch) - len(kept)
+        self.intake.release(operation for operation in self._batch if operation.client is client)
         self._batch = kept
 
     def _begin_batches_soon(self) -> None:
@@ -331,19 +345,27 @@ class Node:
         return operations
 
     def _do(self, key: str, value: str | None, version: int) -> Any:
-        """Applies one operation to the store, and returns its `Result`."""
+        """Applies one operation to the store, and returns its `Result`; for a get of a long value, its `GetReply`."""
         if value is None:
             got = self.store.get(GetArgs(key))
-            return pb.Result(err=_NUMBERS[got.err.value], value=got.value, version=got.version)
+            return got if len(got.value) > SHORT_LENGTH else _result_of(got)
         return pb.Result(err=_NUMBERS[self.store.put(PutArgs(key, value, version)).err.value])
 
     def _finish(self, operation: Operation, result: Any) -> None:
+        if type(result) is GetReply:
+            self.intake.answered("get", pb.OK, 1, operation.began)
+            if operation.defer is None:
+                operation.finish(_result_of(result))
+            else:
+                operation.defer()
+            return
         kind = "get" if operation.value is None else "put"
         self.intake.answered(kind, result.err, 1, operation.began)
         operation.finish(result)
 
     def _refuse(self, operation: Operation, *, started: bool) -> None:
         """Sends the client to the leader. `started`: the operation is in this node's log, and may yet take effect."""
+        self.intake.release([operation])
         self._finish(operation, pb.Result(err=pb.WRONG_LEADER, leader=self.leader_address, started=started))
 
     def _refuse_all(self) -> None:
@@ -373,6 +395,7 @@ class Node:
                         self.members_changed()
                         continue
                     since_pause += self._apply(message.command_index, message.command)
+                    since_pause += 1 + len(message.command or b"") // BYTES_AN_OPERATION
                     if since_pause >= OPERATIONS_A_SLICE:
                         since_pause = 0
                         await asyncio.sleep(0)
@@ -399,6 +422,7 @@ class Node:
         if waiting is not None:
             is_own = self.raft.log.last_included_index < index and self.raft.log.term_at(index) == waiting.term
             if is_own:
+                self.intake.release(waiting.operations)
                 self._company.answered((each.client for each in waiting.operations), time.monotonic())
                 for operation, result in zip(waiting.operations, results, strict=True):
                     self._finish(operation, result)
@@ -429,7 +453,7 @@ class Node:
                 self._company_timer.cancel()
             self._company_timer = self.raft.loop.call_later(WAIT_SECONDS, self._company_is_late)
             self._begin_batches_soon()
-        if self.raft.log.size > self.settings.snapshot_bytes and not self.snapshots.is_taking:
+        if self.snapshots.is_due:
             self._run(self.snapshots.take(index))
 
     # -------------------------------------------------------------- called by EventRaft and LogStore
@@ -621,6 +645,10 @@ class Node:
             peers=peers,
             members=self.members.as_message(),
         )
+
+
+def _result_of(got: GetReply) -> Any:
+    return pb.Result(err=_NUMBERS[got.err.value], value=got.value, version=got.version)
 
 
 def _deliver(loop: asyncio.AbstractEventLoop, function: Callable[[], object]) -> None:

@@ -18,9 +18,14 @@ class Operation:
         value, version: what a put sets, and the version that it expects. `value` None: a get.
         reads: how a get is answered: index, lease or log; None: as the node was started.
         client: tells the operations of one client from those of another.
+        defer: called instead of `finish` if a get finds a long value. The caller then reads it from the store itself,
+            when it has room to send it.
+
+    Attributes:
+        size: the bytes that it holds of the node's budget.
     """
 
-    __slots__ = ("began", "client", "finish", "key", "reads", "value", "version")
+    __slots__ = ("began", "client", "defer", "finish", "key", "reads", "size", "value", "version")
 
     def __init__(
         self,
@@ -30,10 +35,12 @@ class Operation:
         version: int = 0,
         reads: str | None = None,
         client: object = None,
+        *,
+        defer: Callable[[], object] | None = None,
     ) -> None:
-        self.finish, self.client = finish, client
+        self.finish, self.client, self.defer = finish, client, defer
         self.key, self.value, self.version, self.reads = key, value, version, reads
-        self.began = 0.0
+        self.began, self.size = 0.0, 0
 
 
 class LoggedOperation(msgspec.Struct, array_like=True, gc=False):

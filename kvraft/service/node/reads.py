@@ -10,16 +10,21 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from itertools import compress
 from typing import Any
 
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.node.admission_control import Intake
+from kvraft.service.node.operations import Operation
 from kvraft.service.node.service_store import RESTORING, ServiceStore
 
-__all__ = ["READ_MODES", "Gets", "Reads"]
+__all__ = ["READ_MODES", "SHORT_LENGTH", "Gets", "Reads"]
 
 READ_MODES = {pb.INDEX: "index", pb.LEASE: "lease", pb.LOG: "log"}
+
+SHORT_LENGTH = 200
+"""Values of so many characters, on average, are copied into their answers at once."""
 
 
 class Gets:
@@ -29,20 +34,29 @@ class Gets:
         finish: called with a `Got` for those that were answered, with a list of `Result`s for those that were refused;
             with one after the other, if there are both.
         reads: "index", "lease" or None: as the node was started.
+        defer: called instead with the ids and keys of those whose values are long; see `Operation`.
     """
 
-    __slots__ = ("began", "finish", "ids", "keys", "reads")
+    __slots__ = ("began", "defer", "finish", "ids", "keys", "reads")
 
     def __init__(
-        self, finish: Callable[[Any], object], ids: Sequence[int], keys: Sequence[str], reads: str | None = None
+        self,
+        finish: Callable[[Any], object],
+        ids: Sequence[int],
+        keys: Sequence[str],
+        reads: str | None = None,
+        defer: Callable[[Sequence[int], Sequence[str]], object] | None = None,
     ) -> None:
-        self.finish, self.ids, self.keys, self.reads = finish, ids, keys, reads
+        self.finish, self.ids, self.keys, self.reads, self.defer = finish, ids, keys, reads, defer
         self.began = 0.0
 
     @classmethod
-    def one(cls, finish: Callable[[Any], object], key: str, reads: str | None) -> Gets:
+    def one(cls, get: Operation) -> Gets:
         """A single get, whose `finish` is called with its `Result`."""
-        return cls(lambda answer: finish(_only(answer)), [0], [key], reads)
+        gets = cls(lambda answer: get.finish(_only(answer)), [0], [get.key], get.reads)
+        if defer := get.defer:
+            gets.defer = lambda ids, keys: defer()
+        return gets
 
 
 class Reads:
@@ -138,7 +152,13 @@ class Reads:
             missing = versions.count(0)
             self._count_answers(each, len(versions) - missing, pb.OK)
             self._count_answers(each, missing, pb.NO_KEY)
-            each.finish(pb.Got(ids=each.ids, values=values, versions=versions))
+            if each.defer is None or sum(map(len, values)) <= SHORT_LENGTH * len(values):
+                each.finish(pb.Got(ids=each.ids, values=values, versions=versions))
+                continue
+            if missing:
+                ids = [number for number, version in zip(each.ids, versions, strict=True) if not version]
+                each.finish(pb.Got(ids=ids, values=[""] * missing, versions=[0] * missing))
+            each.defer(list(compress(each.ids, versions)), list(compress(each.keys, versions)))
 
     def _refuse(self, gets: Gets) -> None:
         self._count_answers(gets, len(gets.ids), pb.WRONG_LEADER)
@@ -154,7 +174,7 @@ class Reads:
         self._count_answers(gets, len(bad), err)
         gets.finish(bad)
         good = [(number, key) for number, key, problem in each if not problem]
-        rest = Gets(gets.finish, [number for number, _ in good], [key for _, key in good], gets.reads)
+        rest = Gets(gets.finish, [number for number, _ in good], [key for _, key in good], gets.reads, gets.defer)
         rest.began = gets.began
         return rest
 

@@ -39,6 +39,7 @@ class Limits:
         connections: how many connections of clients and nodes may be open at once.
         idle_seconds: after which a connection is closed on which nothing is under way.
         watch_events: how many may wait for one watcher.
+        waiting_bytes: the node's budget for all that waits: requests, replies, watches, backups, messages to peers.
     """
 
     key_bytes: int = 4 << 10
@@ -49,6 +50,7 @@ class Limits:
     connections: int = 2_000
     idle_seconds: float = 300.0
     watch_events: int = 10_000
+    waiting_bytes: int = 128 << 20
 
     def __post_init__(self) -> None:
         for name, value in vars(self).items():
@@ -59,6 +61,11 @@ class Limits:
             raise UsageError(
                 f"key_bytes and value_bytes make {operation}, more than {MOST_OPERATION_BYTES}: "
                 f"nodes could not send that to each other"
+            )
+        if self.waiting_bytes < 16 * operation:
+            raise UsageError(
+                f"waiting_bytes (--max-waiting) must be at least {16 * operation}, which is 16 times the longest key "
+                f"and value; not {self.waiting_bytes}"
             )
         least = max(operation, CLIENT_MESSAGE_BYTES) + (1 << 20)
         if self.message_bytes < least:

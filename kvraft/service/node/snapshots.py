@@ -7,20 +7,30 @@ leader --pieces--> file --> Raft --> store                       receive, instal
 from __future__ import annotations
 
 import asyncio
+import queue
 import time
-from collections.abc import Coroutine, Iterable
+from collections.abc import Coroutine, Iterable, Iterator
 from typing import Any
 
 from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.consensus.events import Listeners
 from kvraft.service.consensus.log_store import LogStore, SnapshotFile
-from kvraft.service.node.service_store import ServiceStore
+from kvraft.service.node.service_store import ServiceStore, piece_of
+from kvraft.service.node.table import View
 from raft.messages import ApplyMsg, InstallSnapshotArgs
 
 __all__ = ["Snapshots"]
 
 MOST_LOGS = 4
 """The log may grow to so many times `snapshot_bytes` while a follower still needs what the snapshot would cut off."""
+
+LEAST_ENTRIES = 1 << 16
+"""Cutting the log takes time for each entry. So a snapshot is also due at one entry for each KiB of `snapshot_bytes`,
+but not before there are so many."""
+
+
+class _Abandoned(Exception):
+    """The node stops, or a newer state has replaced the one that was being written."""
 
 
 class Snapshots:
@@ -43,10 +53,19 @@ class Snapshots:
         # Snapshots that peers are sending.
         self._incoming = 0
 
+    @property
+    def is_due(self) -> bool:
+        """Whether `take` should be called."""
+        return not self.is_taking and self._fullness() > 1
+
+    def _fullness(self) -> float:
+        log, most = self._raft.log, self._snapshot_bytes
+        return max(log.size / most, len(log) / max(most >> 10, LEAST_ENTRIES))
+
     def take(self, index: int) -> Coroutine[Any, Any, None]:
         """Writes the store as it is now, at `index`, to the disk, and then has Raft cut the log up to there."""
         self.is_taking = True
-        return self._take(index, self._store.frozen())
+        return self._take(index, *self._store.begin_snapshot())
 
     def repair(self) -> Coroutine[Any, Any, None]:
         """Replaces the snapshot in force, which is damaged, by one of the store in memory.
@@ -66,20 +85,22 @@ class Snapshots:
                 await self.take(self._store.index)
         self.is_repairing = False
 
-    async def _take(self, index: int, frozen: dict[str, tuple[str, int]]) -> None:
+    async def _take(self, index: int, head: bytes, view: View) -> None:
         began, size = time.monotonic(), 0
         self._listeners.tell("snapshot_began", "take", None)
         try:
-            file = await asyncio.to_thread(self._log_store.write_snapshot, self._store.pieces(frozen))
+            file = await self._write(head, view)
             size = len(file)
             if self.is_repairing:
                 await asyncio.to_thread(file.check)
+        except _Abandoned:
+            self.is_taking = False
+            return
         finally:
             self._listeners.tell("snapshot_ended", "take", None, size, time.monotonic() - began)
         seconds = time.monotonic() - began
         # A follower that lacks the entries would need the whole snapshot instead, and by then the next one.
-        most_bytes = MOST_LOGS * self._snapshot_bytes
-        while self._raft.is_needed(index) and self._raft.log.size < most_bytes and not self.is_repairing:
+        while self._raft.is_needed(index) and self._fullness() < MOST_LOGS and not self.is_repairing:
             await asyncio.sleep(0.05)
         self.is_taking = False
         # Once a snapshot is in force, older files are removed. One that a peer is sending may be older, and be needed
@@ -87,6 +108,28 @@ class Snapshots:
         if not self._raft.killed and not self._incoming:
             self._raft.replace_snapshot(index, file)
             self._listeners.tell("snapshot_taken", index, size, seconds)
+
+    async def _write(self, head: bytes, view: View) -> SnapshotFile:
+        """Writes the file on a thread, which asks the event loop for one piece at a time. Raises: _Abandoned."""
+        ready: queue.SimpleQueue[tuple[bytes, bool] | None] = queue.SimpleQueue()
+
+        def encode(head: bytes = b"") -> None:
+            ready.put((head + piece_of(view.take(view.peek()[0])), view.is_complete) if view.is_open else None)
+
+        def pieces() -> Iterator[bytes]:
+            while found := ready.get():
+                yield found[0]
+                if found[1]:
+                    return
+                self._raft.loop.call_soon_threadsafe(encode)
+            raise _Abandoned
+
+        try:
+            encode(head)
+            return await asyncio.to_thread(self._log_store.write_snapshot, pieces())
+        finally:
+            view.close()
+            ready.put(None)
 
     async def receive(self, peer: int, args: InstallSnapshotArgs, pieces: Iterable[bytes]) -> bytes:
         """Writes the snapshot that `peer` sends to the disk, and returns Raft's reply once it is durable.

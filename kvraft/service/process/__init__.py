@@ -6,6 +6,7 @@ options.py      the options that they share
 joining.py      how a node that was added finds its cluster
 temporary_folder.py   a folder that is removed even after SIGKILL
 serve.py        runs one node
+garbage_collection.py   keeps the collector away from the store
 cluster.py      runs all nodes of a cluster on this machine
 survey.py       asks the nodes for their state: who is who, who leads, what is wrong
 display.py      consoles, tables, and the state of a cluster as text

@@ -112,6 +112,9 @@ def serve(
     max_value: Annotated[int, typer.Option(help="Most bytes of a value.")] = Limits.value_bytes,
     max_message: Annotated[int, typer.Option(help="Most bytes of a client's message.")] = Limits.message_bytes,
     max_operations: Annotated[int, typer.Option(help="Most operations under way at once.")] = Limits.operations,
+    max_waiting: Annotated[
+        int, typer.Option(help="Most bytes that wait: requests, replies, watches, backups, messages to peers.")
+    ] = Limits.waiting_bytes,
     max_clients: Annotated[
         int, typer.Option(help="Most clients' streams open at once, and most watches.")
     ] = Limits.streams,
@@ -170,8 +173,17 @@ def serve(
             reads=reads,
             token=token,
             tls=tls,
-            limits=Limits(max_key, max_value, max_message, max_operations, max_clients, max_connections, max_idle),
             timing=replace(_timing(heartbeat, election), disk_timeout=disk_timeout),
+            limits=Limits(
+                max_key,
+                max_value,
+                max_message,
+                max_operations,
+                max_clients,
+                max_connections,
+                max_idle,
+                waiting_bytes=max_waiting,
+            ),
             snapshot_bytes=snapshot_bytes,
             batches=batches,
             metrics_port=metrics_port,

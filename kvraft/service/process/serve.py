@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import gc
 import logging
 import os
 import signal
@@ -18,6 +17,7 @@ from kvraft.service.net.server import Server
 from kvraft.service.node.node import Node
 from kvraft.service.node.settings import Settings
 from kvraft.service.process.event_loop import run
+from kvraft.service.process.garbage_collection import exempt_from_collection
 from labrpc.errors import UsageError
 from labrpc.storage.files import Files, RealFiles
 
@@ -83,8 +83,12 @@ async def serve(
     stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, stopping.set)
-    with _metrics(node, server):
-        return await _run(node, server, stopping, on_ready)
+    exempting = loop.create_task(exempt_from_collection(node.store))
+    try:
+        with _metrics(node, server):
+            return await _run(node, server, stopping, on_ready)
+    finally:
+        exempting.cancel()
 
 
 async def _run(node: Node, server: Server, stopping: asyncio.Event, on_ready: Callable[[Node], Any] | None) -> int:
@@ -95,10 +99,6 @@ async def _run(node: Node, server: Server, stopping: asyncio.Event, on_ready: Ca
     except BaseException:
         await server.stop(0)
         raise
-    # What has been allocated until now will stay. The garbage collector need not look at it again, and runs seldom.
-    gc.collect()
-    gc.freeze()
-    gc.set_threshold(50_000, 20, 50)
     log.info("node %d listens on %s, data in %s", settings.id, settings.address, settings.data)
     if on_ready is not None:
         on_ready(node)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import pytest
 
 from kvraft.rpc import Err, PutArgs
@@ -11,13 +9,11 @@ from kvraft.service import Limits, Refused
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.client.backup_file import read_backup, writing_backup
 from kvraft.service.consensus.entry_kinds import RESTORE
-from kvraft.service.net import administration
-from kvraft.service.node.service_store import ServiceStore, parts_of
+from kvraft.service.node.table import View
 from labrpc.errors import UsageError
 from tests.harness.kvraft.conftest import eventually, kvraft, on_loop
 
 KEYS = [(f"key {number}", f'ü\n"{number}\u2028', number + 1) for number in range(4500)]
-PARTS = [pb.RestoreRequest(attempt="a", number=number, part=part) for number, part in enumerate(parts_of(KEYS))]
 
 
 @pytest.fixture
@@ -43,13 +39,13 @@ def test_what_is_restored_outlives_the_leader_and_is_backed_up_as_it_was(local, 
 
 
 def test_a_backup_holds_nothing_that_is_written_while_it_is_sent(local, file, monkeypatch):
-    def parts_with_a_write_between(keys):
-        for part in parts_of(keys):
-            yield part
-            cluster.node(0).store.put(PutArgs("key 4499", "late", 4500))
+    def take_and_write(view, found, take=View.take):
+        entries = take(view, found)
+        cluster.node(0).store.put(PutArgs("key 4499", "late", 4500))
+        return entries
 
     cluster = local(1)
-    monkeypatch.setattr(administration, "parts_of", parts_with_a_write_between)
+    monkeypatch.setattr(View, "take", take_and_write)
     with cluster.client() as client:
         assert client.restore(file) == client.backup(file) == 4500
         assert client.get("key 4499")[0] == "late"
@@ -77,19 +73,6 @@ def test_a_value_that_is_too_long_refuses_the_first_part_already(local, file):
     with cluster.client() as client, pytest.raises(Refused, match="--max-value 101"):
         client.restore(file)
     assert not len(cluster.node(0).store)
-
-
-def test_parts_may_come_twice_and_a_snapshot_between_them():
-    before, store, told = ServiceStore(), ServiceStore(), []
-    assert before.restore_part(PARTS[1]) == "another restore has begun"
-    before.restore_part(PARTS[0])
-    store.watch("", True, lambda *event: told.append(event[:3]))
-    asyncio.run(store.load(before.pieces(before.frozen()), 1))
-    assert [store.restore_part(PARTS[number]) for number in (1, 0, 1)] == [""] * 3
-    assert not told
-    assert [store.restore_part(PARTS[number]) for number in (2, 2, 0)] == [""] * 3
-    assert told == KEYS
-    assert len(store) == len(KEYS)
 
 
 @pytest.mark.parametrize(

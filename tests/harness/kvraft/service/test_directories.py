@@ -18,7 +18,7 @@ from kvraft.service.client.backup_file import read_backup, writing_backup
 from kvraft.service.consensus.entry_kinds import RESTORE
 from kvraft.service.consensus.log_store import LogStore
 from kvraft.service.net.authentication import Admission
-from kvraft.service.node.service_store import ServiceStore
+from kvraft.service.node.service_store import ServiceStore, piece_of
 from labrpc import encode
 from labrpc.errors import UsageError
 from labrpc.storage.wal import DiskCorruption
@@ -98,7 +98,7 @@ def test_a_snapshot_is_repaired_although_nothing_was_applied_since_and_a_second_
 @pytest.mark.parametrize("place", [4, -2], ids=["structure", "value"])
 def test_a_snapshot_that_is_damaged_after_it_was_received_is_not_loaded(local, place):
     node, store = local(1).node(0), ServiceStore()
-    file = node.log_store.write_snapshot(store.pieces({"a": ("1", 1)}))
+    file = node.log_store.write_snapshot([piece_of({"a": ("1", 1)})])
     data = bytearray(Path(file.path).read_bytes())
     data[place] ^= 0x40
     Path(file.path).write_bytes(data)
@@ -109,7 +109,7 @@ def test_a_snapshot_that_is_damaged_after_it_was_received_is_not_loaded(local, p
 
 def test_a_snapshot_that_is_damaged_on_its_way_is_not_installed(local):
     cluster = local(2)
-    links, piece = cluster.node(0).transport, b"".join(ServiceStore.pieces({"a": ("1", 1)}))
+    links, piece = cluster.node(0).transport, piece_of({"a": ("1", 1)})
     payloads = encode(InstallSnapshotArgs(1000, 0, 1000, 1000, b"")), piece.replace(b"1", b"9")
 
     async def send():

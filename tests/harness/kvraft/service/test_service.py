@@ -13,14 +13,14 @@ import grpc.aio
 import pytest
 
 from kvraft.rpc import Err
-from kvraft.service import Client, Listener, Node, Operation, Refused, Unavailable
+from kvraft.service import Client, Limits, Listener, Node, Operation, Refused, Unavailable
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.consensus.log_store import SnapshotFile
 from kvraft.service.consensus.progress import State
 from kvraft.service.net.links import Link
 from kvraft.service.node.batch_delay import WAIT_SECONDS
-from kvraft.service.node.service_store import ServiceStore
+from kvraft.service.node.service_store import piece_of
 from labrpc import encode
 from raft.messages import InstallSnapshotArgs
 from tests.harness.kvraft.conftest import eventually, on_loop
@@ -202,9 +202,8 @@ def test_watchers_see_the_present_and_every_change(local):
 
 
 @pytest.mark.slow
-def test_a_watcher_that_reads_nothing_is_given_up_by_length_too(local, monkeypatch):
-    monkeypatch.setattr("kvraft.service.net.watches.MOST_WATCHED", 3_000_000)
-    cluster = local(1)
+def test_a_watcher_that_reads_nothing_is_given_up_by_length_too(local):
+    cluster = local(1, limits=Limits(waiting_bytes=17 << 20))
 
     async def begin() -> Any:
         call = rpc.KVStub(channel).Watch(pb.WatchRequest(key="a"))
@@ -344,7 +343,7 @@ def test_a_snapshot_that_is_cut_short_is_not_installed(local):
     cluster = local()
     leader, peer = cluster.node(cluster.leader()), cluster.followers()[0]
     request = InstallSnapshotArgs(leader.raft.current_term, leader.settings.id, 1000, leader.raft.current_term, b"")
-    piece = b"".join(ServiceStore.pieces({"a": ("1", 1)}))
+    piece = piece_of({"a": ("1", 1)})
 
     async def send(*frames: Any) -> None:
         async with leader.transport.connect(cluster.peers[peer]) as channel:  # type: ignore[attr-defined]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import errno
 import threading
 from collections.abc import Iterator
@@ -245,29 +244,3 @@ def test_the_log_tells_what_is_not_on_the_disk():
     assert log.size == 0
     with pytest.raises(CodecError, match="bytes or None, not str"):
         log.append(LogEntry(3, "text"))
-
-
-def test_a_snapshot_of_the_store_is_the_store():
-    from kvraft.rpc import PutArgs
-    from kvraft.service.node.service_store import KEYS_A_PIECE, ServiceStore
-
-    store = ServiceStore()
-    for number in range(2 * KEYS_A_PIECE + 1):
-        store.put(PutArgs(f"key-{number}", "ä" * (number % 5), 0))
-    data = b"".join(store.pieces(store.frozen()))
-    other = ServiceStore()
-    asyncio.run(other.load([data[start : start + 777] for start in range(0, len(data), 777)], 7))
-    assert other._entries == store._entries
-
-
-def test_long_values_make_short_pieces_and_watchers_hear_of_the_snapshots_index():
-    from kvraft.service.node.service_store import PIECE_CHARACTERS, ServiceStore
-
-    frozen = {f"key-{number}": ("x" * 300_000, 1) for number in range(20)}
-    pieces = list(ServiceStore.pieces(frozen))
-    assert max(map(len, pieces)) < PIECE_CHARACTERS + 310_000
-    store, heard = ServiceStore(), []
-    store.watch("key-7", False, lambda *event: heard.append(event))
-    asyncio.run(store.load(pieces, 42))
-    assert store.frozen() == frozen
-    assert heard == [("key-7", "x" * 300_000, 1, 42)]

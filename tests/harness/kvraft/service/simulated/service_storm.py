@@ -27,7 +27,7 @@ _SMALL_LIMITS = {
     "kvraft.service.consensus.log_store._PIECE": 30,
     "kvraft.service.node.node.MOST_BATCH_BYTES": 20,
     "kvraft.service.node.node.OPERATIONS_A_SLICE": 2,
-    "kvraft.service.node.service_store.KEYS_A_PIECE": 1,
+    "kvraft.service.node.table.KEYS_A_SLICE": 1,
 }
 """Each is in force in half of all storms."""
 

@@ -34,6 +34,7 @@ _ONLY_COMPUTE = (
     "labrpc.base.lab_version",
     "labrpc.wire.socket_messages",
     "msgspec",
+    "sortedcontainers",
 )
 _PROGRAMS = {f"{__package__}.programs.{file.stem}": file for file in (Path(__file__).parent / "programs").glob("*.py")}
 

@@ -1,0 +1,40 @@
+"""Measures for how long the event loop is held up."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+
+__all__ = ["Pauses"]
+
+TICK_SECONDS = 0.02
+"""A timer is set for so long, again and again. A pause makes it late, by up to this much less than the pause."""
+
+WINDOW_SECONDS = 60.0
+
+
+class Pauses:
+    """Remembers the longest pause of the last minute, while `run` runs."""
+
+    def __init__(self) -> None:
+        # (when it ended, its length). Invariant: each is later and shorter than the one before.
+        self._pauses: deque[tuple[float, float]] = deque()
+
+    @property
+    def longest(self) -> float:
+        """In seconds."""
+        return self._pauses[0][1] if self._pauses else 0.0
+
+    async def run(self) -> None:
+        """Measures until it is cancelled."""
+        clock, pauses = asyncio.get_running_loop().time, self._pauses
+        while True:
+            due = clock() + TICK_SECONDS
+            await asyncio.sleep(TICK_SECONDS)
+            now = clock()
+            late = max(now - due, 0.0)
+            while pauses and pauses[-1][1] <= late:
+                pauses.pop()
+            pauses.append((now, late))
+            while pauses[0][0] < now - WINDOW_SECONDS:
+                pauses.popleft()

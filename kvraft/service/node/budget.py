@@ -1,0 +1,280 @@
+"""The bytes that may wait in a node. Whatever waits draws on this one budget.
+
+    pool       holds                                       at its limit
+    requests   operations, until their answers are sent    streams are not read, and puts are answered BUSY
+    replies    messages that are being sent                the next message is not built yet
+    peers      appends in flight, pieces of snapshots      the next one is not sent, or not read
+    backlog    old values for watches and backups          the reader that is furthest behind is dropped
+
+Each of the first three has a share, so that none can block another. The backlog may use what requests and replies leave
+free. A client that holds bytes and does not read is disconnected when somebody else needs them.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from collections.abc import Awaitable, Callable
+from typing import Any, NamedTuple, TypeVar
+
+__all__ = ["KEY_BYTES", "Account", "Budget", "Pool", "bytes_of"]
+
+T = TypeVar("T")
+
+KEY_BYTES = 128
+"""About what a key costs in a backlog or a message, besides its text and its value."""
+
+COPIES = 3
+"""A message that is being sent exists as an object, as bytes, and in gRPC's buffer."""
+
+SHARED_LENGTH = 256
+"""A value of so many characters counts once, however many backlogs hold it. Shorter ones are not worth tracking."""
+
+STALL_SECONDS, SLOWEST_RATE = 1.0, 1 << 20
+"""A write has stalled after so long, plus the time that its message takes at so many bytes a second."""
+
+SPARED_SECONDS = 60.0
+"""The oldest of several writes may take so long. Otherwise readers on slow links could keep displacing each other."""
+
+
+def bytes_of(text: str) -> int:
+    """An upper bound for the size of `text`, in memory and in UTF-8. Takes constant time."""
+    return len(text) if text.isascii() else 4 * len(text)
+
+
+class _Claim(NamedTuple):
+    size: int
+    granted: asyncio.Future[None]
+
+
+class Pool:
+    """One share of the budget. A quarter of it is reserved for small amounts, which never queue behind large ones."""
+
+    def __init__(self, limit: int) -> None:
+        self.limit, self.held = limit, 0
+        # The most that one amount may be, and the most that counts as small.
+        self.largest, self.small = limit * 3 // 4, limit // 1024
+        self.claims: dict[Account, _Claim] = {}
+        # Whether an amount has not fitted since the last check for stalled writes.
+        self.was_short = False
+
+    def fits(self, size: int, own: int = 0) -> bool:
+        """Whether there is room for `size` more bytes, for a holder that has `own` already."""
+        return self.held + size <= (self.limit if own + size <= self.small else self.largest)
+
+
+class Budget:
+    """Counts what waits in one node, up to `limit` bytes. Only the node's event loop may use it.
+
+    Attributes:
+        in_flight: returns the bytes of Raft's unanswered appends, which Raft keeps within `peers.largest`.
+        dropped: how many readers have lost their backlog or their connection.
+    """
+
+    def __init__(self, limit: int) -> None:
+        self.limit = limit
+        self.requests, self.replies, self.peers = Pool(limit * 3 // 8), Pool(limit * 3 // 8), Pool(limit // 4)
+        self.in_flight: Callable[[], int] = int
+        self.backlog = self.dropped = 0
+        self.accounts: dict[Account, None] = {}
+        # In how many backlogs each long value is, by its id. The backlogs keep the value alive.
+        self.sharers: dict[int, int] = {}
+        self._check: asyncio.TimerHandle | None = None
+
+    def held(self) -> dict[str, int]:
+        """The bytes in each pool."""
+        peers = self.peers.held + self.in_flight()
+        return {"requests": self.requests.held, "replies": self.replies.held, "peers": peers, "backlog": self.backlog}
+
+    def take(self, pool: Pool, size: int, own: int = 0) -> bool:
+        """Takes `size` bytes if they fit, and returns whether they did. See `Pool.fits`."""
+        if not pool.fits(size, own):
+            pool.was_short = True
+            self.check_for_stalls_soon()
+            return False
+        pool.held += size
+        if self.backlog:
+            self.trim_backlog()
+        return True
+
+    def give_back(self, pool: Pool, size: int) -> None:
+        """Frees `size` bytes. They go first to the account whose last turn is longest ago."""
+        pool.held -= size
+        if not pool.claims:
+            return
+        is_blocked = False
+        for account in sorted(pool.claims, key=lambda account: account.served_at):
+            wanted, granted = pool.claims[account]
+            if granted.done() or (is_blocked and wanted > pool.small):
+                continue
+            if account.try_take(pool, wanted, is_first=True):
+                del pool.claims[account]
+                granted.set_result(None)
+            else:
+                is_blocked = True
+
+    def trim_backlog(self) -> None:
+        """Drops the readers that are furthest behind, until the backlog fits."""
+        room = self.limit - self.peers.limit - self.requests.held - self.replies.held
+        if self.backlog > room:
+            for account in sorted(self.accounts, key=lambda account: -account.behind):
+                if self.backlog > room:
+                    self.dropped += 1
+                    account.drop_backlog()
+
+    def check_for_stalls_soon(self) -> None:
+        """Schedules the check for stalled writes in the pools that lack room."""
+        if self._check is None:
+            self._check = asyncio.get_running_loop().call_later(STALL_SECONDS / 10, self._disconnect_stalled)
+
+    def _disconnect_stalled(self) -> None:
+        self._check, now = None, time.monotonic()
+        short = [pool for pool in (self.requests, self.replies) if pool.claims or pool.was_short]
+        self.requests.was_short = self.replies.was_short = False
+        writing = [each for each in self.accounts if each.stalls_at and any(each.held[pool] for pool in short)]
+        writing.sort(key=lambda each: each.stalls_at)
+        if len(writing) > 1 and now < writing[0].stalls_at + SPARED_SECONDS:
+            del writing[0]
+        for account in writing:
+            if account.stalls_at <= now:
+                self.dropped += 1
+                account.stalls_at = 0.0
+                account.disconnect()
+        if self.requests.claims or self.replies.claims:
+            self.check_for_stalls_soon()
+
+
+class Account(contextlib.AbstractContextManager["Account"]):
+    """What one call of a client holds of the budget, until `close`.
+
+    Args:
+        write: sends a message to the client, and returns once it has left the node.
+        disconnect: ends the call soon, and frees the message that is being written.
+
+    Attributes:
+        on_drop: called when the backlog is dropped. It must let go of all that was kept.
+        held: its bytes in the pools of requests and replies.
+        behind: the size of the backlog, with shared values counted in full.
+        served_at: when it last got bytes, in time.monotonic() seconds.
+        stalls_at: when the write under way counts as stalled; 0.0: there is none.
+    """
+
+    def __init__(
+        self, budget: Budget, write: Callable[[Any], Awaitable[object]], disconnect: Callable[[], object]
+    ) -> None:
+        self.budget, self._write, self.disconnect = budget, write, disconnect
+        self.on_drop: Callable[[], object] = int
+        self.served_at = self.stalls_at = 0.0
+        self.behind = self._unshared = 0
+        self.held = {budget.requests: 0, budget.replies: 0}
+        # The size of each long value in the backlog, and how often it is there; by its id.
+        self._shared: dict[int, tuple[int, int]] = {}
+        budget.accounts[self] = None
+
+    def __exit__(self, *raised: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Gives everything back."""
+        self.budget.accounts.pop(self, None)
+        self.clear_backlog()
+        self.on_drop = int
+        for pool in self.held:
+            if claim := pool.claims.pop(self, None):
+                claim.granted.cancel()
+            self.give_back(pool)
+
+    def try_take(self, pool: Pool, size: int, *, is_first: bool = False) -> bool:
+        """Takes `size` bytes if they fit. Unless `is_first`, a large amount does not pass those that wait."""
+        own = self.held[pool]
+        if (pool.claims and not is_first and own + size > pool.small) or not self.budget.take(pool, size, own):
+            return False
+        self.held[pool], self.served_at = own + size, time.monotonic()
+        return True
+
+    async def take(self, pool: Pool, size: int) -> None:
+        """Waits for `size` bytes, at most `pool.largest`. If the wait is cancelled, the account must be closed."""
+        if not self.try_take(pool, size):
+            claim = pool.claims[self] = _Claim(size, asyncio.get_running_loop().create_future())
+            self.budget.check_for_stalls_soon()
+            await claim.granted
+
+    def give_back(self, pool: Pool, size: int | None = None) -> None:
+        """Frees `size` bytes, or all that it has in `pool`."""
+        size = self.held[pool] if size is None else size
+        self.held[pool] -= size
+        self.budget.give_back(pool, size)
+
+    # -------------------------------------------------------------- replies
+
+    async def room_for(self, peek: Callable[[int], tuple[T, int]]) -> T:
+        """Waits until the next message may be built, and returns its contents. `send` must follow.
+
+        `peek` gets the largest size allowed, and returns the contents and their size. It is called again after a wait,
+        so that a wait holds no values.
+        """
+        pool = self.budget.replies
+        while True:
+            contents, size = peek(pool.largest // COPIES)
+            size, own = min(COPIES * size, pool.largest), self.held[pool]
+            if size <= own or self.try_take(pool, size - own, is_first=own > 0):
+                return contents
+            del contents
+            self.give_back(pool)
+            await self.take(pool, size)
+
+    def begin_write(self) -> None:
+        """Notes that the node waits for the client from now on."""
+        self.stalls_at = time.monotonic() + STALL_SECONDS + self.held[self.budget.replies] / COPIES / SLOWEST_RATE
+
+    async def send(self, *messages: Any) -> None:
+        """Writes the messages, and then frees the room that they had."""
+        for message in messages:
+            self.begin_write()
+            await self._write(message)
+        self.stalls_at = 0.0
+        if self.held[self.budget.replies]:
+            self.give_back(self.budget.replies)
+
+    # -------------------------------------------------------------- the backlog
+
+    def keep(self, key: str, value: str) -> None:
+        """Counts what the caller has just stored for later. That may drop this backlog, or another."""
+        self._count(key, value, 1)
+        self.budget.trim_backlog()
+
+    def let_go(self, key: str, value: str) -> None:
+        """Undoes `keep`."""
+        self._count(key, value, -1)
+
+    def drop_backlog(self) -> None:
+        """Frees the backlog, and notifies its owner."""
+        self.clear_backlog()
+        self.on_drop()
+
+    def clear_backlog(self) -> None:
+        """Undoes every `keep`."""
+        for identity, (size, count) in list(self._shared.items()):
+            self._share(identity, size, -count)
+        self.budget.backlog -= self._unshared
+        self.behind = self._unshared = 0
+
+    def _count(self, key: str, value: str, change: int) -> None:
+        own, size = KEY_BYTES + bytes_of(key), bytes_of(value)
+        self.behind += change * (own + size)
+        if len(value) >= SHARED_LENGTH:
+            self._share(id(value), size, change)
+        else:
+            own += size
+        self._unshared += change * own
+        self.budget.backlog += change * own
+
+    def _share(self, identity: int, size: int, change: int) -> None:
+        budget = self.budget
+        if count := self._shared.pop(identity, (0, 0))[1] + change:
+            self._shared[identity] = size, count
+        before = budget.sharers.pop(identity, 0)
+        if after := before + change:
+            budget.sharers[identity] = after
+        budget.backlog += size * (bool(after) - bool(before))

@@ -1,0 +1,194 @@
+"""One client's stream of operations, within the budget.
+
+    OperationBatch --room for requests--> Node --> short answers -------------+--room for replies--> ResultBatch
+                                               +-> keys with long values -----+
+
+A long value is read from the store only when its message is built, so a get that waits holds nothing but its key. That
+is linearizable: the store is then at least as new as when the get was confirmed, and the get has not been answered.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+from collections import deque
+from collections.abc import Sequence
+from itertools import islice, repeat
+from typing import Any
+
+from kvraft.service import kvraft_pb2 as pb
+from kvraft.service.node.budget import KEY_BYTES, Account, bytes_of
+from kvraft.service.node.node import Node
+from kvraft.service.node.operations import Operation
+from kvraft.service.node.reads import READ_MODES, Gets
+from kvraft.service.node.settings import CLIENT_MESSAGE_BYTES
+from kvraft.service.node.table import KEYS_A_SLICE, is_full
+
+__all__ = ["Pipeline"]
+
+MOST_UNANSWERED = 10_000
+"""The node reads no more from a stream while so many of its operations have no answer that the client has taken."""
+
+OPERATION_BYTES = 512
+"""About what an operation or its short answer costs, besides its key and the value of a put."""
+
+GETS_A_GROUP = 1024
+"""So many short values fit into one message."""
+
+
+class Pipeline:
+    """Submits operations to `node`, and sends their answers through `account`, those that wait together at once."""
+
+    def __init__(self, node: Node, account: Account) -> None:
+        self._node, self._account, self._pool = node, account, account.budget.requests
+        # Answers to be sent: (a `Result` or a `Got`, how many operations it answers, the bytes taken for each).
+        self._short: deque[tuple[Any, int, int]] = deque()
+        # Gets of long values: (id, key, whether the answer belongs into a `Got`, the bytes taken).
+        self._long: deque[tuple[int, str, bool, int]] = deque()
+        self._members: Any = None
+        # Operations whose answers have not gone out, and the characters of the puts that the node has not answered.
+        self._unanswered = self._put_length = 0
+        self._wake, self._sent = asyncio.Event(), asyncio.Event()
+        self._writer = asyncio.get_running_loop().create_task(self._write())
+
+    async def submit(self, batch: Any) -> None:
+        """Waits for room, and begins the operations of an `OperationBatch`."""
+        operations = batch.operations
+        columns = [(gets.ids[:], gets.keys[:], gets.reads) for gets in batch.gets]  # a view would keep the message
+        count, length = len(operations), 0
+        for each in operations:
+            if each.HasField("get"):
+                length += len(each.get.key)
+        for _, keys, _ in columns:
+            count, length = count + len(keys), length + sum(map(len, keys))
+        if not count:
+            return
+        cost = min(OPERATION_BYTES * count + length, self._pool.largest // 2) // count
+        await self._account.take(self._pool, cost * count)
+        self._unanswered += count
+        for each in operations:
+            self._submit(each, cost)
+        for ids, keys, reads in columns:
+            for first in range(0, len(ids), GETS_A_GROUP):
+                self._submit_gets(ids[first : first + GETS_A_GROUP], keys[first : first + GETS_A_GROUP], reads, cost)
+
+    async def drained(self, most: int = MOST_UNANSWERED) -> None:
+        """Waits until at most so many answers are still to be sent, and the puts leave room for other clients."""
+        while (self._unanswered > most or self._put_length > self._pool.limit // 16) and not self._writer.done():
+            self._sent.clear()
+            await self._sent.wait()
+
+    def tell_members(self, members: Any) -> None:
+        """Sends the cluster's `Members` before the next answers."""
+        self._members = members
+        self._wake.set()
+
+    def close(self) -> None:
+        """Sends nothing more."""
+        self._writer.cancel()
+        self._short.clear()
+        self._long.clear()
+        self._node.hung_up(self)
+
+    def _submit(self, each: Any, cost: int) -> None:
+        number, kind, length = each.id, each.WhichOneof("kind"), 0
+
+        def finish(result: Any) -> None:
+            result.id = number
+            self._put_length -= length
+            self._short.append((result, 1, cost))
+            self._wake.set()
+
+        if kind == "put":
+            put = each.put
+            operation = Operation(finish, put.key, value := put.value, put.version, client=self)
+            length = len(value)
+            self._put_length += length
+            self._node.submit(operation)
+        elif kind == "get":
+            key = each.get.key
+            defer = functools.partial(self._defer, False, cost, [number], [key])
+            self._node.submit(Operation(finish, key, None, 0, READ_MODES.get(each.get.reads), self, defer=defer))
+        else:
+            finish(pb.Result(err=pb.INVALID, detail="the operation is neither a get nor a put"))
+
+    def _submit_gets(self, ids: list[int], keys: list[str], mode: int, cost: int) -> None:
+        reads = READ_MODES.get(mode) or self._node.settings.reads
+        if reads == "log":
+            for number, key in zip(ids, keys, strict=True):
+                self._submit(pb.Operation(id=number, get=pb.GetRequest(key=key, reads=mode)), cost)
+            return
+
+        def finish(answer: Any) -> None:
+            if isinstance(answer, list):
+                self._short.extend((result, 1, cost) for result in answer)
+            else:
+                self._short.append((answer, len(answer.ids), cost))
+            self._wake.set()
+
+        self._node.gets.submit(Gets(finish, ids, keys, reads, functools.partial(self._defer, True, cost)))
+
+    def _defer(self, in_columns: bool, cost: int, ids: Sequence[int], keys: Sequence[str]) -> None:
+        self._long.extend(zip(ids, keys, repeat(in_columns), repeat(cost)))
+        self._wake.set()
+
+    async def _write(self) -> None:
+        account = self._account
+        try:
+            while True:
+                await self._wake.wait()
+                self._wake.clear()
+                if self._members is not None:
+                    members, self._members = self._members, None
+                    await account.send(pb.ResultBatch(members=members))
+                if self._short:  # they are paid for as requests
+                    await self._send(*self._take_short())
+                if self._long:
+                    await self._send(*self._take_long(await account.room_for(self._peek_long)))
+                if self._short or self._long:
+                    self._wake.set()
+        finally:
+            self._sent.set()
+
+    async def _send(self, batch: Any, count: int, cost: int) -> None:
+        if self._node.listeners.hear("client_bytes"):
+            self._node.listeners.tell("client_bytes", 0, batch.ByteSize())
+        await self._account.send(batch)
+        self._account.give_back(self._pool, cost)
+        self._unanswered -= count
+        self._sent.set()
+
+    def _take_short(self) -> tuple[Any, int, int]:
+        """The next message, how many operations it answers, and the bytes that were taken for them."""
+        results: list[Any] = []
+        got: list[Any] = []
+        count = cost = 0
+        while self._short and (count + self._short[0][1]) * 2 * OPERATION_BYTES <= CLIENT_MESSAGE_BYTES:
+            answer, answered, each = self._short.popleft()
+            (got if type(answer) is pb.Got else results).append(answer)
+            count, cost = count + answered, cost + answered * each
+        return pb.ResultBatch(results=results, got=got), count, cost
+
+    def _peek_long(self, most: int) -> tuple[tuple[list[str], list[int]], int]:
+        values, versions = self._node.store.look([each[1] for each in islice(self._long, KEYS_A_SLICE)])
+        count = size = 0
+        for value in values:
+            if is_full(count, more := size + KEY_BYTES + bytes_of(value), most):
+                break
+            count, size = count + 1, more
+        return (values[:count], versions[:count]), size
+
+    def _take_long(self, found: tuple[list[str], list[int]]) -> tuple[Any, int, int]:
+        """As `_take_short`, for the values and versions that `_peek_long` has found."""
+        batch, cost, rows = pb.ResultBatch(), 0, []
+        for value, version in zip(*found, strict=True):
+            number, _, in_columns, each = self._long.popleft()
+            cost += each
+            if in_columns:
+                rows.append((number, value, version))
+            else:
+                batch.results.add(id=number, err=pb.OK, value=value, version=version)
+        if rows:
+            ids, values, versions = zip(*rows, strict=True)
+            batch.got.add(ids=ids, values=values, versions=versions)
+        return batch, len(found[0]), cost

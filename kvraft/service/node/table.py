@@ -1,0 +1,185 @@
+"""Keys in order, with views that show them as of one moment. No method takes time in proportion to the whole table.
+
+key --hash--> one of many small dictionaries      one large dictionary would stop the node each time it grew
+the keys as they were added --> View              a slice at a time, with the old entries of keys that have changed
+the keys, sorted -------------> RangeView         the same for one prefix
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import islice, takewhile
+from typing import Any, NamedTuple
+
+from sortedcontainers import SortedList
+
+from kvraft.service.node.budget import KEY_BYTES, Account, bytes_of
+
+__all__ = ["KEYS_A_SLICE", "NOTHING", "SLICE_BYTES", "Entry", "RangeView", "Slice", "Table", "View", "is_full"]
+
+KEYS_A_SLICE = 2000
+SLICE_BYTES = 512 << 10
+"""A slice has at most so many keys and bytes, unless a single value is larger. It takes a few milliseconds."""
+
+Entry = tuple[str, int]
+"""A value and its version."""
+
+NOTHING: Entry = "", 0
+
+_SHARDS = 1024
+
+
+def is_full(count: int, size: int, most: int = SLICE_BYTES) -> bool:
+    """Whether a slice of `count` keys must end before the key that would bring it to `size` bytes."""
+    return count >= KEYS_A_SLICE or (count > 0 and (size > most or size > SLICE_BYTES))
+
+
+class Table(Mapping[str, Entry]):
+    """A mapping that iterates in the order in which keys were added. A key is never removed."""
+
+    def __init__(self) -> None:
+        self._shards: list[dict[str, Entry]] = [{} for _ in range(_SHARDS)]
+        self.added: list[str] = []
+        self.order = SortedList()
+        self.views: dict[View, None] = {}
+
+    def __len__(self) -> int:
+        return len(self.added)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.added)
+
+    def __getitem__(self, key: str) -> Entry:
+        return self._shards[hash(key) % _SHARDS][key]
+
+    def get(self, key: str, default: Any = None) -> Any:
+        return self._shards[hash(key) % _SHARDS].get(key, default)
+
+    def get_all(self, keys: Iterable[str]) -> list[Entry]:
+        """The entries of `keys`; `NOTHING` where there is no such key."""
+        shards = self._shards
+        return [shards[hash(key) % _SHARDS].get(key, NOTHING) for key in keys]
+
+    def __setitem__(self, key: str, entry: Entry) -> None:
+        shard = self._shards[hash(key) % _SHARDS]
+        if self.views:
+            for view in tuple(self.views):
+                view.preserve(key, shard.get(key, NOTHING))
+        if key not in shard:
+            self.added.append(key)
+            self.order.add(key)
+        shard[key] = entry
+
+    def discard(self) -> None:
+        """Closes all views, and frees the table: one slice now, and one in each later turn of the event loop."""
+        for view in tuple(self.views):
+            view.close()
+        for _ in range(min(len(self), KEYS_A_SLICE)):
+            self.order.pop()
+            key = self.added.pop()
+            del self._shards[hash(key) % _SHARDS][key]
+        if self:
+            with contextlib.suppress(RuntimeError):  # without an event loop, nobody minds if it is freed at once
+                asyncio.get_running_loop().call_soon(self.discard)
+
+
+class Slice(NamedTuple):
+    """Some entries of a view, perhaps none. `keys` also lists those between them that are newer than the view."""
+
+    entries: dict[str, Entry]
+    keys: list[str]
+    is_last: bool
+
+
+class View:
+    """All entries as they are now, in the order in which their keys were added.
+
+    Args:
+        account: pays for the old entries that the view must keep. It must close the view if its backlog is dropped.
+
+    Attributes:
+        is_complete: whether the last slice has been taken. A view that is closed before that has lost the rest.
+    """
+
+    def __init__(self, table: Table, account: Account | None = None) -> None:
+        self._table, self._account = table, account
+        self._places = range(len(table))
+        # The old entries of keys that have changed.
+        self._before: dict[str, Entry] = {}
+        self.is_complete = False
+        table.views[self] = None
+
+    @property
+    def is_open(self) -> bool:
+        """Whether there is a further slice."""
+        return self in self._table.views
+
+    def close(self) -> None:
+        """Stops following the table."""
+        self._table.views.pop(self, None)
+        self._before = {}
+
+    def preserve(self, key: str, entry: Entry) -> None:
+        """Called by the table before `key` loses `entry`."""
+        if self._may_come(key, entry) and key not in self._before and self.is_open:
+            self._before[key] = entry
+            if self._account is not None:
+                self._account.keep(key, entry[0])
+
+    def peek(self, most: int = SLICE_BYTES) -> tuple[Slice, int]:
+        """The next slice and its size in a message. It is empty if the view is not open."""
+        keys, before, size = self._next_keys(KEYS_A_SLICE + 1) if self.is_open else [], self._before, 0
+        entries: dict[str, Entry] = {}
+        for count, (key, present) in enumerate(zip(keys, self._table.get_all(keys), strict=True)):
+            entry = before.get(key, present)
+            more = KEY_BYTES + bytes_of(key) + bytes_of(entry[0])
+            if is_full(count, size + more, most):
+                return Slice(entries, keys[:count], False), size
+            if entry is not NOTHING:
+                entries[key] = entry
+                size += more
+        return Slice(entries, keys, True), size
+
+    def take(self, taken: Slice) -> dict[str, Entry]:
+        """Moves past the slice that `peek` has just returned, and returns its entries."""
+        for key in taken.keys if self._before else ():
+            if (entry := self._before.pop(key, None)) and self._account is not None:
+                self._account.let_go(key, entry[0])
+        if taken.is_last:
+            self.is_complete = True
+            self.close()
+        else:
+            self._move_past(taken.keys)
+        return taken.entries
+
+    def _next_keys(self, most: int) -> list[str]:
+        places = self._places[:most]
+        return self._table.added[places.start : places.stop]
+
+    def _move_past(self, keys: list[str]) -> None:
+        self._places = self._places[len(keys) :]
+
+    def _may_come(self, key: str, entry: Entry) -> bool:
+        return entry is not NOTHING
+
+
+class RangeView(View):
+    """The entry of `key`, or (`is_prefix`) those of all keys that begin with it, sorted by key."""
+
+    def __init__(self, table: Table, account: Account | None, key: str, *, is_prefix: bool) -> None:
+        super().__init__(table, account)
+        self._key, self._is_prefix, self._lowest = key, is_prefix, key
+
+    def _next_keys(self, most: int) -> list[str]:
+        return list(takewhile(self._shows, islice(self._table.order.irange(self._lowest), most)))
+
+    def _move_past(self, keys: list[str]) -> None:
+        self._lowest = keys[-1] + "\0"
+
+    def _may_come(self, key: str, entry: Entry) -> bool:
+        return key >= self._lowest and self._shows(key)
+
+    def _shows(self, key: str) -> bool:
+        return key.startswith(self._key) if self._is_prefix else key == self._key

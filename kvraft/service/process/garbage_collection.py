@@ -1,0 +1,27 @@
+"""Keeps the garbage collector of a node's process from walking the whole store, which would stop the event loop."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+
+from kvraft.service.node.service_store import ServiceStore
+
+__all__ = ["exempt_from_collection"]
+
+KEYS_A_FREEZE = 10_000
+
+
+async def exempt_from_collection(store: ServiceStore) -> None:
+    """Freezes all objects now, and again whenever the store has grown; until it is cancelled.
+
+    A frozen object is still freed with its last reference. Only cycles that were alive at a freeze stay for ever, and
+    they are few beside the keys that caused it.
+    """
+    gc.set_threshold(20_000, 5, 200)
+    while True:
+        gc.collect(1)  # a full collection would untrack the store's dictionaries, which then come back as young ones
+        gc.freeze()
+        keys = len(store) + store.loaded
+        while abs(len(store) + store.loaded - keys) < KEYS_A_FREEZE:
+            await asyncio.sleep(0.05)
