@@ -394,6 +394,8 @@ class Node:
                         await self.snapshots.install(message)
                         self.members_changed()
                         continue
+                    if self.store.is_restoring and (message.command or b"").startswith(RESTORE):
+                        await self.store.stage_part(pb.RestoreRequest.FromString(message.command.removeprefix(RESTORE)))
                     since_pause += self._apply(message.command_index, message.command)
                     since_pause += 1 + len(message.command or b"") // BYTES_AN_OPERATION
                     if since_pause >= OPERATIONS_A_SLICE:

@@ -11,7 +11,7 @@ import msgspec
 from kvraft.rpc import Err, PutArgs, PutReply
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.node.budget import Account, bytes_of
-from kvraft.service.node.table import NOTHING, Entry, RangeView, Table, View, is_full
+from kvraft.service.node.table import KEYS_A_SLICE, NOTHING, Entry, RangeView, Table, View, is_full
 from kvraft.store import Store
 from labrpc import decode, encode
 from labrpc.errors import HarnessError
@@ -52,6 +52,18 @@ def parts_of(keys: Iterable[tuple[str, str, int]]) -> Iterator[Any]:
     yield part
 
 
+def _entries_of(part: Any) -> Iterable[tuple[str, Entry]]:
+    return zip(part.keys, zip(part.values, part.versions, strict=True), strict=True)
+
+
+async def _add(table: Table, entries: Iterable[tuple[str, Entry]]) -> None:
+    """Adds `entries`, and lets other tasks run in between. Adding a key takes several times as long as reading it."""
+    for count, (key, entry) in enumerate(entries):
+        if not count % max(KEYS_A_SLICE // 4, 1):
+            await asyncio.sleep(0)
+        table[key] = entry
+
+
 class Watcher(Protocol):
     """Hears of changes in the store. Its methods must not call `watch` or `unwatch`."""
 
@@ -79,6 +91,8 @@ class ServiceStore(Store):
         self.turn = asyncio.Lock()
         # While a backup is restored: the attempt, and the number of its next part.
         self._progress: Entry | None = None
+        # The progress at which the keys of the next part have been added already.
+        self._staged: Entry | None = None
         # The attempt at a restore that has ended last. It only decides what a repeated part is told.
         self._restored = ""
         # Watchers, by the key or by the prefix that they watch.
@@ -145,6 +159,15 @@ class ServiceStore(Store):
         """Why this `RestoreRequest` is refused; "" if it is the next part, or one that has been taken before."""
         return "" if request.attempt == self._restored else self._obstacle(request)
 
+    async def stage_part(self, request: Any) -> None:
+        """Adds the keys of a committed `RestoreRequest` in slices, so that `restore_part` has little left to do.
+
+        Nobody sees them yet. A snapshot that is taken meanwhile holds some, which the entry after it adds again.
+        """
+        if self._progress == (request.attempt, request.number):
+            await _add(self._entries, _entries_of(request.part))
+            self._staged = self._progress
+
     def restore_part(self, request: Any) -> str:
         """Applies a `RestoreRequest`. Returns what `why_not_restore` says of it."""
         if self._obstacle(request):
@@ -153,8 +176,8 @@ class ServiceStore(Store):
             self._replace(Table(), (request.attempt, 0))  # without what an interrupted attempt has left
         if self._progress == (request.attempt, request.number):
             part = request.part
-            for key, value, version in zip(part.keys, part.values, part.versions, strict=True):
-                self._entries[key] = value, version
+            for key, entry in () if self._staged is self._progress else _entries_of(part):
+                self._entries[key] = entry
             self._progress = request.attempt, request.number + 1
             if part.is_last:
                 self._restored = request.attempt
@@ -208,10 +231,8 @@ class ServiceStore(Store):
                         pass
                     raise
                 progress = found.pop(_PROGRESS, progress)
-                for key, entry in found.items():
-                    entries[key] = entry
+                await _add(entries, found.items())
                 self.loaded += len(found)
-                await asyncio.sleep(0)
         if splitter.left:
             raise HarnessError(f"a snapshot of the store ends inside a piece, with {splitter.left} bytes of it")
         self.index = index

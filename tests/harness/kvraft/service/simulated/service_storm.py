@@ -1,7 +1,7 @@
 """One storm on the simulated service: gets, puts, changes of members, handovers and restarts, under drawn faults.
 
 In the calm every learner must become a voter, all members must reach the same state, and a put must succeed.
-Half of all storms then end with one of `DiskTrials`.
+Half of all storms then end with one of `DiskTrials`. A quarter have long values, slow readers and a small budget.
 """
 
 from __future__ import annotations
@@ -31,15 +31,22 @@ _SMALL_LIMITS = {
 }
 """Each is in force in half of all storms."""
 
+_SMALL_BUDGET = {"key_bytes": 10, "value_bytes": 400, "waiting_bytes": 16 * 410}
+
 
 def service_storm(run: Run, changed: Mapping[str, Path] | None = None) -> SimulatedService:
     """Runs the storm of the run's seed. `changed`: see `SimulatedService`."""
     storm = Storm(run)
     draw = storm.random
+    budget = _SMALL_BUDGET if draw.one_in(4) else {}
     cluster = SimulatedService(
         run,
         draw.choice(1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5),
-        settings={"batches": draw.choice(1, 4, 30), "snapshot_bytes": draw.choice(60, 60, 200, 600, 1 << 20)},
+        settings={
+            "batches": draw.choice(1, 4, 30),
+            "snapshot_bytes": draw.choice(60, 60, 200, 600, 1 << 20),
+            "limits": budget,
+        },
         limits={name: value for name, value in _SMALL_LIMITS.items() if draw.one_in(2)},
         log_limit=draw.choice(0, 0, 2000, 1 << 20),
         changed=changed or {},
@@ -53,8 +60,11 @@ def service_storm(run: Run, changed: Mapping[str, Path] | None = None) -> Simula
     jobs[work.hang_disk] = range(1)
     cluster.spawn(work.steady_client, draw.choice(0.1, 0.2, 0.4))
     operator = cluster.spawn(work.operator, draw)
+    crowd = cluster.spawn(work.crowd, draw, budget["value_bytes"]) if budget else None
     storm.rage(cluster, jobs, faults=faults, until=work.is_enough)
     storm.settle(operator.join)
+    if crowd is not None:
+        crowd.join()
     work.demand_progress()
     if draw.one_in(2):
         DiskTrials(cluster, draw, work.put_new_key).run_one()
@@ -70,7 +80,7 @@ class Work:
         self._cluster, self._reads = cluster, reads
         self._versions: Counter[str] = Counter()
         """key -> the highest version that a client has seen."""
-        self._puts = 0
+        self._puts = self._length = 0
 
     def is_enough(self) -> bool:
         cluster = self._cluster
@@ -104,6 +114,20 @@ class Work:
             self._cluster.sleep(random.seconds(0.001, 0.05))
             job(random, 0)
 
+    def crowd(self, random: Draws, length: int) -> None:
+        """Puts values of `length`, while more and more readers come that are slow or read nothing."""
+        cluster, readers = self._cluster, []
+        cluster.sleep(random.seconds(0.7, 2))
+        self._length = length
+        for number in range(12):
+            kind, pause = random.choice("watch", "watch", "backup", "gets"), random.choice(0, 0.02, 0.1, 10)
+            readers.append(cluster.spawn(cluster.read, cluster.leader, kind, pause))
+            if not self._put(cluster.leader, "cab"[number % 3], "index"):
+                cluster.sleep(0.1)
+        self._length = 0
+        for reader in readers:
+            reader.join()
+
     def change_members(self, random: Draws, actor: int) -> None:
         cluster = self._cluster
         victim = cluster.leader if random.one_in(3) else random.shuffled(cluster.members)[0]
@@ -132,7 +156,7 @@ class Work:
         """Puts a value that no other put has. If its version was old, it gets the key."""
         self._puts += 1
         version = self._versions[key]
-        done = self._cluster.operate(node, KvInput("put", key, f"value {self._puts}", version))
+        done = self._cluster.operate(node, KvInput("put", key, f"value {self._puts}".ljust(self._length), version))
         if done and done.err == "OK":
             self._versions[key] = max(self._versions[key], version + 1)
         elif done:

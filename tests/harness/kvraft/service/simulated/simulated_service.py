@@ -140,6 +140,14 @@ class SimulatedService(Cluster):
         self._avoided_until[node] = self.now + 0.1
         return None
 
+    def read(self, node: str, kind: str, pause: float) -> None:
+        """Runs a slow reader on `node` for up to 2 s. What its "gets" or its "backup" has found joins the history."""
+        called = self.coordinator.now
+        for key, value, version in self.call(node, "read", kind, pause, 2) or ():
+            get, output = Operation(len(self.history), KvInput("get", key), called), KvOutput("OK", value, version)
+            self.history.append(dataclasses.replace(get, output=output, return_time=self.coordinator.now))
+            self.outcomes[kind, "OK"] += 1
+
     def operations(self) -> tuple[Model, Sequence[Operation]]:
         return kv_model(), sorted(self.history, key=lambda each: each.call_time)
 

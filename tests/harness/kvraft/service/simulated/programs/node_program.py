@@ -23,7 +23,7 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.net.readiness import Readiness
 from kvraft.service.node import node as node_module
 from kvraft.service.node.operations import Operation
-from kvraft.service.node.settings import Settings
+from kvraft.service.node.settings import Limits, Settings
 from labrpc import annotate, message
 from labrpc.errors import UsageError
 from labrpc.hosts.host_program import ProgramHost
@@ -31,6 +31,7 @@ from labrpc.storage import wal
 from raft.messages import ApplyMsg
 from raft.raft import Role
 from tests.harness.kvraft.service.simulated.programs.faulty_disk import FaultyDisk
+from tests.harness.kvraft.service.simulated.programs.readers import Found, Readers
 from tests.harness.kvraft.service.simulated.programs.rpc_transport import RpcTransport
 
 
@@ -90,10 +91,12 @@ class Program(Listener, logging.Handler):
         self._transport = RpcTransport(host.ends, self._spawn)
         timing = Timing(*host.config["timing"], disk_timeout=host.config["disk_timeout"])
         settings = {**host.config["settings"], "timing": timing}
+        settings["limits"] = Limits(**settings["limits"])
         self._node = node_module.Node(Settings(data=Path("data"), **settings), self._transport, [self])
         self._disk, self._readiness = FaultyDisk(), Readiness(self._node)
         self._node.listeners.append(self._readiness)
         self._is_leaving = False
+        self._readers = Readers(self._node)
         self._tap()
         logging.getLogger("kvraft").addHandler(self)
         self._is_running = threading.Event()
@@ -114,7 +117,12 @@ class Program(Listener, logging.Handler):
             self.snapshot_installed(node.store.index, 0)
         self._spawn(self._stop_after(self._stopping))
         self._spawn(self._stop_after(node.members.removed))
-        raise await self._error
+        self._failure = await self._error
+        threading.Thread(target=self._raise, name="the node fails").start()
+        await asyncio.Future()  # the end of the loop would cancel the test's calls, which would hide the cause
+
+    def _raise(self) -> None:
+        raise self._failure
 
     async def _stop_after(self, event: asyncio.Event) -> None:
         await event.wait()
@@ -211,6 +219,10 @@ class Program(Listener, logging.Handler):
         self._node.submit(Operation(done.set_result, key, value, version, reads, client=key))
         result = await done
         return "MAYBE" if result.started else pb.Err.Name(result.err), result.value, result.version
+
+    async def read(self, kind: str, pause: float, seconds: float) -> Found:
+        """See `Readers.read`."""
+        return await self._readers.read(kind, pause, seconds) if self._transport.has_started else []
 
     async def change(self, remove: int | None, add: str) -> tuple[str, list[str]]:
         """See `Members.change`. Returns OK, INVALID or WRONG_LEADER, and the address of each number given out."""
