@@ -68,21 +68,23 @@ class Stream:
 
     async def send(self, calls: list[Call]) -> None:
         """Sends `calls` in one message."""
-        puts = []
+        batch = pb.OperationBatch()
+        add = batch.operations.add  # in place: a message that is given to a constructor is copied
         gets: dict[int, tuple[list[int], list[str]]] = {}
         for call in calls:
             self._latest = number = self._latest + 1
             self.calls[number] = call
             if call.value is not None:
-                put = pb.PutRequest(key=call.key, value=call.value, version=call.version)
-                puts.append(pb.Operation(id=number, put=put))
+                put = add(id=number).put
+                put.key, put.value, put.version = call.key, call.value, call.version
             else:
                 ids, keys = gets.get(call.reads) or gets.setdefault(call.reads, ([], []))
                 ids.append(number)
                 keys.append(call.key)
-        columns = [pb.Gets(ids=ids, keys=keys, reads=reads) for reads, (ids, keys) in gets.items()]
+        for reads, (ids, keys) in gets.items():
+            batch.gets.add(ids=ids, keys=keys, reads=reads)
         try:
-            await self._call.write(pb.OperationBatch(operations=puts, gets=columns))
+            await self._call.write(batch)
         except (grpc.aio.AioRpcError, asyncio.InvalidStateError) as error:
             self._on_lost(self, str(error))
         except asyncio.CancelledError:

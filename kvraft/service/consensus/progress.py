@@ -84,7 +84,9 @@ class Progress:
         if not self.flights:
             self.answered_at = now
         self.asked_at = now
-        self.flights[sequence] = Flight(request, now, size_of(getattr(request, "entries", ())))
+        self.flights[sequence] = Flight(
+            request, now, size_of(entries) if (entries := getattr(request, "entries", None)) else 0
+        )
 
     def answered(self, sequence: int, now: float) -> Flight | None:
         """The request that has been answered; None if it was forgotten."""

@@ -57,8 +57,10 @@ class Intake:
         limits = self.settings.limits
         if not key:
             return "the key is empty"
+        if 4 * len(key) <= limits.key_bytes and 4 * len(value or "") <= limits.value_bytes:
+            return ""
         for what, text, most in (("key", key, limits.key_bytes), ("value", value, limits.value_bytes)):
-            if text is not None and len(text) * 4 > most and (size := len(text.encode())) > most:
+            if text is not None and (size := len(text.encode())) > most:
                 return f"the {what} has {size} bytes, this cluster takes at most {most}"
         return ""
 

@@ -21,7 +21,7 @@ from collections.abc import Callable, Coroutine, Iterable
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol
 
-from kvraft.rpc import GetArgs, GetReply, PutArgs
+from kvraft.rpc import Err, GetArgs, GetReply
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.entry_kinds import RESTORE, is_administrative
 from kvraft.service.consensus.event_raft import EventRaft
@@ -34,7 +34,7 @@ from kvraft.service.node.budget import bytes_of
 from kvraft.service.node.health import Health
 from kvraft.service.node.identity import FORMAT, check_identity, claim, mark_format_2
 from kvraft.service.node.members import Members
-from kvraft.service.node.operations import Operation, decode_entry, encode_entry
+from kvraft.service.node.operations import LoggedOperation, Operation, decode_entry, encode_entry
 from kvraft.service.node.reads import SHORT_LENGTH, Gets, Reads
 from kvraft.service.node.seen import SEEN, Seen
 from kvraft.service.node.service_store import RESTORING, ServiceStore
@@ -61,7 +61,7 @@ BYTES_AN_OPERATION = 32
 """So many bytes of an entry count as one more operation there, because it may hold long values or part of a backup."""
 
 _VERSION = lab_version()
-_NUMBERS = dict(pb.Err.items())
+_NUMBERS = {err: pb.Err.Value(err.value) for err in (Err.OK, Err.NO_KEY, Err.VERSION)}
 
 
 class Transport(Sender, Protocol):
@@ -344,12 +344,12 @@ class Node:
         operations, self._batch = self._batch[:count], self._batch[count:]
         return operations
 
-    def _do(self, key: str, value: str | None, version: int) -> Any:
+    def _do(self, operation: LoggedOperation) -> Any:
         """Applies one operation to the store, and returns its `Result`; for a get of a long value, its `GetReply`."""
-        if value is None:
-            got = self.store.get(GetArgs(key))
+        if operation.value is None:
+            got = self.store.get(GetArgs(operation.key))
             return got if len(got.value) > SHORT_LENGTH else _result_of(got)
-        return pb.Result(err=_NUMBERS[self.store.put(PutArgs(key, value, version)).err.value])
+        return pb.Result(err=_NUMBERS[self.store.put(operation).err])
 
     def _finish(self, operation: Operation, result: Any) -> None:
         if type(result) is GetReply:
@@ -418,9 +418,9 @@ class Node:
         elif waiting is None:  # nobody here wants to know the results
             for each in operations:
                 if each.value is not None:
-                    self.store.put(PutArgs(each.key, each.value, each.version))
+                    self.store.put(each)
         else:
-            results += [self._do(each.key, each.value, each.version) for each in operations]
+            results += map(self._do, operations)
         if waiting is not None:
             is_own = self.raft.log.last_included_index < index and self.raft.log.term_at(index) == waiting.term
             if is_own:
@@ -650,7 +650,7 @@ class Node:
 
 
 def _result_of(got: GetReply) -> Any:
-    return pb.Result(err=_NUMBERS[got.err.value], value=got.value, version=got.version)
+    return pb.Result(err=_NUMBERS[got.err], value=got.value, version=got.version)
 
 
 def _deliver(loop: asyncio.AbstractEventLoop, function: Callable[[], object]) -> None:

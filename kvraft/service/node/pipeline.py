@@ -53,7 +53,7 @@ class Pipeline:
 
     async def submit(self, batch: Any) -> None:
         """Waits for room, and begins the operations of an `OperationBatch`."""
-        operations = batch.operations
+        operations = batch.operations[:]
         columns = [(gets.ids[:], gets.keys[:], gets.reads) for gets in batch.gets]  # a view would keep the message
         count, length = len(operations), 0
         for each in operations:
@@ -96,8 +96,9 @@ class Pipeline:
         def finish(result: Any) -> None:
             result.id = number
             self._put_length -= length
+            if not self._short:
+                self._wake.set()
             self._short.append((result, 1, cost))
-            self._wake.set()
 
         if kind == "put":
             put = each.put

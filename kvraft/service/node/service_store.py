@@ -11,6 +11,7 @@ import msgspec
 from kvraft.rpc import Err, PutArgs, PutReply
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.node.budget import Account, bytes_of
+from kvraft.service.node.operations import LoggedOperation
 from kvraft.service.node.table import KEYS_A_SLICE, NOTHING, Entry, RangeView, Table, View, is_full
 from kvraft.store import Store
 from labrpc import decode, encode
@@ -102,9 +103,9 @@ class ServiceStore(Store):
     def __len__(self) -> int:
         return len(self._entries)
 
-    def put(self, args: PutArgs) -> PutReply:
-        reply = super().put(args)
-        if reply.err is Err.OK and (self._watchers or self._prefixes):
+    def put(self, args: PutArgs | LoggedOperation) -> PutReply:
+        reply = super().put(args)  # type: ignore[arg-type]  # the same fields; a copy would cost as much as the put
+        if (self._watchers or self._prefixes) and reply.err is Err.OK:
             self._notify(args.key)
         return reply
 

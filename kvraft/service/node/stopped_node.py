@@ -12,7 +12,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
 
-from kvraft.rpc import PutArgs
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.entry_kinds import RESTORE, is_administrative
 from kvraft.service.consensus.log_store import FORMAT_TEXT, Contents
@@ -68,7 +67,7 @@ async def read_stopped_node(data: Path) -> StoppedNode:
         elif not (is_administrative(command) or store.is_restoring):
             for each in decode_entry(command):
                 if each.value is not None:
-                    store.put(PutArgs(each.key, each.value, each.version))
+                    store.put(each)
     if not store.index:
         raise UsageError(f"the node of {data} has never had an entry of its cluster; name another node's directory")
     if store.is_restoring:

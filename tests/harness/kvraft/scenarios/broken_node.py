@@ -26,7 +26,7 @@ def _stale(self: Node, operation: Operation) -> None:
         _submit(self, operation)
     else:
         self.intake.under_way += 1
-        self._finish(operation, self._do(operation.key, None, 0))
+        self._finish(operation, self._do(operation))
 
 
 if __name__ == "__main__":
