@@ -22,6 +22,7 @@ from kvraft.service.node.pipeline import Pipeline
 from kvraft.service.node.reads import READ_MODES
 from kvraft.service.node.settings import ADMITTED, TAKES_MEMBERS
 from kvraft.service.node.watches import Watch
+from labrpc.errors import UsageError
 
 __all__ = ["Clients"]
 
@@ -119,26 +120,20 @@ class Clients(Administration, Listener):
                     stack.enter_context(self._telling_members(pipeline.tell_members))
                 self.node.listeners.tell("client_connected", len(self.streams))
                 while (batch := await context.read()) is not grpc.aio.EOF:
-                    if refusal := self._check_batch(batch):
-                        await context.abort(*refusal)
+                    size, most = batch.ByteSize(), self.node.settings.limits.message_bytes
+                    self.node.listeners.tell("client_bytes", size, 0)
+                    if size > most and len(batch.operations) + len(batch.gets) > 1:  # one alone is answered INVALID
+                        detail = f"a message of {size} bytes, this cluster takes at most {most}"
+                        await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, detail)
                     await pipeline.submit(batch)
                     del batch  # it would stay in memory until the next one comes
                     await pipeline.drained()
                 await pipeline.drained(0)
+        except UsageError as error:
+            await context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
         finally:
             pipeline.close()
             self.node.listeners.tell("client_connected", len(self.streams))
-
-    def _check_batch(self, batch: Any) -> tuple[grpc.StatusCode, str] | None:
-        """Counts the bytes of a message, and returns why it ends its stream, if it does."""
-        size, most = batch.ByteSize(), self.node.settings.limits.message_bytes
-        self.node.listeners.tell("client_bytes", size, 0)
-        if size > most and len(batch.operations) + len(batch.gets) > 1:  # one alone is answered INVALID
-            return grpc.StatusCode.RESOURCE_EXHAUSTED, f"a message of {size} bytes, this cluster takes at most {most}"
-        for gets in batch.gets:
-            if len(gets.ids) != len(gets.keys):
-                return grpc.StatusCode.INVALID_ARGUMENT, f"gets with {len(gets.ids)} ids and {len(gets.keys)} keys"
-        return None
 
     async def Watch(self, request: Any, context: Any) -> None:
         await self.admission.admit_client(context)

@@ -78,7 +78,9 @@ class Server:
         await self._server.start()
         for listener in (self.clients.readiness, self.clients, self.peers):
             self.node.listeners.append(listener)
-        self._tasks = [asyncio.create_task(work) for work in (self._report_readiness(), self.pauses.run())]
+        self._tasks = [asyncio.create_task(self._report_readiness())]
+        if settings.metrics_port:
+            self._tasks.append(asyncio.create_task(self.pauses.run()))
 
     async def announce_stop(self) -> None:
         """Sets all services to NOT_SERVING for good. Call it before the node drains, for load balancers."""

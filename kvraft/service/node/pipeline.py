@@ -23,6 +23,7 @@ from kvraft.service.node.operations import Operation
 from kvraft.service.node.reads import READ_MODES, Gets
 from kvraft.service.node.settings import CLIENT_MESSAGE_BYTES
 from kvraft.service.node.table import KEYS_A_SLICE, is_full
+from labrpc.errors import UsageError
 
 __all__ = ["Pipeline"]
 
@@ -52,22 +53,26 @@ class Pipeline:
         self._writer = asyncio.get_running_loop().create_task(self._write())
 
     async def submit(self, batch: Any) -> None:
-        """Waits for room, and begins the operations of an `OperationBatch`."""
+        """Waits for room, and begins the operations of an `OperationBatch`. Raises: UsageError: it is malformed."""
         operations = batch.operations[:]
-        columns = [(gets.ids[:], gets.keys[:], gets.reads) for gets in batch.gets]  # a view would keep the message
-        count, length = len(operations), 0
+        count, length, columns = len(operations), 0, []
         for each in operations:
             if each.HasField("get"):
                 length += len(each.get.key)
-        for _, keys, _ in columns:
+        for gets in batch.gets[:]:
+            ids, keys = gets.ids[:], gets.keys[:]  # a view would keep the whole message in memory
+            if len(ids) != len(keys):
+                raise UsageError(f"gets with {len(ids)} ids and {len(keys)} keys")
+            columns.append((ids, keys, gets.reads))
             count, length = count + len(keys), length + sum(map(len, keys))
         if not count:
             return
         cost = min(OPERATION_BYTES * count + length, self._pool.largest // 2) // count
-        await self._account.take(self._pool, cost * count)
+        if not self._account.try_take(self._pool, cost * count):
+            await self._account.take(self._pool, cost * count)
         self._unanswered += count
         for each in operations:
-            self._submit(each, cost)
+            self._submit(each.id, kind := each.WhichOneof("kind"), kind and getattr(each, kind), cost)
         for ids, keys, reads in columns:
             for first in range(0, len(ids), GETS_A_GROUP):
                 self._submit_gets(ids[first : first + GETS_A_GROUP], keys[first : first + GETS_A_GROUP], reads, cost)
@@ -90,8 +95,8 @@ class Pipeline:
         self._long.clear()
         self._node.hung_up(self)
 
-    def _submit(self, each: Any, cost: int) -> None:
-        number, kind, length = each.id, each.WhichOneof("kind"), 0
+    def _submit(self, number: int, kind: str | None, request: Any, cost: int) -> None:
+        length = 0
 
         def finish(result: Any) -> None:
             result.id = number
@@ -101,15 +106,14 @@ class Pipeline:
             self._short.append((result, 1, cost))
 
         if kind == "put":
-            put = each.put
-            operation = Operation(finish, put.key, value := put.value, put.version, client=self)
+            operation = Operation(finish, request.key, value := request.value, request.version, client=self)
             length = len(value)
             self._put_length += length
             self._node.submit(operation)
         elif kind == "get":
-            key = each.get.key
+            key = request.key
             defer = functools.partial(self._defer, False, cost, [number], [key])
-            self._node.submit(Operation(finish, key, None, 0, READ_MODES.get(each.get.reads), self, defer=defer))
+            self._node.submit(Operation(finish, key, None, 0, READ_MODES.get(request.reads), self, defer=defer))
         else:
             finish(pb.Result(err=pb.INVALID, detail="the operation is neither a get nor a put"))
 
@@ -117,7 +121,7 @@ class Pipeline:
         reads = READ_MODES.get(mode) or self._node.settings.reads
         if reads == "log":
             for number, key in zip(ids, keys, strict=True):
-                self._submit(pb.Operation(id=number, get=pb.GetRequest(key=key, reads=mode)), cost)
+                self._submit(number, "get", pb.GetRequest(key=key, reads=mode), cost)
             return
 
         def finish(answer: Any) -> None:
@@ -161,14 +165,12 @@ class Pipeline:
 
     def _take_short(self) -> tuple[Any, int, int]:
         """The next message, how many operations it answers, and the bytes that were taken for them."""
-        results: list[Any] = []
-        got: list[Any] = []
-        count = cost = 0
+        batch, count, cost = pb.ResultBatch(), 0, 0
         while self._short and (count + self._short[0][1]) * 2 * OPERATION_BYTES <= CLIENT_MESSAGE_BYTES:
             answer, answered, each = self._short.popleft()
-            (got if type(answer) is pb.Got else results).append(answer)
+            (batch.got if type(answer) is pb.Got else batch.results).append(answer)
             count, cost = count + answered, cost + answered * each
-        return pb.ResultBatch(results=results, got=got), count, cost
+        return batch, count, cost
 
     def _peek_long(self, most: int) -> tuple[tuple[list[str], list[int]], int]:
         values, versions = self._node.store.look([each[1] for each in islice(self._long, KEYS_A_SLICE)])

@@ -118,9 +118,10 @@ def test_a_budget_that_is_too_small_for_a_value_is_refused(tmp_path, unused_addr
     assert "(--max-waiting) must be at least 16842752" in done.stderr
 
 
-def test_a_pause_of_the_event_loop_is_measured(cluster):
+def test_a_pause_of_the_event_loop_is_measured(local, unused_port):
     async def block():
         time.sleep(0.2)
 
+    cluster = local(1, metrics_port=unused_port())
     on_loop(block())
     eventually(lambda: cluster.running[0][1].pauses.longest >= 0.17, 10)
