@@ -98,8 +98,8 @@ class Clients(Administration, Listener):
         """The `GetResponse` of a deferred get. It holds its room until gRPC has sent it."""
 
         def peek(most: int) -> tuple[tuple[str, int], int]:
-            [value], [version] = self.node.store.look([key])
-            return (value, version), bytes_of(value)
+            entry = self.node.store.entry(key)
+            return entry, bytes_of(entry[0])
 
         account = self.callers.account(context)
         pool = account.budget.requests

@@ -21,7 +21,7 @@ from collections.abc import Callable, Coroutine, Iterable
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol
 
-from kvraft.rpc import Err, GetArgs, GetReply
+from kvraft.rpc import Err
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.entry_kinds import RESTORE, is_administrative
 from kvraft.service.consensus.event_raft import EventRaft
@@ -35,7 +35,7 @@ from kvraft.service.node.health import Health
 from kvraft.service.node.identity import FORMAT, check_identity, claim, mark_format_2
 from kvraft.service.node.members import Members
 from kvraft.service.node.operations import LoggedOperation, Operation, decode_entry, encode_entry
-from kvraft.service.node.reads import SHORT_LENGTH, Gets, Reads
+from kvraft.service.node.reads import SHORT_LENGTH, Gets, Reads, result_of
 from kvraft.service.node.seen import SEEN, Seen
 from kvraft.service.node.service_store import RESTORING, ServiceStore
 from kvraft.service.node.settings import Settings
@@ -345,17 +345,17 @@ class Node:
         return operations
 
     def _do(self, operation: LoggedOperation) -> Any:
-        """Applies one operation to the store, and returns its `Result`; for a get of a long value, its `GetReply`."""
+        """Applies one operation to the store, and returns its `Result`; for a get of a long value, its `Entry`."""
         if operation.value is None:
-            got = self.store.get(GetArgs(operation.key))
-            return got if len(got.value) > SHORT_LENGTH else _result_of(got)
+            entry = self.store.entry(operation.key)
+            return entry if len(entry[0]) > SHORT_LENGTH else result_of(*entry)
         return pb.Result(err=_NUMBERS[self.store.put(operation).err])
 
     def _finish(self, operation: Operation, result: Any) -> None:
-        if type(result) is GetReply:
+        if type(result) is tuple:
             self.intake.answered("get", pb.OK, 1, operation.began)
             if operation.defer is None:
-                operation.finish(_result_of(result))
+                operation.finish(result_of(*result))
             else:
                 operation.defer()
             return
@@ -647,10 +647,6 @@ class Node:
             peers=peers,
             members=self.members.as_message(),
         )
-
-
-def _result_of(got: GetReply) -> Any:
-    return pb.Result(err=_NUMBERS[got.err], value=got.value, version=got.version)
 
 
 def _deliver(loop: asyncio.AbstractEventLoop, function: Callable[[], object]) -> None:

@@ -19,7 +19,7 @@ from kvraft.service.node.admission_control import Intake
 from kvraft.service.node.operations import Operation
 from kvraft.service.node.service_store import RESTORING, ServiceStore
 
-__all__ = ["READ_MODES", "SHORT_LENGTH", "Gets", "Reads"]
+__all__ = ["READ_MODES", "SHORT_LENGTH", "Gets", "Reads", "result_of"]
 
 READ_MODES = {pb.INDEX: "index", pb.LEASE: "lease", pb.LOG: "log"}
 
@@ -191,5 +191,9 @@ def _only(answer: Any) -> Any:
     """The `Result` of a single get."""
     if isinstance(answer, list):
         return answer[0]
-    version = answer.versions[0]
-    return pb.Result(err=pb.OK if version else pb.NO_KEY, value=answer.values[0], version=version)
+    return result_of(answer.values[0], answer.versions[0])
+
+
+def result_of(value: str, version: int) -> Any:
+    """The `Result` of a get that has found this entry."""
+    return pb.Result(err=pb.OK if version else pb.NO_KEY, value=value, version=version)

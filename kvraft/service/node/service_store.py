@@ -109,6 +109,10 @@ class ServiceStore(Store):
             self._notify(args.key)
         return reply
 
+    def entry(self, key: str) -> Entry:
+        """As `look`, for one key."""
+        return self._entries.get(key, NOTHING)  # type: ignore[no-any-return]
+
     def look(self, keys: Iterable[str]) -> tuple[list[str], list[int]]:
         """The values and the versions of `keys`; "" and 0 where there is no such key."""
         found = self._entries.get_all(keys)

@@ -28,7 +28,7 @@ Entry = tuple[str, int]
 
 NOTHING: Entry = "", 0
 
-_SHARDS = 1024
+_LAST_SHARD = 1023
 
 
 def is_full(count: int, size: int, most: int = SLICE_BYTES) -> bool:
@@ -40,7 +40,7 @@ class Table(Mapping[str, Entry]):
     """A mapping that iterates in the order in which keys were added. A key is never removed."""
 
     def __init__(self) -> None:
-        self._shards: list[dict[str, Entry]] = [{} for _ in range(_SHARDS)]
+        self._shards: list[dict[str, Entry]] = [{} for _ in range(_LAST_SHARD + 1)]
         self.added: list[str] = []
         self.order = SortedList()
         self.views: dict[View, None] = {}
@@ -52,18 +52,18 @@ class Table(Mapping[str, Entry]):
         return iter(self.added)
 
     def __getitem__(self, key: str) -> Entry:
-        return self._shards[hash(key) % _SHARDS][key]
+        return self._shards[hash(key) & _LAST_SHARD][key]
 
     def get(self, key: str, default: Any = None) -> Any:
-        return self._shards[hash(key) % _SHARDS].get(key, default)
+        return self._shards[hash(key) & _LAST_SHARD].get(key, default)
 
     def get_all(self, keys: Iterable[str]) -> list[Entry]:
         """The entries of `keys`; `NOTHING` where there is no such key."""
         shards = self._shards
-        return [shards[hash(key) % _SHARDS].get(key, NOTHING) for key in keys]
+        return [shards[hash(key) & _LAST_SHARD].get(key, NOTHING) for key in keys]
 
     def __setitem__(self, key: str, entry: Entry) -> None:
-        shard = self._shards[hash(key) % _SHARDS]
+        shard = self._shards[hash(key) & _LAST_SHARD]
         if self.views:
             for view in tuple(self.views):
                 view.preserve(key, shard.get(key, NOTHING))
@@ -79,7 +79,7 @@ class Table(Mapping[str, Entry]):
         for _ in range(min(len(self), KEYS_A_SLICE)):
             self.order.pop()
             key = self.added.pop()
-            del self._shards[hash(key) % _SHARDS][key]
+            del self._shards[hash(key) & _LAST_SHARD][key]
         if self:
             with contextlib.suppress(RuntimeError):  # without an event loop, nobody minds if it is freed at once
                 asyncio.get_running_loop().call_soon(self.discard)
