@@ -7,6 +7,7 @@ from collections.abc import Callable
 from labrpc.base.verdict import Rule
 from tester.clusters.storm.draws import Draws
 from tester.judge.convergence import CONVERGES
+from tester.porcupine import KvInput
 from tests.harness.kvraft.service.simulated.simulated_service import DISK_TIMEOUT, SimulatedService
 
 HEALTHY_COMMITS = Rule("healthy-commits", "A cluster that reports itself healthy commits.", "docs/service.md")
@@ -51,6 +52,12 @@ class DiskTrials:
         if not self._random.one_in(3) and self._commits(within=0.3) and not self._is_minority(victims):
             raise SICK_RETIRES.failed(f"a put was acknowledged after the nodes {victims} had lost their logs")
         self._judge(victims)
+        cluster, leader, get = self._cluster, self._cluster.leader, KvInput("get", "a")
+        # An idle leader may have heard of its followers' losses before it finds its own.
+        if leader in victims and not cluster.wait_until(
+            lambda: not cluster.operate(leader, get, "index"), within=NOTICE_SECONDS, every=0.2
+        ):
+            raise SICK_RETIRES.failed(f"node {leader} has lost its log, and still answers as the leader")
 
     def slow(self) -> None:
         """All disks are slower than the limit. No other leader would do better."""
