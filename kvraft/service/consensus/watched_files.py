@@ -6,10 +6,11 @@ the path leads to another directory or log than the one that was opened, and goe
 
 from __future__ import annotations
 
+import asyncio
 import errno
 import os
 import threading
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -54,6 +55,14 @@ class DiskCalls:
             return function(*arguments)
         finally:
             del self._calls[call]
+
+    async def reading(self, pieces: Iterable[bytes]) -> AsyncIterator[bytes]:
+        """Yields the pieces of a snapshot. A thread reads each, so a hung disk does not stop the event loop."""
+        rest = iter(pieces)
+        while (
+            piece := await asyncio.to_thread(self.run, "reading the snapshot", lambda: next(rest, None))
+        ) is not None:
+            yield piece
 
 
 class WatchedFiles:

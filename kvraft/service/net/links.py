@@ -197,9 +197,8 @@ class Link:
 
     async def _frames(self, head: bytes, snapshot: SnapshotFile) -> Any:
         yield pb.Frame(payload=head)
-        pieces, run = iter(snapshot.pieces()), self.links.node.health.calls.run
         try:
-            while piece := await asyncio.to_thread(run, "reading the snapshot", lambda: next(pieces, b"")):
+            async for piece in self.links.node.health.calls.reading(snapshot.pieces()):
                 yield pb.Frame(payload=piece)
         except (DiskCorruption, OSError) as error:
             self.links.node.cannot_read(snapshot, error)

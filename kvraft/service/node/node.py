@@ -156,7 +156,9 @@ class Node:
         if self.log_store.dropped:
             log.warning("dropped %d bytes that a crash had cut short; nobody was told of them", self.log_store.dropped)
         if self.log_store.snapshot is not None:
-            await self.store.load(self.log_store.snapshot.pieces(), self.log_store.last_included_index)
+            await self.store.load(
+                self.log_store.snapshot.pieces(), self.log_store.last_included_index, self.health.calls
+            )
         options = Options(pre_vote=True, check_quorum=True, leases=True, no_op=True)
         self.raft = self.intake.raft = EventRaft(
             settings.founding_size,
@@ -391,7 +393,7 @@ class Node:
             while messages := self.raft.next_to_apply():
                 for message in messages:
                     if message.snapshot_valid:
-                        await self.snapshots.install(message)
+                        await self.snapshots.install(message, self.health.calls)
                         self.members_changed()
                         continue
                     if self.store.is_restoring and (message.command or b"").startswith(RESTORE):

@@ -10,6 +10,7 @@ import msgspec
 
 from kvraft.rpc import Err, PutArgs, PutReply
 from kvraft.service import kvraft_pb2 as pb
+from kvraft.service.consensus.watched_files import DiskCalls
 from kvraft.service.node.budget import Account, bytes_of
 from kvraft.service.node.operations import LoggedOperation
 from kvraft.service.node.table import KEYS_A_SLICE, NOTHING, Entry, RangeView, Table, View, is_full
@@ -216,23 +217,23 @@ class ServiceStore(Store):
         """The first bytes of a snapshot of the present state, and the view whose slices are its other pieces."""
         return b"" if self._progress is None else piece_of({_PROGRESS: self._progress}), View(self._entries)
 
-    async def load(self, pieces: Iterable[bytes], index: int) -> None:
+    async def load(self, pieces: Iterable[bytes], index: int, calls: DiskCalls | None = None) -> None:
         """Replaces the state by that of a snapshot, taken at `index`. Other tasks run in between.
 
-        `pieces` may be cut anywhere.
+        `pieces` may be cut anywhere. They are read on a thread, and each read is listed in `calls`.
 
         Raises:
             HarnessError: the snapshot is cut short.
         """
         entries, progress = Table(), None
         splitter = Splitter(most=1 << 32)  # a damaged length is left to the file's checksum
-        rest = iter(pieces)
-        for piece in rest:
+        rest = (calls or DiskCalls()).reading(pieces)
+        async for piece in rest:
             for part in splitter.feed(piece):
                 try:
                     found = _decode(part)
                 except (msgspec.DecodeError, UnicodeDecodeError):
-                    for _ in rest:  # at the end of a damaged file, its checksum raises the better error
+                    async for _ in rest:  # at the end of a damaged file, its checksum raises the better error
                         pass
                     raise
                 progress = found.pop(_PROGRESS, progress)

@@ -15,8 +15,10 @@ from typing import Any
 from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.consensus.events import Listeners
 from kvraft.service.consensus.log_store import LogStore, SnapshotFile
+from kvraft.service.consensus.watched_files import DiskCalls
 from kvraft.service.node.service_store import ServiceStore, piece_of
 from kvraft.service.node.table import View
+from labrpc.storage.wal import DiskCorruption
 from raft.messages import ApplyMsg, InstallSnapshotArgs
 
 __all__ = ["Snapshots"]
@@ -155,8 +157,13 @@ class Snapshots:
             self._incoming -= 1
             self._listeners.tell("snapshot_ended", "install", peer, size, time.monotonic() - began)
 
-    async def install(self, message: ApplyMsg) -> None:
+    async def install(self, message: ApplyMsg, calls: DiskCalls) -> None:
         """Replaces the state of the store by the snapshot that Raft hands over."""
         snapshot: Any = message.snapshot
-        await self._store.load(snapshot.pieces(), message.snapshot_index)
+        try:
+            await self._store.load(snapshot.pieces(), message.snapshot_index, calls)
+        except (DiskCorruption, OSError):
+            if not self._raft.snapshot_pending:
+                raise
+            return  # a newer one has replaced its file, and comes next
         self._listeners.tell("snapshot_installed", message.snapshot_index, len(snapshot))
