@@ -32,6 +32,12 @@ NOT_ARCHIVED = ("tests/labs/", "tests/conftest.py", "LICENSE", "constraints.txt"
 ARCHIVED_DATA = ("*.css", "*.html", "*.js", "autograder/*", "release/release.toml", "release/student/*")
 """Such files of the packages are archived too; see `tester.base.material_archive`."""
 
+ARCHIVED_MODULES = f"{RELEASE.parents[1].as_posix()}/"
+"""The folder of the instructor's modules, which are archived too. Its archived_modules.py imports them."""
+
+KEPT_MODULES = re.compile(r"__init__|archived_modules|cli|course_defaults|instructor_table|worker|.+_(command|request)")
+"""These stay files. `tester` imports them when it starts, and the fingerprint of runs reads the worker's file."""
+
 WEB = (".css", ".html", ".js", ".svg")
 """Such files compress better apart from the others."""
 
@@ -72,12 +78,20 @@ def ignored_names() -> list[str]:
     return [line.rstrip("/").replace("\\", "") for line in lines if line and not line.startswith("#")]
 
 
+def is_archived(file: Path) -> bool:
+    """Whether a file of the packages goes into the archive."""
+    if file.suffix == ".py" and file.as_posix().startswith(ARCHIVED_MODULES):
+        return not KEPT_MODULES.fullmatch(file.stem)
+    return any(map(file.match, ARCHIVED_DATA))
+
+
 def archive_of(files: dict[str, bytes]) -> bytes:
     """The files, compressed together in the format of `tester.base.material_archive`."""
     web = [name for name in files if name.endswith(WEB)]
-    rest = [name for name in files if name not in web]
-    header = map(str.encode, [str(len(files)), *rest, *web])
-    streams = [[*header, *(files[name] for name in rest)], [files[name] for name in web]]
+    code = [name for name in files if name.startswith(ARCHIVED_MODULES) and name not in web]
+    rest = [name for name in files if name not in web and name not in code]
+    header = map(str.encode, [str(len(files)), *rest, *code, *web])
+    streams = [[*header, *(files[name] for name in rest)], *([files[name] for name in kind] for kind in (code, web))]
     return b"".join(bz2.compress(b"".join(it.replace(b"\0", b"\0\1") + b"\0\0" for it in each)) for each in streams)
 
 
@@ -101,7 +115,7 @@ class BuildWithMaterial(build_py):
                 for name in tomllib.loads(RELEASE.read_text(encoding="utf-8")).get("not_packaged", ()):
                     (built / name).unlink()
                 for file in sorted(built.rglob("*")):
-                    if any(map(file.match, ARCHIVED_DATA)) and root not in file.parents:
+                    if is_archived(file.relative_to(built)) and root not in file.parents:
                         archived[file.relative_to(built).as_posix()] = file.read_bytes()
                         file.unlink()
                 (root / "archive.bz2").write_bytes(archive_of(archived))

@@ -1,4 +1,4 @@
-"""Reads the archive in which the full package holds most files that are not modules. setup.py writes it.
+"""Reads the archive in which the full package holds most data files and instructor's modules. setup.py writes it.
 
 It is a bzip2 file of fields: the number of files, all paths, then all contents.
 The bytes 0 0 end a field, and 0 1 stands for a 0.
@@ -36,7 +36,7 @@ def archived_files(material: Path) -> Mapping[str, bytes]:
     try:
         content = bz2.decompress(packed)
         count, *fields, _ = (field.replace(b"\0\1", b"\0") for field in content.split(b"\0\0"))
-        # bz2 silently ignores a damaged second stream; the count reveals it.
+        # bz2 silently ignores a damaged later stream; the count reveals it.
         return dict(zip(map(bytes.decode, fields[: int(count)]), fields[int(count) :], strict=True))
     except (OSError, ValueError):
         raise UsageError(f"{archive} is damaged; install the package again") from None
