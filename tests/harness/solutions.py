@@ -9,20 +9,29 @@ from typing import Any
 from tester.clusters.run import Options, Run
 from tester.engine.graded import graded_test
 from tester.instructor import mutants
+from tester.instructor.planted_changes import Planted
 from tests.harness.conftest import ROOT
 
-__all__ = ["attempt", "changed_reference", "plant_mutant"]
+__all__ = ["attempt", "changed_reference", "plant", "plant_mutant"]
+
+NOT_OF_THE_LAB = ("bench", "load", "scenarios", "service")
+"""These folders hold most files of kvraft/. No graded test needs them, and copying them takes as long as many a run."""
+
+
+def plant(planted: Planted, folder: Path) -> Path:
+    """Makes `folder` a mutant or a correct design, without `NOT_OF_THE_LAB`; returns it."""
+    return planted.solution(ROOT).write(folder, without=NOT_OF_THE_LAB)
 
 
 def plant_mutant(name: str, folder: Path) -> Path:
     """Makes `folder` the reference with the mistake `name` of tests/mutants; returns it."""
-    return mutants.find(ROOT / mutants.FOLDER, name).plant(ROOT, folder)
+    return plant(mutants.load(ROOT / mutants.FOLDER / f"{name}.toml"), folder)
 
 
 def changed_reference(folder: Path, before: str, after: str, file: str = "raft/raft.py") -> Path:
     """Makes `folder` the reference with `after` wherever `file` has `before`; returns it."""
     for package in ("raft", "kvraft"):
-        ignored = shutil.ignore_patterns("__pycache__")
+        ignored = shutil.ignore_patterns("__pycache__", *NOT_OF_THE_LAB)
         shutil.copytree(ROOT / package, folder / package, ignore=ignored, dirs_exist_ok=True)
     text = (folder / file).read_text()
     assert before in text

@@ -28,6 +28,7 @@ from tests.harness.raft.paper import (
     test_stable_storage,
 )
 from tests.harness.raft.paper.lone_server import PROGRAMS, Bench, entries, heartbeat
+from tests.harness.solutions import plant
 
 
 @dataclass(frozen=True)
@@ -365,7 +366,7 @@ MISTAKES = {
 
 def assert_caught(mutant: Mutant, folder: Path, test: Callable[..., None], arguments: dict[str, Any]) -> None:
     """Plants `mutant` in `folder`, and demands that the test fails there."""
-    solution = mutant.plant(reference_root(), folder)
+    solution = plant(mutant, folder)
     shutil.rmtree(solution / "kvraft")  # it takes time to compile, and no test here runs it
     bench = Bench(Options(solution=solution, programs=PROGRAMS))
     try:

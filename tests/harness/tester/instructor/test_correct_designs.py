@@ -19,7 +19,7 @@ from tester.instructor.planted_changes import CORRECT
 from tester.judge.trace.payload_decoding import message_body
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT, FixedDisturbance
-from tests.harness.solutions import attempt
+from tests.harness.solutions import attempt, plant
 
 VARIANTS = {
     variant.name: variant for variant in correct_designs.load_all(ROOT) if variant.name != correct_designs.REFERENCE
@@ -48,7 +48,7 @@ def sample() -> Iterator[tuple[str, str]]:
 @pytest.fixture(scope="module")
 def planted(tmp_path_factory) -> Callable[[str], Path]:
     """Gives a variant as a solution."""
-    return functools.cache(lambda name: VARIANTS[name].plant(ROOT, tmp_path_factory.mktemp("variants") / name))
+    return functools.cache(lambda name: plant(VARIANTS[name], tmp_path_factory.mktemp("variants") / name))
 
 
 def test_the_sample_has_every_design():

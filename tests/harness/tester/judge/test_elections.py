@@ -366,6 +366,8 @@ def test_mutants_are_caught_by_name(tmp_path, world, mutant, expected):
             verdicts.add(Verdict.of(error).rule)
         finally:
             run.close()
+        if expected.name in verdicts:
+            break
     assert expected.name in verdicts
 
 

@@ -32,13 +32,19 @@ class Student:
 
 
 def make_class(
-    folder: Path, count: int, *, names: Sequence[str] = (), packages: Sequence[str] = ("raft", "kvraft")
+    folder: Path,
+    count: int,
+    *,
+    names: Sequence[str] = (),
+    packages: Sequence[str] = ("raft", "kvraft"),
+    without: Sequence[str] = (),
 ) -> list[Student]:
     """`count` submissions in `folder`: correct ones first, then one a mistake.
 
     Args:
         names: of the mistakes, after the reference alone; by default all, in their order, as far as `count` goes.
         packages: what is handed in.
+        without: the names of files and folders in them that are not handed in.
     """
     folder.mkdir(parents=True, exist_ok=True)
     others = sorted(path for path in (ROOT / "tests" / "correct").glob("*") if (path / "raft").is_dir())
@@ -52,11 +58,11 @@ def make_class(
         with tempfile.TemporaryDirectory() as temporary:
             tree = Path(temporary)
             if mistake is not None:
-                mistake.plant(ROOT, tree)
+                mistake.solution(ROOT).write(tree, without=without)
             else:
                 for package in packages:
                     if (correct[number] / package).is_dir():
-                        ignored = shutil.ignore_patterns("__pycache__")
+                        ignored = shutil.ignore_patterns("__pycache__", *without)
                         shutil.copytree(correct[number] / package, tree / package, ignore=ignored)
             name = f"student-{number:03}"
             path = _FORMS[number % len(_FORMS)](tree, folder, name, packages)

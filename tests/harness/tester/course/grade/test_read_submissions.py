@@ -14,6 +14,7 @@ from tester.course.grade.grades_database import Store
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.read_submissions import digest_of, doubtful, passed_over, take_all
 from tester.course.grade.submission_names import is_name, safe_name
+from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course.grade.a_class import make_class
 from tests.harness.tester.course.grade.handed_in import GOOD, make_folder, make_tar, make_zip, reason, submission
 from tests.harness.tester.instructor.grading.recorded import of_students
@@ -121,7 +122,7 @@ def test_the_digest_says_which_bytes_are_in_which_file():
 @pytest.mark.slow
 def test_many_come_in_a_folder_in_an_archive_or_as_arguments(tmp_path):
     class_folder = tmp_path / "class"
-    students = make_class(class_folder, 5, names=["double-vote", "any-log-wins"])
+    students = make_class(class_folder, 5, names=["double-vote", "any-log-wins"], without=NOT_OF_THE_LAB)
     (class_folder / "grades.csv").write_text("not a submission")
     (class_folder / "broken.zip").write_bytes(b"PK nonsense")
     (class_folder / "s.rar").write_bytes(b"Rar!")

@@ -19,6 +19,7 @@ from tester.course.grade.read_submissions import take_all
 from tester.course.grade.run_jobs import do_jobs
 from tester.course.grade.seeds import PublicSeeds
 from tester.course.grade.worker_pool import LocalPool, Pool
+from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course.grade import short_parts
 from tests.harness.tester.course.grade.a_class import make_class
 from tests.harness.tester.instructor.grading.dask_cluster import DaskCluster
@@ -48,7 +49,9 @@ def cluster(tmp_path) -> Iterator[DaskCluster]:
 
 @pytest.fixture(scope="module")
 def submissions(tmp_path_factory: pytest.TempPathFactory) -> list[Submission]:
-    students = make_class(tmp_path_factory.mktemp("class"), 3, names=["double-vote", "leader-silent-at-first"])
+    students = make_class(
+        tmp_path_factory.mktemp("class"), 3, names=["double-vote", "leader-silent-at-first"], without=NOT_OF_THE_LAB
+    )
     results = [taken.result for taken in take_all([str(students[0].path.parent)])]
     return [result for result in results if isinstance(result, Submission)]
 

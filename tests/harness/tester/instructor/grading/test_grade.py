@@ -24,6 +24,7 @@ from tester.course.grade import grading_options
 from tester.course.grade.grades_database import FILE, Store
 from tester.engine.graded import graded_tests
 from tester.judge.elections import ONE_VOTE
+from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course.grade import short_parts
 from tests.harness.tester.course.grade.a_class import ROOT, Student, make_class
 from tests.harness.tester.course.grade.test_downloads import METADATA, unpacked
@@ -37,7 +38,7 @@ CODE_OF_STOPPED = 130
 def students(tmp_path_factory: pytest.TempPathFactory) -> list[Student]:
     """A correct one as a folder, a mistake in an archive each, and one that has the second's."""
     names = ["double-vote", "leader-silent-at-first", "double-vote"]
-    return make_class(tmp_path_factory.mktemp("class"), 4, names=names)
+    return make_class(tmp_path_factory.mktemp("class"), 4, names=names, without=NOT_OF_THE_LAB)
 
 
 @pytest.fixture

@@ -7,13 +7,14 @@ import pytest
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
-from tester.instructor import correct_designs, mutants
+from tester.instructor import correct_designs
 from tester.judge.clerk_rules import ONE_HOLDER
 from tester.judge.progress import LEADER_IN_TIME
 from tester.report.clues.find_clues import find_clues
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.report import Report
 from tests.harness.conftest import ROOT
+from tests.harness.solutions import plant, plant_mutant
 
 TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "leader-silent-at-first": ("test_initial_election", 1, "had the votes of a majority for term 1"),
@@ -101,7 +102,7 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
 @pytest.mark.parametrize("mistake", TOLD)
 def test_a_clue_tells_what_the_mistake_does(mistake, tmp_path):
     test, seed, told = TOLD[mistake]
-    planted = mutants.find(ROOT / mutants.FOLDER, mistake).plant(ROOT, tmp_path)
+    planted = plant_mutant(mistake, tmp_path)
     with attempt(graded_test(test), Run(seed, Options(solution=planted))) as made:
         assert made.error is not None
         clues = [
@@ -113,7 +114,7 @@ def test_a_clue_tells_what_the_mistake_does(mistake, tmp_path):
 @pytest.mark.slow
 def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
     """No graded test fails for that alone."""
-    planted = mutants.find(ROOT / mutants.FOLDER, "steps-down-after-one-silence").plant(ROOT, tmp_path)
+    planted = plant_mutant("steps-down-after-one-silence", tmp_path)
     with attempt(graded_test("test_deaf_leader"), Run(9, Options(solution=planted))) as made:
         clues = find_clues(Evidence(made.run, None, made.test.name).reading, LEADER_IN_TIME.broken(""), "raft")
     assert any("times a leader stopped sending" in clue.text for clue in clues), clues
@@ -124,6 +125,6 @@ def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
 @pytest.mark.parametrize("design", ["actor-partial", "pre-vote", "store-that-polls"])
 def test_runs_of_correct_solutions_have_no_clue(design, test, tmp_path):
     found = next(each for each in correct_designs.load_all(ROOT) if each.name == design)
-    with attempt(graded_test(test), Run(1, Options(solution=found.plant(ROOT, tmp_path)))) as made:
+    with attempt(graded_test(test), Run(1, Options(solution=plant(found, tmp_path)))) as made:
         assert made.error is None
         assert find_clues(Evidence(made.run, None, test).reading, ONE_HOLDER.broken(""), "raft") == []

@@ -17,7 +17,7 @@ from tester.tools.dialogues.peers import Peers
 from tester.tools.dialogues.search import Search
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import run_tester
-from tests.harness.solutions import changed_reference, plant_mutant
+from tests.harness.solutions import changed_reference, plant, plant_mutant
 from tests.harness.verdicts import golden
 
 RAFTS = {each.name: each for each in correct_designs.load_all(ROOT) if "2A" in each.parts}
@@ -73,7 +73,7 @@ def test_a_mutant_breaks_its_rule_and_the_line_is_named(mutant, part, rule, tmp_
 @pytest.mark.slow
 @pytest.mark.parametrize("name", RAFTS)
 def test_a_correct_design_is_not_accused(name, tmp_path):
-    search = Search(Options(solution=RAFTS[name].plant(ROOT, tmp_path)), "2D")
+    search = Search(Options(solution=plant(RAFTS[name], tmp_path)), "2D")
     assert search.find(1, 6) is None
     assert search.messages > 30
     assert search.habits.leads

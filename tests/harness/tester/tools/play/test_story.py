@@ -10,7 +10,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Applied, Delivered, Dropped
-from tester.clusters.run import Options, Run
+from tester.clusters.run import Options, Run, Stretch
 from tester.engine.graded import graded_test
 from tester.instructor.correct_designs import load_all
 from tester.tools.play.opening import inside_a_test
@@ -20,7 +20,7 @@ from tester.tools.play.server import open_scene
 from tester.tools.play.session import Opening, Session, new_cluster
 from tester.tools.play.view import view_of
 from tests.harness.conftest import ROOT
-from tests.harness.solutions import plant_mutant
+from tests.harness.solutions import plant, plant_mutant
 
 
 @pytest.fixture
@@ -150,12 +150,15 @@ MARKS = {"reference": [], "lease": [pytest.mark.slow, HIGHER_TERMS]}
 
 
 @pytest.mark.parametrize("design", [pytest.param(name, marks=MARKS.get(name, [pytest.mark.slow])) for name in RAFTS])
-def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path, design):
-    session = play(next(each for each in load_all(ROOT) if each.name == design).plant(ROOT, tmp_path / design))
+def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path, monkeypatch, design):
+    """Recording the code takes most of the time. The two long scenes are recorded and drawn only on the reference."""
+    session = play(plant(next(each for each in load_all(ROOT) if each.name == design), tmp_path / design))
     shown = {}
     for name in SCENES:
+        is_drawn = design == "reference" or not name.startswith("figure-")
+        monkeypatch.setattr("tester.tools.play.session.Stretch", Stretch if is_drawn else lambda *_: None)
         open_scene(session, name)
-        shown[name] = [(logs, roles(session)) for logs in to_the_end(session)]
+        shown[name] = [(logs, is_drawn and roles(session)) for logs in to_the_end(session)]
         assert (session.verdict, session.story.cluster.coordinator.warnings) == (None, [])
     assert [roles for _, roles in shown["split-vote"]] == ["C1 C1 C1", "F2 L2 F2"]
     assert [logs for logs, _ in shown["figure-7"][-2:]] == [FIGURE_7, ["11144556668"] * 7]
