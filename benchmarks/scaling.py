@@ -1,15 +1,18 @@
 """What does ten times the work cost? `python -m benchmarks.scaling` prints the factors for CPU time and memory.
 
-Each figure is from a process of its own. Memory is the growth of its peak over that of a very short run.
+Each figure is from a process of its own. Memory is the growth of its peak over that of a very short run. Ten small
+runs share one CPU with the large one, so that a machine whose speed varies slows both sides alike.
 """
 
 from __future__ import annotations
 
 import contextlib
+import os
 import resource
 import time
 from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
+from statistics import fmean
 
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
@@ -58,9 +61,12 @@ def cost(work: Callable[[Run, int], None], size: int) -> tuple[float, int]:
 
 
 def main() -> None:
-    with ProcessPoolExecutor(1, max_tasks_per_child=1) as pool:
+    if hasattr(os, "sched_setaffinity"):
+        os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
+    with ProcessPoolExecutor(2, max_tasks_per_child=1) as pool:
         for work, size in ((log, 100), (log, 1000), (length, 30), (clerks, 20)):
-            small, large = pool.map(cost, [work] * 2, [size, 10 * size])
+            large, *smalls = pool.map(cost, [work] * 11, [10 * size] + [size] * 10)
+            small = [fmean(column) for column in zip(*smalls, strict=True)]
             factors = f"{large[0] / small[0]:.1f} × CPU time, {large[1] / max(small[1], 1):.1f} × memory"
             print(f"from {size} to {10 * size} {work.__doc__}: {factors}", flush=True)
 

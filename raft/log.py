@@ -88,9 +88,9 @@ class Log:
         position = first - self._base
         return self._entries[position : position + limit]
 
-    def encoded(self) -> list[bytes]:
-        """All entries, encoded, for stable storage."""
-        return self._encoded[self.first_index - self._base :]
+    def encoded(self, *, copy: bool = True) -> list[bytes]:
+        """All entries, encoded, for stable storage. Without `copy`, the list is valid only until the log changes."""
+        return self._encoded[start:] if (start := self.first_index - self._base) or copy else self._encoded
 
     def append(self, entry: LogEntry) -> int:
         """Adds `entry` at the end, and returns its index.

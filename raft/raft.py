@@ -211,7 +211,7 @@ class Raft:
             self.voted_for,
             self.log.last_included_index,
             self.log.last_included_term,
-            self.log.encoded(),
+            self.log.encoded(copy=False),
         )
         self.latest_save = self.persister.save_async(encode(state), snapshot)
 

@@ -456,10 +456,14 @@ def _plain_map(value: Any, levels: int, in_columns: bool) -> Any:
     return Ext(_OBJECT, _encoder.encode(_plain_items(taken_apart(value, _registry().named), levels, in_columns)))
 
 
-def _plain_list(values: Sequence[Any], levels: int, in_columns: bool) -> Any:
+def _plain_list(values: list[Any], levels: int, in_columns: bool) -> Any:
     """`_plain` of a list. Its items may be `levels` containers deep."""
+    if len(values) >= 4 * SHORTEST and type(values[0]) is bytes and (host := context.here()) is not None:
+        joined = host.registry.lists.joined(values)  # encoded entries: a whole log of them at every save
+        if joined is not None:
+            return joined
     kinds = set(map(type, values))
-    if kinds <= _NATIVE:  # encoded entries: a whole log of them at every save
+    if kinds <= _NATIVE:
         return values
     if in_columns and len(kinds) == 1:
         (kind,) = kinds

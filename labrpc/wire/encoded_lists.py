@@ -14,6 +14,8 @@ from itertools import chain
 from operator import attrgetter, is_
 from typing import Any
 
+import msgspec
+
 __all__ = ["SHORTEST", "EncodedLists"]
 
 SHORTEST = 24
@@ -35,6 +37,26 @@ class EncodedLists:
         self._fields_of = fields_of
         self._lists: dict[Any, _List | None] = {}
         """By the id of the first item, and the way of encoding. None: it was seen once."""
+        self._joined: dict[int, tuple[list[Any], bytearray]] = {}
+        """By the id of the first item: a list of bytes, and its encoded form after the array's header."""
+
+    def joined(self, values: list[Any]) -> msgspec.Raw | None:
+        """A long list of bytes in MessagePack; None if it holds anything else.
+
+        An item that has been replaced by an equal one counts as unchanged. So the old items are not even touched.
+        """
+        items, data = self._joined.pop(id(values[0]), ([], bytearray()))
+        new = values[len(items) :]
+        items += new
+        if items != values:
+            items, data, new = values[:], bytearray(), values
+        if not {bytes}.issuperset(map(type, new)):
+            return None
+        data += msgspec.msgpack.encode(new)[len(_array_header(len(new))) :]
+        if len(self._joined) >= _MOST_LISTS:
+            self._joined.clear()
+        self._joined[id(values[0])] = items, data
+        return msgspec.Raw(_array_header(len(items)) + data)
 
     def encoded(self, values: Sequence[Any], encode: Callable[..., list[Any]], *way: Any) -> list[Any]:
         """The same as `encode(values, *way)`, which encodes each item on its own."""
@@ -56,6 +78,13 @@ class EncodedLists:
 
     def clear(self) -> None:
         self._lists.clear()
+        self._joined.clear()
+
+
+def _array_header(length: int) -> bytes:
+    if length < 16:
+        return bytes([0x90 | length])
+    return b"\xdc" + length.to_bytes(2) if length < 1 << 16 else b"\xdd" + length.to_bytes(4)
 
 
 class _List:

@@ -1,6 +1,7 @@
 """A list that a host encodes again gives the bytes of its present value, whatever has changed in between."""
 
 import dataclasses
+import random
 import types
 
 import pytest
@@ -79,3 +80,13 @@ def test_only_new_entries_are_encoded(on_host, monkeypatch):
     monkeypatch.setattr(codec, "_plain", lambda value, *way: (seen.append(value), plain(value, *way))[1])
     on_host(log)
     assert seen == [log, Read("new")]
+
+
+@pytest.mark.parametrize(("length", "changes"), [(90, 300), (65_530, 10)])
+def test_a_list_of_bytes_is_encoded_as_outside_hosts(on_host, length, changes):
+    draw, log = random.Random(1), [b"%d" % number for number in range(length)]
+    for _ in range(changes):
+        place = draw.choice([len(log), len(log) - 3, draw.randrange(len(log))])
+        log[place : place + draw.randrange(9)] = [draw.randbytes(draw.choice([0, 300]))] * draw.choice([0, 1, 15, 16])
+        for value in (log, [*log, draw.choice([(1, 2), bytearray(1), b""])]):
+            assert on_host(Write("log", value)) == encode(Write("log", value))
