@@ -67,6 +67,10 @@ MARKED: dict[str, type] = {}
 
 _encoder = Encoder()
 
+# glibc maps fresh pages for each block that is larger than any it has freed. The encoder asks for more than it keeps,
+# so every save of a long log would get them, which doubles its time. This block is freed without being touched.
+bytes(4 << 20)
+
 
 class CodecError(UsageError):
     """A value that cannot be encoded, or bytes that cannot be decoded. The text names the type and the fix."""
