@@ -11,7 +11,7 @@ import zlib
 
 __all__ = ["StateChecksum"]
 
-_HEAD, _BLOCK, _SHORTEST = 256, 4096, 32 << 10
+_HEAD, _BLOCK, _SHORTEST = 256, 4096, 64 << 10
 _POLYNOMIAL, _ONE, _ALL_BITS = 0xEDB88320, 1 << 31, 0xFFFFFFFF
 
 

@@ -41,11 +41,17 @@ class EncodedLists:
         """By the id of the first item: a list of bytes, and its encoded form after the array's header."""
 
     def joined(self, values: list[Any]) -> msgspec.Raw | None:
-        """A long list of bytes in MessagePack; None if it holds anything else.
+        """A long list of bytes in MessagePack; None if it holds anything else, or is seen for the first time.
 
         An item that has been replaced by an equal one counts as unchanged. So the old items are not even touched.
         """
-        items, data = self._joined.pop(id(values[0]), ([], bytearray()))
+        key = id(values[0])
+        if key not in self._joined:  # a log that is compacted at each save never comes again
+            if len(self._joined) >= _MOST_LISTS:
+                self._joined.clear()
+            self._joined[key] = [], bytearray()
+            return None
+        items, data = self._joined.pop(key)
         new = values[len(items) :]
         items += new
         if items != values:
@@ -53,9 +59,7 @@ class EncodedLists:
         if not {bytes}.issuperset(map(type, new)):
             return None
         data += msgspec.msgpack.encode(new)[len(_array_header(len(new))) :]
-        if len(self._joined) >= _MOST_LISTS:
-            self._joined.clear()
-        self._joined[id(values[0])] = items, data
+        self._joined[key] = items, data
         return msgspec.Raw(_array_header(len(items)) + data)
 
     def encoded(self, values: Sequence[Any], encode: Callable[..., list[Any]], *way: Any) -> list[Any]:

@@ -88,5 +88,5 @@ def test_a_list_of_bytes_is_encoded_as_outside_hosts(on_host, length, changes):
     for _ in range(changes):
         place = draw.choice([len(log), len(log) - 3, draw.randrange(len(log))])
         log[place : place + draw.randrange(9)] = [draw.randbytes(draw.choice([0, 300]))] * draw.choice([0, 1, 15, 16])
-        for value in (log, [*log, draw.choice([(1, 2), bytearray(1), b""])]):
+        for value in ([*log, draw.choice([(1, 2), bytearray(1), b""])], log, log)[draw.randrange(3) :]:
             assert on_host(Write("log", value)) == encode(Write("log", value))
