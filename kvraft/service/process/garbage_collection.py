@@ -18,7 +18,7 @@ async def exempt_from_collection(store: ServiceStore) -> None:
     A frozen object is still freed with its last reference. Only cycles that were alive at a freeze stay for ever, and
     they are few beside the keys that caused it.
     """
-    gc.set_threshold(20_000, 5, 200)
+    gc.set_threshold(10_000, 2, 1000)
     while True:
         gc.collect(1)  # a full collection would untrack the store's dictionaries, which then come back as young ones
         gc.freeze()
