@@ -168,6 +168,6 @@ def test_a_node_is_not_serving_before_it_drains(tmp_path, unused_address, monkey
         return await running
 
     monkeypatch.setattr(node, "stop", drain)
-    monkeypatch.setattr(serve, "gc", mock.Mock())
+    monkeypatch.setattr("kvraft.service.process.garbage_collection.gc", mock.Mock())
     assert on_loop(run()) == code
     assert seen == ["NOT_SERVING", "NOT_SERVING"]

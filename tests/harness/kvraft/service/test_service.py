@@ -148,7 +148,7 @@ def test_a_put_whose_answer_is_lost_is_maybe(local):
     with cluster.client() as client:
         client.put("a", "1", 0)
         leader = cluster.leader()
-        node, server = cluster.running[leader]
+        node = cluster.node(leader)
         lost = []
 
         class Loses(Listener):
@@ -156,28 +156,16 @@ def test_a_put_whose_answer_is_lost_is_maybe(local):
                 if operations:
                     lost.append(index)
 
-        # The answer is not sent, so the client has to send the put again.
-        server.clients.node = _Swallowing(node, server)
+        def submit_without_answer(operation: Any) -> None:
+            del node.submit
+            operation.finish = lambda result: None  # so the client has to send the put again
+            node.submit(operation)
+
+        node.submit = submit_without_answer
         node.listeners.append(Loses())
         assert client.put("a", "2", 1) is Err.MAYBE
         assert lost
-        server.clients.node = node
         assert client.get("a") == ("2", 2, Err.OK)
-
-
-class _Swallowing:
-    """A node that does the next operation, and does not answer it."""
-
-    def __init__(self, node: Any, server: Any) -> None:
-        self.node, self.server = node, server
-        self.settings, self.listeners = node.settings, node.listeners
-
-    def submit(self, operation: Any) -> None:
-        def swallow(result: Any) -> None:
-            self.server.clients.node = self.node
-
-        operation.finish = swallow
-        self.node.submit(operation)
 
 
 def test_watchers_see_the_present_and_every_change(local):

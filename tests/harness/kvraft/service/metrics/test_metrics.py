@@ -155,6 +155,7 @@ def test_labels_take_few_values_that_are_known_beforehand(local):
         "reason": {"disk", "folder", "commit"} | {*(reason for _, reason in OUTCOMES.values()), *CLIENT_FAILURES},
         "event": {"elected", "serving", "client"},
         "mode": {"index", "lease"},
+        "pool": {"requests", "replies", "peers", "backlog"},
         "party": {"peers", "clients"},
         "direction": {"in", "out"},
         "caller": {"client", "peer"},
