@@ -26,6 +26,22 @@ def first(stream: Stream, count: int = 8, bound: int = 1000) -> list[int]:
 # ------------------------------------------------------------------ a pure function
 
 
+def split_mix(state: int) -> int:
+    z = state % 2**64
+    z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9 % 2**64
+    z = (z ^ (z >> 27)) * 0x94D049BB133111EB % 2**64
+    return z ^ (z >> 31)
+
+
+@pytest.mark.parametrize("key", [0, 1234567, 2**63, 2**64 - 1])
+def test_blocks_of_decisions_equal_split_mix_one_by_one(key: int) -> None:
+    stream = Stream("any", key, None)
+    for n in range(200):
+        assert stream.draw(2**64) == split_mix(key + n * 0x9E3779B97F4A7C15)
+        for other in (-n, 3**n) if n % 7 == 0 else ():
+            assert stream.at(other, 2**64) == split_mix(key + other * 0x9E3779B97F4A7C15)
+
+
 @pytest.mark.slow
 @given(seeds, names, st.lists(st.tuples(numbers, bounds), max_size=20), st.randoms(use_true_random=False))
 def test_a_decision_does_not_depend_on_what_was_asked_before(
