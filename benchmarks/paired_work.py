@@ -12,13 +12,14 @@ import importlib
 import inspect
 import io
 import json
+import os
 import re
 import runpy
 import sqlite3
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -63,12 +64,16 @@ def _timed(work: Callable[[], Any], times: int = 1) -> Measured:
     return time.process_time() - began, results[-1]
 
 
+def _earlier_tests(folder: Path, files: str) -> Iterator[tuple[str, list[str]]]:
+    """Yields the name of each file of graded tests in the earlier tree, with the names of its tests."""
+    for path in sorted((folder / "old" / "tests" / "labs").glob(files)):
+        yield path.name, re.findall(r"^def (test_\w+)", path.read_text("utf-8"), re.MULTILINE)
+
+
 def _run_tests(folder: Path, files: str, options: Options) -> int:
     """Runs the graded tests that the earlier tree has, as this tree has them."""
-    earlier = sorted((folder / "old" / "tests" / "labs").glob(files))
-    names = {name for path in earlier for name in re.findall(r"^def (test_\w+)", path.read_text("utf-8"), re.MULTILINE)}
-    modules = (runpy.run_path(str(Path("tests", "labs", path.name))) for path in earlier)
-    tests = [test for module in modules for name, test in module.items() if name in names]
+    modules = ((runpy.run_path(f"tests/labs/{file}"), names) for file, names in _earlier_tests(folder, files))
+    tests = [module[name] for module, names in modules for name in names]
     for test in tests:
         with contextlib.closing(Run(1, options)) as run, contextlib.suppress(pytest.skip.Exception):
             wanted = inspect.signature(test).parameters
@@ -77,8 +82,17 @@ def _run_tests(folder: Path, files: str, options: Options) -> int:
 
 
 def reference(folder: Path) -> Measured:
-    """All graded tests on the reference, one seed."""
-    return _timed(lambda: _run_tests(folder, "test_*.py", Options()))
+    """All graded tests on the reference under pytest, one seed."""
+    tests = [f"tests/labs/{file}::{name}" for file, names in _earlier_tests(folder, "test_*.py") for name in names]
+    command = [sys.executable, "-m", "pytest", "-q", "-n0", "--seed=1", "-pno:cacheprovider", *tests]
+    subprocess.run([*command, "--collect-only"], check=True, capture_output=True)  # pytest compiles the tests only once
+    began = os.times()
+    done = subprocess.run(command, check=False, stdout=subprocess.PIPE, text=True)
+    ended = os.times()
+    if done.returncode:
+        raise SystemExit(done.stdout)
+    seconds = ended.children_user + ended.children_system - began.children_user - began.children_system
+    return seconds, re.findall(r"\d+ (?:passed|skipped)", done.stdout.splitlines()[-1])
 
 
 def thread_a_call(folder: Path) -> Measured:
