@@ -129,9 +129,10 @@ class AppliedLogs(Check):
             )
             self.fail(IN_ORDER, text, server, index=index, expected=expected)
         self._agree(server, index, command)
-        self.moments.setdefault(index, self.now)
+        if index not in self.moments:
+            self.moments[index] = self.now
+            self._highest = max(self._highest, index)
         self._last[server] = self._last_commands[server] = index
-        self._highest = max(self._highest, index)
         self._logs.setdefault(server, set()).add(index)
 
     def _on_snapshot(self, server: str, index: int, snapshot: Any) -> None:

@@ -9,7 +9,7 @@ have been reset. A server that never starts one is named when a test finds no le
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, NamedTuple
+from typing import Any
 
 from msgspec import Struct
 
@@ -62,7 +62,7 @@ class _Candidacy(Struct, gc=False):
     """The servers that it has asked. Only the first request to each dates the election; a retry is sent later."""
 
 
-class _Reset(NamedTuple):
+class _Reset(Struct):
     """The earliest time at which a server's timer may have been reset, and the request that did it.
 
     Since `steady` it has been reset so often that it cannot have expired.

@@ -82,7 +82,8 @@ class Leadership:
 
     def reaches(self, server: str, index: int) -> None:
         """Records that `server` may have taken the leader's log up to `index`."""
-        self.received[server] = max(index, self.received.get(server, 0))
+        if index > self.received.setdefault(server, 0):
+            self.received[server] = index
 
     def sends(self, first: int, entries: Sequence[Record]) -> None:
         """Records that the leader has sent `entries` from index `first` on."""
@@ -288,7 +289,8 @@ class KnownLogs:
                 self.terms[append.term].reaches(message.target, append.last)
             return
         follower, heard = self._followers[message.target], self.heard_commit
-        heard[message.target] = max(heard[message.target], min(append.commit, append.last))
+        if append.commit > heard[message.target] and append.last > heard[message.target]:
+            heard[message.target] = min(append.commit, append.last)
         self.unanswered[message.number] = append
         if follower.answered_term > append.term:
             self.outdated.add(message.number)
@@ -298,7 +300,8 @@ class KnownLogs:
     def answered(self, append: Append, server: str) -> None:
         """Records the reply that `server` has sent."""
         follower = self._followers[server]
-        follower.answered_term = max(append.reply_term, follower.answered_term)
+        if append.reply_term > follower.answered_term:
+            follower.answered_term = append.reply_term
         self.outdated.discard(append.message.number)
         if append.accepted and append.reply_term == append.term:
             self.terms[append.term].reaches(server, append.last)
@@ -323,7 +326,8 @@ class KnownLogs:
 
     def may_compact(self, server: str, index: int) -> None:
         """Records that `server` may discard its log up to `index`."""
-        self.compacted[server] = max(index, self.compacted[server])
+        if index > self.compacted[server]:
+            self.compacted[server] = index
 
     def _extends(self, name: str, append: Append, last: int) -> None:
         """Puts `append` up to index `last` into a whole log, unless the server has gone on to a newer term."""
@@ -337,7 +341,8 @@ class KnownLogs:
         if append.is_snapshot:
             log.has_snapshot(last, append.size)
         elif name != leader:
-            log.durable = max(log.durable, last)
+            if last > log.durable:
+                log.durable = last
             server.commit_index = max(server.commit_index, min(append.commit, last))
 
     def _names_an_entry(self, value: Any, index: int) -> bool:
@@ -356,9 +361,10 @@ class KnownLogs:
         if len(match) < needed:
             return
         on_majority = sorted(match.values(), reverse=True)[needed - 1]
-        self.on_majority = max(self.on_majority, on_majority)
-        if on_majority >= leadership.first_own_index:
-            self.committed = max(self.committed, on_majority)
+        if on_majority > self.on_majority:
+            self.on_majority = on_majority
+        if on_majority >= leadership.first_own_index and on_majority > self.committed:
+            self.committed = on_majority
 
     def _has_log(self, name: str, append: Append) -> None:
         """Records that a server has the leader's log up to the end of `append`.

@@ -37,19 +37,19 @@ _VOTE_FIELDS = frozenset({"term", "candidate_id", "last_log_index", "last_log_te
 class Exchange:
     """A request of `term`, and its reply if there is one. If the network duplicates a request, there may be two."""
 
+    message: Message
+    term: int
     is_whole: bool
     is_pre_vote = False
     reply: Message | None = None
     reply_term = 0
 
-    def __init__(self, message: Message, term: int) -> None:
-        self.message = message
-        self.term = term
-
     def answered_by(self, reply: Message) -> None:
         """Makes `reply` its reply."""
-        self.reply, self.reply_term = reply, max(term_of(reply), 0)
-        self._read_reply(reply.body.fields if isinstance(reply.body, Record) else {})
+        fields = reply.body.fields if isinstance(reply.body, Record) else {}
+        term = fields.get("term")
+        self.reply, self.reply_term = reply, term if type(term) is int and term > 0 else 0
+        self._read_reply(fields)
 
     def _read_reply(self, fields: dict[str, Any]) -> None:
         raise NotImplementedError
@@ -62,14 +62,15 @@ class Vote(Exchange):
     has_whole_reply = False
 
     def __init__(self, message: Message, term: int, fields: dict[str, Any]) -> None:
-        super().__init__(message, term)
-        candidate, index, last_term = map(fields.get, ("candidate_id", "last_log_index", "last_log_term"))
+        self.message, self.term = message, term
+        candidate = fields.get("candidate_id")
+        index, last_term = fields.get("last_log_index"), fields.get("last_log_term")
         self.is_whole = fields.keys() >= _VOTE_FIELDS and type(candidate) is int
         self.candidate, self.last_index, self.last_term = _int(candidate), _int(index), _int(last_term)
         self.offers_log = type(index) is int and type(last_term) is int
         self.knows_pre_votes = "pre_vote" in fields
         self.is_pre_vote = bool(fields.get("pre_vote"))
-        self.says_more = any(fields[name] for name in fields.keys() - _VOTE_FIELDS)
+        self.says_more = any(map(fields.get, fields.keys() - _VOTE_FIELDS))
         """Whether a field of the student's own has a value."""
 
     def _read_reply(self, fields: dict[str, Any]) -> None:
@@ -85,7 +86,7 @@ class Append(Exchange):
     """The bytes of its snapshot; -1: it has none."""
 
     def __init__(self, message: Message, term: int, fields: dict[str, Any]) -> None:
-        super().__init__(message, term)
+        self.message, self.term = message, term
         previous, previous_term = fields.get("prev_log_index"), fields.get("prev_log_term")
         entries = fields.get("entries")
         self.entries: Sequence[Any] = entries if isinstance(entries, (list, tuple)) else ()

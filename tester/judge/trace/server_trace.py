@@ -91,7 +91,7 @@ class ServerTrace:
         self.has_saved_since = False
         if is_saved:
             self._saved = term
-        if asked_at >= self._heard_at:
-            self.heard = min(term, self.heard)
+        if asked_at >= self._heard_at and term < self.heard:
+            self.heard = term
         if role not in self._roles and not (role == "C" and self._roles):
             self._roles += role
