@@ -8,6 +8,7 @@ c1        clerk 1. Controller k0 and worker w3 are clerks too: they have no hand
 
 from __future__ import annotations
 
+import functools
 import re
 
 from labrpc.errors import UsageError
@@ -21,6 +22,7 @@ _LETTERS = {"client": "c", **{word: letter for letter, word in CLERKS.items()}}
 _SERVER = re.compile(r"\d+(\.\d+)?|[a-z][a-z0-9_]*(-[a-z0-9_]+)*", re.ASCII)
 
 
+@functools.lru_cache(maxsize=1024)
 def is_clerk(host: str) -> bool:
     """Whether `host` is a client of the service, not a server."""
     return host[:1] in CLERKS and host[1:].isdecimal()

@@ -66,9 +66,7 @@ def handlers_of(service: object) -> dict[str, Handler]:
     """
     cls, prefix = type(service), service_name(service)
     found: dict[str, Handler] = {}
-    for name in dir(cls):
-        if name in _OF_EVERY_CLASS:
-            continue
+    for name in sorted(_possible_handlers(cls)):
         function = getattr(cls, name, None)
         if getattr(function, "__rpc__", False) or _is_hidden_handler(function):
             argument_type, reply_type = _annotated_types(undecorated(function), f"{cls.__name__}.{name}")
@@ -76,6 +74,16 @@ def handlers_of(service: object) -> dict[str, Handler]:
     if not found:
         raise UsageError(f"service {prefix} has no handlers: mark its RPC methods with @rpc")
     return found
+
+
+def _possible_handlers(cls: type) -> set[str]:
+    """The names in `cls`, without those of plain methods."""
+    return {
+        name
+        for base in cls.__mro__[:-1]
+        for name, each in vars(base).items()
+        if type(each) is not FunctionType or each.__closure__ or each.__dict__
+    } - _OF_EVERY_CLASS
 
 
 def service_name(service: object) -> str:
@@ -183,6 +191,8 @@ def _named_classes(function: Any) -> dict[str, Any]:
 
 
 def _checkable(hint: Any) -> type | None:
+    if type(hint) is type and hint is not object:  # `Any`, protocols and typed dicts have metaclasses
+        return hint
     is_class = isinstance(hint, type) and typing.get_origin(hint) is None
     is_structural = typing.is_typeddict(hint) or python_internals.is_protocol(hint)
     return hint if is_class and not is_structural and hint not in (Any, object) else None

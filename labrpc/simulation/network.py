@@ -381,7 +381,7 @@ class Network:
                 return Fate(number, (delay, delay + 1 + later))
         if source in self._echoes and not is_reply:
             return Fate(number, (delay, delay + self._echoes[source]))
-        return Fate(number, (delay,))
+        return tuple.__new__(Fate, (number, (delay,), ""))  # in half the time of Fate(…)
 
     def make_late(self, fate: Fate, seconds: float, detail: str, *, is_copy: bool) -> Fate:
         """`fate` with its message, or a copy of it, `seconds` late. `detail` is for the journal."""

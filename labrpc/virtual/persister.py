@@ -66,8 +66,8 @@ class HostPersister(LatestContents):
     def save_async(self, raft_state: bytes, snapshot: bytes | None = None) -> HostSave:
         host = self._host
         number = self._begin(raft_state, snapshot)
-        self._free_at = max(self._free_at, host.clock()) + self._latency.draw(self._longest + 1)
-        self._free_at = max(self._free_at, host.clock() + self.extra_ns)
+        now = host.clock()
+        self._free_at = max(max(self._free_at, now) + self._latency.draw(self._longest + 1), now + self.extra_ns)
         future = HostSave(host)
         self._pending.append((number, future))
         host.spawn("lab disk", self._finish, number, self._free_at, future)

@@ -14,9 +14,10 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Callable
-from dataclasses import dataclass
 from types import GetSetDescriptorType, MemberDescriptorType
 from typing import Any, NamedTuple, Protocol, TypeVar
+
+from msgspec import Struct
 
 from labrpc.hosts.code.watched_names import SPELLINGS, VARIABLES
 from labrpc.virtual import diagnosis
@@ -37,6 +38,8 @@ _COLLECTIONS: tuple[tuple[type, Any], ...] = ((list, list.__iter__), (tuple, tup
 """How to read a collection without calling a method of its subclass."""
 _LONGEST_NAME = 100
 
+_get_attribute = object.__getattribute__
+
 
 class WatchedHost(Kernel, Protocol):
     """What the watch asks of a host."""
@@ -56,8 +59,7 @@ class _Vote(NamedTuple):
     term: int | None
 
 
-@dataclass(slots=True)
-class _Change:
+class _Change(Struct):
     """What one thread has made of an attribute since others could last see it.
 
     Attributes:
@@ -142,12 +144,13 @@ class VariableWatch:
             self._judge(thread, change, term_may_follow=True)
             return
         changes = self._unseen.setdefault(thread, {})
-        earlier = changes.get((id(owner), name))
+        key = id(owner), name
+        earlier = changes.get(key)
         if earlier is not None and earlier.new is old:
             change = earlier
         elif earlier is not None:  # another thread has assigned it, so the lock hides nothing
             self._judge(thread, earlier)
-        changes[id(owner), name] = change
+        changes[key] = change
         thread.on_visible = self._on_visible
         if self._on_exit not in thread.on_exit:
             thread.on_exit.append(self._on_exit)
@@ -172,7 +175,7 @@ class VariableWatch:
     def _on_visible(self, thread: GreenThread, waits_for: Any) -> None:
         try:
             changes = self._unseen.get(thread, {})
-            for key, change in list(changes.items()):
+            for key, change in changes.copy().items():
                 if waits_for is None:
                     is_visible = thread.locks_held < change.locks
                 elif waits_for == FOR_THE_DISK:  # the next incarnation may see what is saved
@@ -255,11 +258,11 @@ class VariableWatch:
 
 def _stored(owner: object, name: str) -> Any:
     """Attribute `name` of `owner`; `_MISSING` if there is none, or if only a property or `__getattr__` knows it."""
-    for cls in type(owner).__mro__[:-1]:
-        if type(cls.__dict__.get(name)) not in _PLAIN:
+    for cls in type(owner).__mro__:
+        if cls is not object and name in cls.__dict__ and type(cls.__dict__[name]) not in _PLAIN:
             return _MISSING
     try:
-        return object.__getattribute__(owner, name)
+        return _get_attribute(owner, name)
     except AttributeError:
         return _MISSING
 

@@ -21,6 +21,7 @@ import functools
 import importlib
 import sys
 from collections.abc import Callable, Iterable, Sequence
+from types import FunctionType
 from typing import Any, TypeVar
 
 import msgspec
@@ -84,7 +85,7 @@ class WireType:
     def __init__(self, cls: type, name: str, fields: tuple[str, ...]) -> None:
         self.cls, self.name, self.fields = cls, name, fields
         self.is_enum, self.is_flag = issubclass(cls, enum.Enum), issubclass(cls, enum.Flag)
-        self.plain_fields, self.columns = _readers(fields)
+        self.plain_fields, self.columns = map(_with_own_caches, _readers(fields))
         self.as_map = _map_type(fields)
         """Takes the fields' values. Returns what is encoded as the map from field to value."""
         code = getattr(getattr(cls, "__init__", None), "__code__", None)
@@ -112,6 +113,11 @@ def _readers(fields: tuple[str, ...]) -> tuple[Callable[[Any, int, bool], Any], 
     columns = "".join(f"[m.{name} for m in messages], " for name in fields)
     names = {"native": _MOSTLY_NATIVE, "plain": _plain, "as_map": _map_type(fields)}
     return eval(f"lambda m, levels, in_columns: as_map({plain})", names), eval(f"lambda messages: [{columns}]", names)
+
+
+def _with_own_caches(function: Any) -> Callable[..., Any]:
+    """A copy of `function`. Python's inline caches hold for one class, and each host has its own classes."""
+    return FunctionType(function.__code__.replace(), function.__globals__)
 
 
 class Registry:
@@ -159,9 +165,11 @@ class Registry:
     def _extension(self, code: int, data: memoryview) -> Any:
         if code == _MESSAGE:
             name, fields = self.decoder.decode(data)
-            if self._stays_a_record(name):
-                return Record(name, fields)
-            cls = self.types.get(name) or self._known(name)
+            cls = self.types.get(name)
+            if cls is None:
+                if self._stays_a_record(name):
+                    return Record(name, fields)
+                cls = self._known(name)
             try:
                 return cls(**fields)
             except RecursionError:
@@ -451,7 +459,7 @@ def _plain_map(value: Any, levels: int, in_columns: bool) -> Any:
     if kind is EnumRecord:
         return Ext(_ENUM, _encoder.encode([value.type_name, value.member]))
     if kind is dict:
-        if all(type(key) is str for key in value):
+        if {str}.issuperset(map(type, value)):
             return {key: _plain(item, levels, in_columns) for key, item in value.items()}
         items = [[_plain(key, levels, in_columns), _plain(item, levels, in_columns)] for key, item in value.items()]
         return Ext(_DICT, _encoder.encode(items))
@@ -525,7 +533,7 @@ def _locate(value: Any, culprit: Any, levels: int = _LEVELS) -> str | None:
 
 
 def _decode(data: bytes, decoder: Decoder[Any]) -> Any:
-    if not isinstance(data, (bytes, bytearray, memoryview)):
+    if type(data) is not bytes and not isinstance(data, (bytes, bytearray, memoryview)):
         raise CodecError(f"decode takes bytes, not {type(data).__name__}")
     try:
         return decoder.decode(data)
@@ -619,7 +627,7 @@ def _keys(column: Sequence[Any]) -> tuple[Sequence[Any], Any]:
 
     Equal parts are the same object, so their id serves as the key. The cached record keeps it alive.
     """
-    kinds = set(map(type, column))
+    kinds = {type(column[0])} if len(column) == 1 else set(map(type, column))
     if len(kinds) == 1 and kinds <= _BY_VALUE:
         return column, kinds.pop()
     if kinds <= _BY_VALUE:

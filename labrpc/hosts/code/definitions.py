@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import enum
 import typing
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from itertools import chain
 from operator import attrgetter, is_
 from types import (
@@ -68,7 +68,8 @@ class Definitions:
         self._names = {module.__name__ for module in own}
         self._tables: list[Any] = [vars(module) for module in libraries]
         """Each list, dict and set of constants, and the names of each module and object."""
-        self._classes: list[tuple[type, dict[str, Any]]] = []
+        self._classes: list[tuple[type, Mapping[str, Any], Collection[Any], dict[str, Any]]] = []
+        """Each class, live views of its attributes and of their values, and a copy of its attributes."""
         self._cells: list[CellType] = []
         self._functions: list[FunctionType] = []
         self._seen: set[int] = set()
@@ -99,15 +100,15 @@ class Definitions:
                 if not _are_same(_values(table), _values(copy)) or table != copy:
                     table.clear()
                     (table.extend if type(table) is list else table.update)(copy)
-        for cls, names in self._classes:
-            if not _are_same(vars(cls).values(), names.values()) or vars(cls).keys() != names.keys():
+        for cls, space, values, names in self._classes:
+            if not all(map(is_, values, names.values())) or space != names:
                 _restore_class(cls, names)
         return True
 
     def _is_space_known(self, owner: ModuleType | type) -> bool:
         space = vars(owner)
         if isinstance(owner, type):
-            self._classes.append((owner, dict(space)))
+            self._classes.append((owner, space, space.values(), space.copy()))
         else:
             self._tables.append(space)
         return all(self._is_known(value) for name, value in space.items() if not _is_pythons(name, value))
