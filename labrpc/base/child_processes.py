@@ -41,7 +41,7 @@ def die_with_parent() -> None:
     if sys.platform == "linux":
         import ctypes
 
-        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, _SIGKILL, 0, 0, 0)
+        ctypes.pythonapi.prctl(_PR_SET_PDEATHSIG, _SIGKILL, 0, 0, 0)  # all symbols of this process, loaded already
 
 
 def _end_after(parent: int) -> None:

@@ -39,7 +39,15 @@ from labrpc.hosts.sandbox.confinement import PROTECTIONS
 from labrpc.wire.frames import HostSettings
 from labrpc.wire.socket_messages import receive, send
 
-__all__ = ["READY", "ForkServer", "describe_status", "innermost_site", "shared_fork_server"]
+__all__ = [
+    "READY",
+    "ForkServer",
+    "describe_status",
+    "innermost_site",
+    "memory_file",
+    "shared_cpu_seconds",
+    "shared_fork_server",
+]
 
 _MAIN = "labrpc.fork_server_main"
 _START = "import sys; sys.path.insert(0, {root!r}); from " + _MAIN + " import main; main({descriptor})"
@@ -146,7 +154,7 @@ class ForkServer:
         ours, theirs = socket.socketpair()
         with contextlib.ExitStack() as on_failure, theirs:
             on_failure.enter_context(ours)
-            with _memory_file() as brief:
+            with memory_file() as brief:
                 brief.write(_encode((settings, bundle, arguments)))
                 brief.flush()
                 pid = self._demand("fork", role, files=[theirs.fileno(), errors.fileno(), brief.fileno()])
@@ -191,6 +199,13 @@ class ForkServer:
     def remove_at_end(self, folder: str) -> None:
         """Makes the fork server remove `folder` when this process has ended, for whatever reason."""
         self._demand("remove_at_end", folder)
+
+    def cpu_seconds(self) -> float:
+        """The CPU time of the fork server and of the children that it has ended; 0 if it is gone."""
+        try:
+            return float(self._ask("cpu_seconds", answer=True))
+        except OSError:
+            return 0.0
 
     @property
     def is_gone(self) -> bool:
@@ -260,10 +275,15 @@ def shared_fork_server(*, sandboxed: bool = False) -> ForkServer:
     return fork_server
 
 
-def _memory_file() -> IO[bytes]:
+def shared_cpu_seconds() -> float:
+    """The sum of `ForkServer.cpu_seconds` over the shared fork servers that have been started."""
+    return sum(fork_server.cpu_seconds() for fork_server in _shared.values())
+
+
+def memory_file() -> IO[bytes]:
     """An empty file without a name."""
     if hasattr(os, "memfd_create"):
-        return os.fdopen(os.memfd_create("brief"), "w+b")
+        return os.fdopen(os.memfd_create("raftlab"), "w+b")
     return tempfile.TemporaryFile()
 
 

@@ -22,6 +22,8 @@ _decode_frame = msgspec.msgpack.Decoder(StepFrame).decode
 
 def serve(connection: socket.socket, settings: HostSettings, bundle: CodeBundle) -> None:
     """Runs a host and answers the frames on `connection` until that closes."""
+    if settings.incarnation:  # only the judge's throwaway servers boot more than once
+        bundle.dataclasses = None
     host = Host(settings, bundle)
     host.has_terminal = False
     recursion_limit.allow(0)

@@ -21,13 +21,13 @@ import functools
 import importlib
 import sys
 from collections.abc import Callable, Iterable, Sequence
-from types import FunctionType
+from types import CodeType, FunctionType
 from typing import Any, TypeVar
 
 import msgspec
 from msgspec.msgpack import Decoder, Encoder, Ext
 
-from labrpc.base import context, python_internals
+from labrpc.base import context, generated_code, python_internals
 from labrpc.errors import UsageError
 from labrpc.wire.encoded_lists import SHORTEST, EncodedLists
 from labrpc.wire.objects import EVERYWHERE, CannotTravel, name_of, put_together, taken_apart
@@ -44,6 +44,7 @@ __all__ = [
     "decode_shared_record",
     "encode",
     "message",
+    "reader_code",
 ]
 
 T = TypeVar("T")
@@ -109,10 +110,19 @@ def _readers(fields: tuple[str, ...]) -> tuple[Callable[[Any, int, bool], Any], 
     The first takes the arguments of `_plain`, and returns the map of the message's fields. The second takes a list of
     messages, and returns a list for each field. A loop over the fields takes twice as long.
     """
+    names = {"native": _MOSTLY_NATIVE, "plain": _plain, "as_map": _map_type(fields)}
+    plain, columns = reader_code(fields)
+    return eval(plain, names), eval(columns, names)
+
+
+def reader_code(fields: tuple[str, ...]) -> tuple[CodeType, CodeType]:
+    """Compiles the two functions that read messages with these `fields`."""
     plain = "".join(f"v if type(v := m.{name}) in native else plain(v, levels, in_columns), " for name in fields)
     columns = "".join(f"[m.{name} for m in messages], " for name in fields)
-    names = {"native": _MOSTLY_NATIVE, "plain": _plain, "as_map": _map_type(fields)}
-    return eval(f"lambda m, levels, in_columns: as_map({plain})", names), eval(f"lambda messages: [{columns}]", names)
+    return (
+        generated_code.compiled(f"lambda m, levels, in_columns: as_map({plain})"),
+        generated_code.compiled(f"lambda messages: [{columns}]"),
+    )
 
 
 def _with_own_caches(function: Any) -> Callable[..., Any]:

@@ -59,6 +59,8 @@ def receive(connection: socket.socket, most: int = LONGEST, *, within_s: float =
         BlockingIOError: nothing came within the socket's own time limit, or the message was not whole `within_s`.
     """
     head = connection.recv(65536)
+    if int.from_bytes(head[:_HEADER], "big") == len(head) - _HEADER <= most:  # nearly all arrive in one piece
+        return head[_HEADER:]
     deadline = math.inf
     while 0 < len(head) < _HEADER:
         deadline = _check(deadline, within_s)

@@ -13,10 +13,10 @@ import functools
 import importlib.util
 import sys
 from collections.abc import Callable
-from types import CellType, CodeType, FunctionType, GetSetDescriptorType, ModuleType
+from types import CellType, FunctionType, GetSetDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
-from labrpc.base import context, python_internals
+from labrpc.base import context, generated_code, python_internals
 
 __all__ = ["shared_module"]
 
@@ -39,7 +39,7 @@ def shared_module() -> ModuleType:
     _take_pythons_markers(module)
     own_sys = ModuleType("sys")
     own_sys.__dict__.update(vars(sys), modules=_HOST_MODULES)
-    module.__dict__.update(exec=_cached_exec(), sys=own_sys)
+    module.__dict__.update(exec=_cached_exec, sys=own_sys)
     python_internals.wrap_class_processing(module, _once)
     return module
 
@@ -81,17 +81,9 @@ class _HostModules:
 _HOST_MODULES = _HostModules()
 
 
-def _cached_exec() -> Callable[..., None]:
+def _cached_exec(text: str, *namespaces: Any) -> None:
     """A version of `exec` that compiles each text only once. `dataclasses` passes it the text of generated methods."""
-    compiled: dict[str, CodeType] = {}
-
-    def cached_exec(text: str, *namespaces: Any) -> None:
-        code = compiled.get(text)
-        if code is None:
-            code = compiled[text] = compile(text, "<dataclass>", "exec", dont_inherit=True)
-        exec(code, *namespaces)
-
-    return cached_exec
+    exec(generated_code.compiled(text, "<dataclass>", "exec"), *namespaces)
 
 
 class _Owner(NamedTuple):
@@ -111,7 +103,7 @@ def _once(process: Callable[..., Any]) -> Callable[..., Any]:
     def process_class(cls: Any, *options: Any) -> Any:
         host: Any = context.here()
         module = None if host is None else host.loader.modules.get(getattr(cls, "__module__", None))
-        key = _cache_key(cls, options) if module is not None else None
+        key = _cache_key(cls, options) if module is not None and host.loader.dataclasses is not None else None
         if key is None:
             return process(cls, *options)
         known = host.loader.dataclasses

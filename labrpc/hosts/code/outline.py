@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from labrpc.hosts.code.class_shapes import Shape, shapes_in
 from labrpc.hosts.code.disk_cache import cached
 from labrpc.hosts.code.output_only import Function, functions_in
 from labrpc.hosts.code.project import is_installed, modules_in
@@ -50,6 +51,7 @@ class Outline(NamedTuple):
     messages: tuple[str, ...] = ()
     functions: tuple[Function, ...] = ()
     names: frozenset[str] = frozenset()
+    shapes: tuple[Shape, ...] = ()
 
 
 @functools.lru_cache(maxsize=256)
@@ -97,7 +99,8 @@ def _read(source: bytes) -> Outline:
         and any(getattr(each, "id", getattr(each, "attr", "")) == "message" for each in node.decorator_list)
     ]
     names = variables | {node.attr for node in nodes if isinstance(node, ast.Attribute)}
-    return Outline(tuple(_imports(nodes, set(tree.body), variables)), tuple(messages), functions, frozenset(names))
+    imports = tuple(_imports(nodes, set(tree.body), variables))
+    return Outline(imports, tuple(messages), functions, frozenset(names), tuple(shapes_in(tree)))
 
 
 def _imports(nodes: list[ast.AST], top: set[ast.stmt], variables: set[str]) -> Iterator[Import]:
@@ -113,4 +116,6 @@ def _imports(nodes: list[ast.AST], top: set[ast.stmt], variables: set[str]) -> I
 @functools.cache
 def _reader() -> bytes:
     """The source of the modules that make outlines, as a part of the cache key."""
-    return b"".join(Path(__file__).with_name(name).read_bytes() for name in ("outline.py", "output_only.py"))
+    return b"".join(
+        Path(__file__).with_name(name).read_bytes() for name in ("outline.py", "output_only.py", "class_shapes.py")
+    )

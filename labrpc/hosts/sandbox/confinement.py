@@ -17,7 +17,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from labrpc.hosts.sandbox import landlock, namespaces, own_user, seccomp
-from labrpc.hosts.sandbox.libc import call
+from labrpc.hosts.sandbox.libc import call, write_setting
 
 if sys.platform != "win32":
     import resource
@@ -65,6 +65,7 @@ class Confinement:
         self.can_import_files = self.has_files and not Path(os.__file__).is_relative_to("/tmp")
         """Whether children can import modules as usual. A child's own /tmp hides a Python that is installed there."""
         self._changes_user = not self.has_files and own_user.is_available()
+        seccomp.prepare(has_files=self.has_files)
         self.missing = self._try_steps()
         """Protection -> why this machine cannot enforce it, or "" if it can."""
         substitute = self.missing["system calls"] and self.no_namespaces
@@ -82,7 +83,7 @@ class Confinement:
         """
         os.setsid()  # a signal to its process group must not reach its siblings
         with contextlib.suppress(OSError):
-            Path("/proc/self/oom_score_adj").write_text(_FIRST_TO_GO)  # should the machine run out of memory
+            write_setting("/proc/self/oom_score_adj", _FIRST_TO_GO)  # should the machine run out of memory
         if not self.no_namespaces:
             namespaces.map_ids(self._user, self._group)
             namespaces.cover_mounts()

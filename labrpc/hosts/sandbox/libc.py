@@ -7,7 +7,7 @@ import functools
 import os
 from typing import Any
 
-__all__ = ["call", "clone"]
+__all__ = ["call", "clone", "write_setting"]
 
 _CLONE = {"x86_64": 56, "aarch64": 220}
 
@@ -26,11 +26,20 @@ def call(name: str, *arguments: Any) -> int:
     Raises:
         OSError: the function failed.
     """
-    result: int = _libc()[name](*arguments)
+    result: int = getattr(_libc(), name)(*arguments)
     if result == -1:
         number = ctypes.get_errno()
         raise OSError(number, f"{name}: {os.strerror(number)}")
     return result
+
+
+def write_setting(path: str, value: str) -> None:
+    """Writes `value` into a file of /proc. A file object would make a new child copy many pages of memory."""
+    descriptor = os.open(path, os.O_WRONLY)
+    try:
+        os.write(descriptor, value.encode())
+    finally:
+        os.close(descriptor)
 
 
 def clone(flags: int) -> int:

@@ -7,9 +7,8 @@ from __future__ import annotations
 
 import ctypes
 import os
-from pathlib import Path
 
-from labrpc.hosts.sandbox.libc import call, clone
+from labrpc.hosts.sandbox.libc import call, clone, write_setting
 
 __all__ = ["TEMPORARY_BYTES", "cover_mounts", "fork", "map_ids", "unavailable"]
 
@@ -53,9 +52,9 @@ def unavailable() -> str:
 
 def map_ids(user: int, group: int) -> None:
     """Called in a child after `fork`: gives it the ids of its parent, `user` and `group`, and no others."""
-    Path("/proc/self/setgroups").write_text("deny")
-    Path("/proc/self/gid_map").write_text(f"{group} {group} 1")
-    Path("/proc/self/uid_map").write_text(f"{user} {user} 1")
+    write_setting("/proc/self/setgroups", "deny")
+    write_setting("/proc/self/gid_map", f"{group} {group} 1")
+    write_setting("/proc/self/uid_map", f"{user} {user} 1")
 
 
 def cover_mounts() -> None:

@@ -8,13 +8,14 @@ memory or change its limits.
 from __future__ import annotations
 
 import ctypes
+import functools
 import platform
 import struct
 import sys
 
 from labrpc.hosts.sandbox.libc import call
 
-__all__ = ["refuse_the_rest", "unavailable"]
+__all__ = ["prepare", "refuse_the_rest", "unavailable"]
 
 # Name, number on x86_64, number on aarch64 (-1: there is no such call).
 _ALWAYS = """
@@ -70,6 +71,12 @@ def unavailable() -> str:
     return ""
 
 
+def prepare(*, has_files: bool) -> None:
+    """Assembles the filter, so that processes forked from this one need not."""
+    if not unavailable():
+        _filters(has_files)
+
+
 def refuse_the_rest(*, has_files: bool) -> None:
     """Permanently restricts this process to the system calls listed above.
 
@@ -84,6 +91,7 @@ def refuse_the_rest(*, has_files: bool) -> None:
     call("prctl", _PR_SET_SECCOMP, _MODE_FILTER, ctypes.byref(program), 0, 0)
 
 
+@functools.cache
 def _filters(has_files: bool) -> bytes:
     column, machine = _MACHINES[platform.machine()]
     lines = [

@@ -21,7 +21,7 @@ import psutil
 from msgspec.structs import replace
 
 from labrpc.errors import HarnessError
-from labrpc.hosts.fork_server import innermost_site
+from labrpc.hosts.fork_server import innermost_site, shared_cpu_seconds
 from labrpc.virtual.processes import ProcessMachines
 from tester.base.course_parts import use_inherited_course
 from tester.clusters.run import Run
@@ -50,7 +50,7 @@ def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -
     Args:
         explain: whether the artefacts of a run that fails are wanted.
     """
-    began, wall_began, cpu_began = time.process_time(), time.monotonic(), _cpu_below()
+    began, wall_began, cpu_began = time.process_time(), time.monotonic(), shared_cpu_seconds()
     try:
         run = Run(job.seed, grading_options.options(solution))
         watch = _Watch(run, wall_limit_s)
@@ -59,12 +59,12 @@ def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -
             answer = _judge(job, made, watch, solution, explain=explain)
     except Exception as error:  # whatever it is, it is not the submission's
         answer = Result(fault="".join(traceback.format_exception(error)))
-    cpu_s = time.process_time() - began + max(0.0, _cpu_below() - cpu_began)
+    cpu_s = time.process_time() - began + max(0.0, shared_cpu_seconds() - cpu_began)
     return replace(answer, cpu_s=round(cpu_s, 3), wall_s=round(time.monotonic() - wall_began, 3))
 
 
 def _cpu_below() -> float:
-    """The CPU time of this process's descendants, with that of their ended children."""
+    """The CPU time of this process's descendants, with that of their ended children. It reads all of /proc."""
     seconds = 0.0
     for process in psutil.Process().children(recursive=True):
         with contextlib.suppress(psutil.Error):

@@ -504,9 +504,9 @@ def test_an_untrusted_run_needs_a_whole_sandbox_or_leave_to_do_without(tmp_path,
 
 
 def test_a_machine_that_cannot_confine_a_child_is_no_verdict_on_it(monkeypatch):
-    files, make = [], tempfile.TemporaryFile
+    files, make = [], fork_server_module.memory_file
     with monkeypatch.context() as patched:
-        patched.setattr(tempfile, "TemporaryFile", lambda **options: files.append(make(**options)) or files[-1])
+        patched.setattr("labrpc.virtual.processes.memory_file", lambda: files.append(make()) or files[-1])
         patched.setattr("labrpc.virtual.processes.receive", lambda *args, **options: None)
         with pytest.raises(HarnessError, match=r"^server 0 could not be put into its sandbox"):
             sandboxed_run(reference_root(), "test_initial_election", 1)

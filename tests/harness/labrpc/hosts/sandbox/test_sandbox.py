@@ -10,6 +10,7 @@ import sys
 import time
 from pathlib import Path
 
+import psutil
 import pytest
 
 import labrpc
@@ -21,7 +22,7 @@ from labrpc.hosts.sandbox.audit_hook import FORBIDDEN, operation_in
 from labrpc.hosts.sandbox.confinement import PROTECTIONS
 from tester.clusters.run import Options, protections
 from tester.course.grade.grading_options import sandbox
-from tester.engine.sandboxed import require_protections
+from tester.engine.sandboxed import require_protections, sandboxed_run
 from tests.harness.conftest import ROOT, Lab
 
 LACKS = {name: reason for name, reason in protections().items() if reason}
@@ -218,12 +219,24 @@ def test_the_fork_server_ends_with_its_judge():
     raise AssertionError("it is still there")
 
 
+@whole
+def test_a_fork_server_reports_the_cpu_time_of_its_ended_children():
+    fork_server = shared_fork_server(sandboxed=True)
+    before = fork_server.cpu_seconds()
+    assert sandboxed_run(ROOT, "test_initial_election", 1).passed
+    reported = fork_server.cpu_seconds()
+    started = psutil.Process(fork_server.pid)
+    process = started if started.name() != "bwrap" else started.children()[0]
+    assert before < reported == pytest.approx(sum(process.cpu_times()[:4]), abs=0.025)
+
+
 def test_a_fork_server_closes_twice_and_is_gone():
     fork_server = ForkServer(sandboxed=True)
     assert not fork_server.is_gone
     fork_server.close()
     fork_server.close()
     assert fork_server.is_gone
+    assert fork_server.cpu_seconds() == 0
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,49 @@
+"""Compiles the source text that `dataclass` and the codec generate for a class, once for each text.
+
+    supervisor: with collected() as found: … compiled(text) … --the bundle--> child: provide(found), compiled(text)
+
+Code is looked up by its whole text, so what is provided saves time and changes nothing else.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import marshal
+from collections.abc import Iterator, Mapping
+from types import CodeType
+
+__all__ = ["Source", "collected", "compiled", "provide"]
+
+Source = tuple[str, str, str]
+"""The arguments of `compile`: text, file name and mode."""
+
+_compiled: dict[Source, CodeType] = {}
+_provided: dict[Source, bytes] = {}
+_collections: list[dict[Source, bytes]] = []
+
+
+def compiled(text: str, file: str = "<string>", mode: str = "eval") -> CodeType:
+    """As `compile`."""
+    source = text, file, mode
+    code = _compiled.get(source)
+    if code is None:
+        packed = _provided.get(source)
+        code = _compiled[source] = marshal.loads(packed) if packed else compile(*source, dont_inherit=True)
+    for collection in _collections:
+        collection[source] = marshal.dumps(code)
+    return code
+
+
+@contextlib.contextmanager
+def collected() -> Iterator[dict[Source, bytes]]:
+    """Collects what `compiled` returns inside the `with` block, in `marshal` form."""
+    _collections.append({})
+    try:
+        yield _collections[-1]
+    finally:
+        _collections.pop()
+
+
+def provide(code: Mapping[Source, bytes]) -> None:
+    """Makes `compiled` use what another process has collected."""
+    _provided.update(code)
