@@ -27,11 +27,12 @@ class InProcessMachines:
 
     def create(self, settings: HostSettings) -> Host:
         bundle, program = self._bundle, settings.program
-        has_own_builtins = bundle.coverage is not None or settings.stalled_line is not None
+        has_own_builtins = settings.stalled_line is not None
         if not program or bundle.lost_hosts[program] >= _MOST_LOST or has_own_builtins:
             return Host(settings, bundle, self._ledger)
         stalls_at_locks = bool(settings.locks_between_stalls) or settings.is_stormy  # then `threading` has other locks
-        spares: list[Host] = bundle.spare_hosts.setdefault((program, stalls_at_locks), [])
+        marks_branches = bundle.coverage is not None and settings.incarnation > 0  # the judge's servers mark none
+        spares: list[Host] = bundle.spare_hosts.setdefault((program, stalls_at_locks, marks_branches), [])
         if spares:
             host = spares.pop()
             host.begin(settings, self._ledger)
