@@ -18,13 +18,15 @@ _SHARE = 16
 """Runs without the detector do so many times the work of those with it."""
 _ADVANCE = 4 * USUAL_COST
 """The work that repetitions may do beyond that share, so that a short hunt has some too."""
+_DELAY = 25 * USUAL_COST
+"""The work of a hunt before the detector joins in parts 4 to 6. Most mistakes have shown by then."""
 
 
 class RaceChecks:
     """Keeps account of the detector's work, and of the branches that it has seen."""
 
     def __init__(self) -> None:
-        self._credit = 0
+        self._credit = self._work = 0
         self._seen: dict[Project | None, set[int]] = {}
         self._waiting: list[tuple[Trial, TrialResult]] = []
 
@@ -33,18 +35,20 @@ class RaceChecks:
         if self._credit < -_ADVANCE:
             return None
         self._waiting = [each for each in self._waiting if each[0].target in targets and self._unseen(each[1])]
-        if not self._waiting:
+        ready = [each for each in self._waiting if self._may_check(each[0])]
+        if not ready:
             return None
-        trial, result = max(self._waiting, key=lambda each: self._unseen(each[1]) / max(1, each[1].cost))
+        trial, result = max(ready, key=lambda each: self._unseen(each[1]) / max(1, each[1].cost))
         self._see(result)
         return self._checked(replace(trial, is_repeated=True))
 
     def sampled(self, trial: Trial) -> Trial:
         """Returns `trial`, with the detector if that has not used up its share."""
-        return self._checked(trial) if self._credit >= 0 else trial
+        return self._checked(trial) if self._credit >= 0 and self._may_check(trial) else trial
 
     def learn(self, trial: Trial, result: TrialResult) -> None:
         """Takes note of a run that has ended."""
+        self._work += result.cost
         if trial.detects_races:
             self._credit += USUAL_COST - result.cost
             self._see(result)
@@ -52,6 +56,9 @@ class RaceChecks:
         self._credit += result.cost // _SHARE
         if not trial.is_aimed and self._unseen(result):
             self._waiting.append((trial, result))
+
+    def _may_check(self, trial: Trial) -> bool:
+        return self._work >= _DELAY or not trial.target.has_short_runs_first
 
     def _checked(self, trial: Trial) -> Trial:
         self._credit -= USUAL_COST

@@ -2,12 +2,20 @@
 
 Storms get three quarters of the work, and the other tests the rest. Within each of the two all tests get the same
 amount, so a cheap test runs more often. Run k of a test has seed S + k, as with `pytest --runs`.
+
+In parts 4 to 6 the first run of another test finds more for its time than a further storm does. So a storm lends
+most of its first turns to the tests of its part, and gets each back when that test's own turn comes:
+
+    without lending    STORM a b STORM c STORM d STORM e f STORM a b
+    with lending       a b c STORM d e f STORM STORM STORM STORM a b
+
+Only the order changes. A long hunt makes the same runs, and other parts keep their share.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from tester.tools.hunt.trials import USUAL_COST, Target, Trial, TrialResult
@@ -17,12 +25,19 @@ __all__ = ["Seeds"]
 _STORM_SHARE = 3
 """Storms get so many times the work of all other tests."""
 
+_HEAD_START = {"4": 1, "5": 20_000, "6": 20_000}
+"""The work that the other tests of a part do before its first storm. In part 4 a storm is as short as most of them."""
+_EARLY_TEST_SHARE = 2
+"""From then on they get so many times the work of that storm, until each has run once."""
+
 
 @dataclass
 class _Account:
     is_stormy: bool
     runs: int = 0
     cost: int = 0
+    lender: Target | None = None
+    """The storm that is charged with `cost` until this test's own first turn."""
 
 
 class Seeds:
@@ -35,14 +50,13 @@ class Seeds:
 
     def next(self) -> Trial | None:
         """The next run; None if no target is left."""
-        storms = [each for each, account in self._accounts.items() if account.is_stormy]
-        others = [each for each, account in self._accounts.items() if not account.is_stormy]
-        is_a_storms_turn = self._cost(storms) <= _STORM_SHARE * self._cost(others) or not others
-        is_a_storms_turn |= any(not self._accounts[each].runs for each in storms)
-        among = storms if storms and is_a_storms_turn else others
-        if not among:
+        if not self._accounts:
             return None
-        target = min(among, key=lambda each: self._accounts[each].cost)
+        while self._accounts[target := self._due()].lender:
+            self._accounts[target].lender = None
+        if borrower := self._borrower(target):
+            self._accounts[borrower].lender = target
+            target = borrower
         account = self._accounts[target]
         account.runs += 1
         account.cost += USUAL_COST
@@ -58,8 +72,26 @@ class Seeds:
         """Chooses no more runs of `target`."""
         del self._accounts[target]
 
-    def _cost(self, targets: Iterable[Target]) -> int:
-        return sum(self._accounts[each].cost for each in targets)
+    def _due(self) -> Target:
+        """Returns the target whose turn it is."""
+        work: Counter[Target] = Counter()
+        for target, account in self._accounts.items():
+            work[account.lender or target] += account.cost
+        storms = [each for each, account in self._accounts.items() if account.is_stormy]
+        others = [each for each, account in self._accounts.items() if not account.is_stormy]
+        is_a_storms_turn = sum(work[each] for each in storms) <= _STORM_SHARE * sum(work[each] for each in others)
+        is_a_storms_turn |= not others or any(not self._accounts[each].runs for each in storms)
+        return min(storms if storms and is_a_storms_turn else others, key=work.__getitem__)
+
+    def _borrower(self, due: Target) -> Target | None:
+        """Returns the test that makes its first run in place of `due`, if any."""
+        if not (due.has_short_runs_first and self._accounts[due].is_stormy):
+            return None
+        tests = {each: its for each, its in self._accounts.items() if each.part == due.part and not its.is_stormy}
+        allowed = _HEAD_START[due.part[0]] + _EARLY_TEST_SHARE * self._accounts[due].cost
+        if sum(its.cost for its in tests.values()) >= allowed:
+            return None
+        return next((each for each, its in tests.items() if not its.runs), None)
 
 
 def _in_turns(targets: Sequence[Target]) -> list[Target]:

@@ -117,3 +117,18 @@ def test_a_host_that_is_booted_again_has_a_new_event_loop(tmp_path):
     steps = [host.step(number * 10**9, 1_000_000, [boot]) for number in range(4)]
     host.end()
     assert [[type(effect) for effect in step.effects] for step in steps] == [[frames.Apply]] * 4
+
+
+@pytest.mark.parametrize("numbers", [(0, 1, 0, 2), (1, 0, 2, 0)], ids=["judge-first", "server-first"])
+def test_spare_hosts_mark_branches_unless_they_are_the_judges(tmp_path, numbers):
+    (tmp_path / "raft").mkdir()
+    (tmp_path / "raft" / "__init__.py").write_text("def boot():\n    return 1\n")
+    (tmp_path / "program.py").write_text("import raft\n\ndef boot(host):\n    raft.boot()\n")
+    bundle, hosts = CodeBundle.build(tmp_path, {"program": tmp_path / "program.py"}, covers=True), set()
+    for number in numbers:
+        settings = frames.HostSettings("0", number, bytes(16), "host", [], 0, 0, 0, 1 << 20, program="program")
+        hosts.add(host := InProcessMachines(bundle).create(settings))
+        host.step(0, 1_000_000, [frames.Boot("program", [], encode(None), b"", b"")])
+        host.end()
+        assert bundle.coverage.take() == ({0} if number else set())
+    assert len(hosts) == 2
