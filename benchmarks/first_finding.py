@@ -112,10 +112,13 @@ def main() -> None:
     with TemporaryDirectory(prefix="raftlab-hunts-") as temporary:
         os.environ["XDG_CACHE_HOME"] = temporary  # neither tree has compiled a mutant before
         trees = unpack(options.commit, Path(temporary)), ROOT
+        shared = shared_mutants(trees[0])
+        if unknown := sorted({*options.mutant} - {*shared}):
+            parser.error(f"not among the mutants of parts 4 to 6 that both trees have: {', '.join(unknown)}")
         print(f"{options.commit:>10} {'this tree':>10}  ratio")
         if not options.mutant:
             compare_rates(trees, options.seconds)
-        names = options.mutant or shared_mutants(trees[0])[options.skip :][:30]
+        names = options.mutant or shared[options.skip :][:30]
         compare_findings(trees, names, options.seconds, Path(temporary))
 
 

@@ -58,7 +58,7 @@ class RaceChecks:
             self._waiting.append((trial, result))
 
     def _may_check(self, trial: Trial) -> bool:
-        return self._work >= _DELAY or not trial.target.has_short_runs_first
+        return self._work >= _DELAY or not trial.target.part.startswith(("4", "5", "6"))
 
     def _checked(self, trial: Trial) -> Trial:
         self._credit -= USUAL_COST

@@ -3,7 +3,7 @@
 Storms get three quarters of the work, and the other tests the rest. Within each of the two all tests get the same
 amount, so a cheap test runs more often. Run k of a test has seed S + k, as with `pytest --runs`.
 
-In parts 4 to 6 the first run of another test finds more for its time than a further storm does. So a storm lends
+In 4A, 5 and 6 the first run of another test finds more for its time than a further storm does. So a storm lends
 most of its first turns to the tests of its part, and gets each back when that test's own turn comes:
 
     without lending    STORM a b STORM c STORM d STORM e f STORM a b
@@ -25,8 +25,11 @@ __all__ = ["Seeds"]
 _STORM_SHARE = 3
 """Storms get so many times the work of all other tests."""
 
-_HEAD_START = {"4": 1, "5": 20_000, "6": 20_000}
-"""The work that the other tests of a part do before its first storm. In part 4 a storm is as short as most of them."""
+_HEAD_START = {"4A": 1} | dict.fromkeys(("5A", "5B", "5C", "6A", "6B"), 20_000)
+"""A part whose storm lends turns -> the work that its other tests do before the first storm.
+
+The storm of 4A is as short as most tests there. That of 4B is shorter than most, so it lends nothing.
+"""
 _EARLY_TEST_SHARE = 2
 """From then on they get so many times the work of that storm, until each has run once."""
 
@@ -85,10 +88,10 @@ class Seeds:
 
     def _borrower(self, due: Target) -> Target | None:
         """Returns the test that makes its first run in place of `due`, if any."""
-        if not (due.has_short_runs_first and self._accounts[due].is_stormy):
+        if not (due.part in _HEAD_START and self._accounts[due].is_stormy):
             return None
         tests = {each: its for each, its in self._accounts.items() if each.part == due.part and not its.is_stormy}
-        allowed = _HEAD_START[due.part[0]] + _EARLY_TEST_SHARE * self._accounts[due].cost
+        allowed = _HEAD_START[due.part] + _EARLY_TEST_SHARE * self._accounts[due].cost
         if sum(its.cost for its in tests.values()) >= allowed:
             return None
         return next((each for each, its in tests.items() if not its.runs), None)

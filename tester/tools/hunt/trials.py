@@ -48,11 +48,6 @@ class Target:
     name: str
     part: str = ""
 
-    @property
-    def has_short_runs_first(self) -> bool:
-        """Whether it is in parts 4 to 6, where a hunt puts off most storms and the race detector."""
-        return self.part.startswith(("4", "5", "6"))
-
 
 @dataclass(frozen=True)
 class Trial:

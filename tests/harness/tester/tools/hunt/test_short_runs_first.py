@@ -52,6 +52,10 @@ def test_a_long_hunt_makes_the_same_runs_as_in_the_plain_order(tests, seed):
     assert (early != plain) == bool(tests)
 
 
+def test_the_short_storm_of_4b_keeps_its_turns():
+    assert names(trials(costs_of("4B"), 20)) == names(trials(costs_of("2B"), 20))
+
+
 def test_short_runs_take_no_turns_from_the_storm_of_another_part():
     costs, work = {**costs_of("2B"), **costs_of("5A", 20)}, Counter()
     for trial in trials(costs, 30):
