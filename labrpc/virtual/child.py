@@ -10,7 +10,7 @@ import msgspec
 from labrpc.hosts.code.bundle import CodeBundle
 from labrpc.virtual import recursion_limit
 from labrpc.virtual.host import Host
-from labrpc.virtual.step_machine import Step, StepFrame
+from labrpc.virtual.step_machine import MOST_AHEAD, StepFrame
 from labrpc.wire.frames import HostSettings
 from labrpc.wire.socket_messages import receive, send
 
@@ -33,5 +33,9 @@ def serve(connection: socket.socket, settings: HostSettings, bundle: CodeBundle)
             send(connection, b"")
             continue
         step = _decode_frame(data)
-        done: Step = host.step(step.now, step.limit, step.inbox)
-        send(connection, _encode(done))
+        earlier: list[tuple[int, int]] = []
+        effects, clock, wake = host.step(step.now, step.limit, step.inbox)
+        while not effects and wake and clock < wake < step.now + step.quiet_ns and len(earlier) < MOST_AHEAD:
+            earlier.append((clock, wake))
+            effects, clock, wake = host.step(wake, step.limit, [])
+        send(connection, _encode((effects, clock, wake, earlier)))
