@@ -14,7 +14,7 @@ from tester.instructor.grading import (
     gradescope_command,
     similar_command,
 )
-from tester.instructor.matrix import false_alarms_command, mutants_command
+from tester.instructor.matrix import false_alarms_command, mutants_command, tune_runs_command
 from tester.instructor.release import release_command
 
 __all__ = ["register"]
@@ -25,6 +25,7 @@ _IN_ORDER = (
     gallery_command,
     mutants_command,
     false_alarms_command,
+    tune_runs_command,
     release_command,
     grade_command,
     gradebook_command,

@@ -31,8 +31,6 @@ from tester.parts import PARTS
 
 __all__ = ["check"]
 
-_RUNS = 20
-
 
 def check(out: Console, err: Console, request: CheckRequest) -> int:
     """Grades a folder, part by part; returns the exit code: 0 if no points are lost, else 1.
@@ -47,8 +45,8 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
     if course_file is None and (reference_root() / FILE).exists():
         course_file = reference_root() / FILE
     known = None if request.seeds is None else read_seeds(request.seeds)
-    if runs is None and course_file is None:
-        runs = _RUNS if known is None else known.most
+    if runs is None and course_file is None and known is not None:
+        runs = known.most
     course = load_course(course_file, parts=commands.names(request.parts), runs=runs)
     course = course.with_all_runs() if request.all_runs else course
     submission = take_folder(folder, parts=course.parts)

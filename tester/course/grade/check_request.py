@@ -32,7 +32,9 @@ class CheckRequest:
         ),
     ] = Path()
     parts: Annotated[str, PARTS] = ""
-    runs: Annotated[int | None, typer.Option(min=1, help="Runs of each test.", show_default="20")] = None
+    runs: Annotated[
+        int | None, typer.Option(min=1, help="Runs of each test.", show_default="as in course.toml, or 20")
+    ] = None
     seeds: Annotated[
         Path | None, typer.Option(help="A file with one seed on each line.", show_default="1, 2, 3, …")
     ] = None

@@ -24,6 +24,7 @@ from tester.base.course_parts import FILE, KEYS, course_files, use_course
 from tester.base.material import LABS
 from tester.course.grade.course_table import INSTRUCTOR, CourseTable, suggestion
 from tester.course.grade.grading_options import graded_here
+from tester.course.grade.run_counts import DEFAULT_RUNS, run_count, table_names
 from tester.engine.graded import graded_parts, withheld_tests
 from tester.parts import ELECTIVE, PARTS, part_of
 
@@ -271,7 +272,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
         _check_name(table, key, PARTS, "part", " (a part of your own needs title and packages)")
     handed_out = sorted({*graded_parts(), *map(part_of, course_files(LABS))})  # a file without tests is an error
     named = top.names("parts", PARTS, [part for part in handed_out if part not in ELECTIVE] or handed_out or [*PARTS])
-    rules = _Rules(20, "all", None, "visible").with_those_of(top)
+    rules = _Rules(DEFAULT_RUNS, "all", None, "visible").with_those_of(top)
     zone = top.zone("timezone")
     due = top.date("due", zone)
     late, slip_days = _late(top.table("late"))
@@ -311,7 +312,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
                 part=part,
                 test=test_name,
                 points=points,
-                runs=of_test.runs if runs is None else runs,
+                runs=run_count(of_test.runs if runs is None else runs, part, test_name, of_test.policy),
                 policy=of_test.policy,
                 threshold=of_test.checked_threshold(),
                 visibility=of_test.visibility,
@@ -348,7 +349,7 @@ def course_from(data: dict[str, Any], where: str, parts: Sequence[str] = (), run
 class _Rules:
     """The settings that a test inherits from its part, and a part from the course."""
 
-    runs: int
+    runs: int | str
     policy: str
     threshold: float | None
     visibility: str
@@ -358,7 +359,7 @@ class _Rules:
     def with_those_of(self, table: CourseTable) -> _Rules:
         policy = table.word("policy", self.policy, POLICIES)
         return _Rules(
-            runs=table.whole("runs", self.runs, 1, _MOST_RUNS),
+            runs=table.whole_or_word("runs", self.runs, 1, _MOST_RUNS, table_names()),
             policy=policy,
             threshold=table.number("threshold", self.threshold, 0, 1, above=True),
             visibility=table.word("visibility", self.visibility, VISIBILITIES),

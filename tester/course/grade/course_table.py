@@ -67,6 +67,14 @@ class CourseTable:
             raise self.wrong(key, f"is {value!r}, not a whole number in {least}..{most}")
         return value
 
+    def whole_or_word(self, key: str, default: int | str, least: int, most: int, known: Sequence[str]) -> int | str:
+        value = self._get(key, default)
+        if not isinstance(value, str):
+            return self.whole(key, value, least, most)
+        if value not in known:
+            raise self.wrong(key, f"is {value!r}, not a whole number in {least}..{most} or one of {', '.join(known)}")
+        return value
+
     def number(self, key: str, default: Any, least: float, most: float, *, above: bool = False) -> Any:
         """A number in `least`..`most`, without `least` itself if `above` is set. The default may be None."""
         value = self._get(key, default)

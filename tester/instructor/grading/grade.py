@@ -29,6 +29,7 @@ from tester.course.grade.worker_pool import Limits, LocalPool, Pool
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.waiting.run_times import RUN_TIMES, RunTimes
 from tester.engine.worker_count import worker_count
+from tester.instructor.grading.cost_of_runs import choices_table
 from tester.instructor.grading.grade_request import GradeRequest
 from tester.instructor.grading.read_class import read_class
 from tester.instructor.grading.safe_text import plain
@@ -56,8 +57,8 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     """
     seeds = None if request.dry_run else _seeds(err, request)
     runs = request.runs
-    if runs is None and request.course is None and seeds is not None:
-        runs = seeds.most
+    if runs is None and request.course is None and request.seeds is not None and request.seeds.exists():
+        runs = (seeds or read_seeds(request.seeds)).most
     course = load_course(request.course, parts=commands.names(request.parts), runs=runs)
     course = course.with_all_runs() if request.all_runs else course
     warn(err, *course.unused)
@@ -126,6 +127,8 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) 
         facts, _, whole, download = _read(err, store, request, course)
         points = derive(facts, whole, store.outcomes)
     out.print(submissions_table(course, facts, points, download))
+    distinct = {each.result.digest for each in download.values() if isinstance(each.result, Submission)}
+    out.print(choices_table(course, len(distinct) or 1))
     warn(err, *(f"after a grading, {each}" for each in changes(facts, points, course.parts)), *_missing(facts, course))
     say(err, "nothing was graded; to grade, leave out --dry-run")
     return _UNFINISHED if any(isinstance(each.result, Refusal) for each in download.values()) else 0

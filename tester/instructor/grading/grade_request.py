@@ -51,7 +51,8 @@ class GradeRequest:
     out: Annotated[Path, typer.Option(help="The folder for the results.", show_default=False)]
     parts: Annotated[str, PARTS] = ""
     runs: Annotated[
-        int | None, typer.Option(min=1, help="Runs of each test, each under its own seed.", show_default="20")
+        int | None,
+        typer.Option(min=1, help="Runs of each test, each under its own seed.", show_default="as in --course, or 20"),
     ] = None
     seeds: Annotated[
         Path | None, typer.Option(help="A file with public seeds, one on each line.", show_default=False)
@@ -99,7 +100,8 @@ class GradeRequest:
         typer.Option("--at-deadline", help="Grade each repository at its last commit before the student's deadline."),
     ] = False
     dry_run: Annotated[
-        bool, typer.Option("--dry-run", help="Only list who handed in which files, how late, and what is refused.")
+        bool,
+        typer.Option("--dry-run", help="Only list who handed in what and how late, and what the runs cost and catch."),
     ] = False
     workers: Annotated[int | None, WORKERS] = None
     scheduler: Annotated[

@@ -56,7 +56,8 @@ def gradescope_command(
     For example: tester gradescope --course course.toml --parts 2A --hidden-seed-file secret
     """
     from tester.course.grade.course_rules import load_course
-    from tester.instructor.grading.gradescope_zip import AutograderSettings, autograder_zip, minutes_needed
+    from tester.instructor.grading.cost_of_runs import cpu_seconds
+    from tester.instructor.grading.gradescope_zip import AutograderSettings, autograder_zip
 
     console = Console(stderr=True, highlight=False)
     names = split(parts)
@@ -71,7 +72,7 @@ def gradescope_command(
     with on_os_error(f"--out {out} cannot be written"):
         out.write_bytes(content)
         out.chmod(0o600)
-    needed = minutes_needed(rules)
+    needed = cpu_seconds(rules) / 60
     if needed / _DEFAULT_CPUS > minutes - 1:
         text = (
             f"a correct submission needs about {needed:.0f} minutes with a whole CPU and {needed / _DEFAULT_CPUS:.0f} "

@@ -8,4 +8,5 @@ A mutant counts as caught if a test of its own part fails under one of the seeds
 the code, so a campaign that was stopped can continue.
 
 `false_alarms.py` looks for false positives in the same way: it runs the tests on correct solutions, and none may fail.
+`tune_runs.py` derives from the mutants how many runs of each test a grading needs.
 """

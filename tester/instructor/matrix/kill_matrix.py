@@ -29,10 +29,10 @@ from tester.instructor.matrix.schedule_comparison import ScheduleRow, compare, c
 from tester.instructor.mutants import Mutant
 from tester.parts import PARTS
 
-__all__ = ["check_arguments", "command_words", "kill_matrix"]
+__all__ = ["RESULTS", "check_arguments", "chosen_mutants", "command_words", "kill_matrix"]
 
-_RESULTS = Path(".raftlab") / "mutants" / "runs.jsonl"
-_REPORTS = _RESULTS.with_name("reports.json")
+RESULTS = Path(".raftlab") / "mutants" / "runs.jsonl"
+_REPORTS = RESULTS.with_name("reports.json")
 
 
 def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
@@ -45,7 +45,7 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
     names, parts, schedule, folder = request.names or [], request.part or [], request.schedule, request.folder
     check_arguments(parts, schedule, request.as_json, request.out)
     root = reference_root()
-    chosen = _chosen(folder or root / mutants.FOLDER, names, parts)
+    chosen = chosen_mutants(folder or root / mutants.FOLDER, names, parts)
     compared = [schedule, *(name for name in SCHEDULES if request.schedules and name != schedule)]
     flags = {"--full": request.full, "--all-parts": request.all_parts, "--schedules": request.schedules}
     flags["--no-reports"] = request.no_reports
@@ -58,7 +58,7 @@ def kill_matrix(out: Console, err: Console, request: MutantsRequest) -> int:
     keys = {mutant.name: key_of(mutant, root) for mutant in chosen}
     plans = [_plan(mutant, name, request) for name in compared for mutant in chosen]
     subjects = {plan.subject: keys[plan.planted.name] for plan in plans}
-    results = Results(Path.cwd() / _RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if request.fresh else ())
+    results = Results(Path.cwd() / RESULTS, subjects, tests=keys_of_tests(), fresh=subjects if request.fresh else ())
     if not run_missing(err, root, results, plans, request.workers, describe=_caught):
         return STOPPED
     all_findings = [MutantResult.of(plan, results.known(plan.subject)) for plan in plans]
@@ -123,7 +123,7 @@ def command_words(command: str, names: Sequence[str], parts: Sequence[str], runs
     ]
 
 
-def _chosen(folder: Path, names: Sequence[str], parts: Sequence[str]) -> list[Mutant]:
+def chosen_mutants(folder: Path, names: Sequence[str], parts: Sequence[str]) -> list[Mutant]:
     """The mutants with these names and parts, sorted by part."""
     if not folder.is_dir():
         raise UsageError(f"this command needs a checkout of the project: there is no {folder}")

@@ -11,13 +11,14 @@ import typer
 from labrpc.simulation.disturbance import SCHEDULES
 from tester.clusters.run import Options
 
-__all__ = ["Fresh", "MutantsRequest", "Page", "Runs", "Schedule", "Workers"]
+__all__ = ["Folder", "Fresh", "MutantsRequest", "Page", "Runs", "Schedule", "Workers"]
 
-# Options that `tester false-alarms` has, too.
+# Options that other commands have, too.
 Runs = Annotated[int, typer.Option(min=1, help="Runs of each test, under the seeds 1, 2, 3, …")]
 Workers = Annotated[int, typer.Option("--workers", "-n", min=1, help="Worker processes.")]
 Fresh = Annotated[bool, typer.Option("--fresh", help="Repeat runs whose results are known.")]
 Page = Annotated[Path | None, typer.Option(help="Write a page (Markdown) into this file.", show_default=False)]
+Folder = Annotated[Path | None, typer.Option(help="The folder that holds the mutants.", show_default="tests/mutants")]
 Schedule = Annotated[str, typer.Option(help=f"{', '.join(SCHEDULES)}.")]
 
 
@@ -57,9 +58,7 @@ class MutantsRequest:
         Path | None, typer.Option("--json", help="Write all results into this file.", show_default=False)
     ] = None
     out: Page = None
-    folder: Annotated[
-        Path | None, typer.Option(help="The folder that holds the mutants.", show_default="tests/mutants")
-    ] = None
+    folder: Folder = None
     schedule: Schedule = Options.schedule
     schedules: Annotated[
         bool, typer.Option("--schedules", help="Repeat everything under the other schedules, and compare them.")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Generic, TypeVar
@@ -82,6 +82,14 @@ class PlannedRuns(Generic[P]):
                     break
             groups.append(todo)
         return groups
+
+    def to_make(self, known: Callable[[], Known]) -> Iterator[tuple[str, str, int]]:
+        """(part, test, seed) of each run to make. `known()` must have its result before the next is asked for."""
+        for part, group in zip(self.groups, self.missing(known()), strict=True):
+            for test, seed in group:
+                yield part, test, seed
+                if not self.full and known()[test, seed].verdict:
+                    break
 
     def counted(self, known: Known) -> dict[str, list[StoredRun]]:
         """part -> the runs that count, in their order. It does not depend on who made the runs, or when."""

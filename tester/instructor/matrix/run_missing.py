@@ -42,12 +42,14 @@ def run_missing(
     workers: int,
     *,
     describe: Callable[[PlannedRuns[Any], Known], str],
+    program: str = WORKER,
 ) -> bool:
     """Makes the missing runs of `plans`, and adds them to `results`; returns False if Ctrl-C stopped it.
 
     Args:
         root: the project's checkout.
         describe: sums up the known results of a plan, when its last run has ended.
+        program: the module that the workers run.
 
     Raises:
         UsageError: a solution cannot be imported, or the code changed while the runs were made.
@@ -70,7 +72,7 @@ def run_missing(
         with (
             TemporaryDirectory(prefix="raftlab-matrix-") as folder,
             RunProgress(err, runs=sum(left.values()), solutions=len(plans), kind="solutions") as progress,
-            LocalPool(workers, Path(folder) / "work", limits=_LIMITS, program=WORKER) as pool,
+            LocalPool(workers, Path(folder) / "work", limits=_LIMITS, program=program) as pool,
         ):
             for plan, _ in pool.each(plans, make_runs):
                 progress.skip(left[id(plan)])  # a failure made them needless
@@ -90,26 +92,19 @@ def _children_cpu() -> float:
 
 def _new_trials(worker: Worker, root: Path, results: Results, plan: PlannedRuns[Any]) -> Iterator[StoredRun]:
     """The missing runs of `plan`, one after the other."""
-    missing = plan.missing(results.done(plan.subject))
-    if not any(missing):
-        return
-    files, digest = _files(plan, root), plan.planted.fingerprint(root)
-    is_checked = False
-    for part, group in zip(plan.groups, missing, strict=True):
-        for test, seed in group:
-            answer = worker.do(Task(Job(digest, part, test, 0, seed), files, explain=False, schedule=plan.schedule))
-            if isinstance(answer, Lost):
-                raise HarnessError(f"the worker that ran {plan.planted.name} was lost: {answer.reason}")
-            if not is_checked:
-                _check_code(plan, root, results)
-                is_checked = True
-            if answer.fault:
-                raise HarnessError(f"{plan.planted.name}, {test} under seed {seed}: {answer.fault}")
-            if answer.verdict and answer.verdict.facts.get("is_import_error"):  # any test would seem to catch it
-                raise UsageError(f"{plan.planted.name} cannot be imported, so no test can judge it: {answer.verdict}")
-            yield StoredRun(test, seed, **asdict(answer))
-            if answer.verdict and not plan.full:
-                break
+    for number, (part, test, seed) in enumerate(plan.to_make(lambda: results.done(plan.subject))):
+        if number == 0:
+            files, digest = _files(plan, root), plan.planted.fingerprint(root)
+        answer = worker.do(Task(Job(digest, part, test, 0, seed), files, explain=False, schedule=plan.schedule))
+        if isinstance(answer, Lost):
+            raise HarnessError(f"the worker that ran {plan.planted.name} was lost: {answer.reason}")
+        if number == 0:
+            _check_code(plan, root, results)
+        if answer.fault:
+            raise HarnessError(f"{plan.planted.name}, {test} under seed {seed}: {answer.fault}")
+        if answer.verdict and answer.verdict.facts.get("is_import_error"):  # any test would seem to catch it
+            raise UsageError(f"{plan.planted.name} cannot be imported, so no test can judge it: {answer.verdict}")
+        yield StoredRun(test, seed, **asdict(answer))
 
 
 def _files(plan: PlannedRuns[Any], root: Path) -> dict[str, bytes]:

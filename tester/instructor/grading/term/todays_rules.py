@@ -88,6 +88,12 @@ def with_todays_rules(
         for part in parts
         if is_one and part in due and due[part] != today.due.get(part, due[part])
     ]
+    too_few = {
+        each.part: None
+        for each in whole.tests
+        if (now := rules.get(each.test, each)).policy not in ("all", each.policy) and each.runs < now.runs
+    }
+    said += (f"{part} has a new policy, but fewer runs than {path} now asks for; grade it again" for part in too_few)
     late = {**whole.late_before, **dict.fromkeys(parts, today.late)}
     slip_days = whole.slip_days if today.slip_days is None and {*whole.parts} - {*governed} else today.slip_days
     zone = today.timezone or whole.timezone

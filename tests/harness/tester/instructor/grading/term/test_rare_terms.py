@@ -60,3 +60,11 @@ def test_a_members_own_points_can_be_adjusted(course: QuickCourse) -> None:
     filled = course.upload("2A", "name,team,2A\nann,red,\nbob,red,")
     assert [line[-1] for line in filled.lines[1:]] == ["55", "100"]
     assert [row["student"] for row in course.rows("students.csv")] == ["ann", "bob"]
+
+
+def test_a_new_policy_that_wants_more_runs_asks_for_another_grading(course: QuickCourse) -> None:
+    course.grade("2A", [File("ann.zip")])
+    for policy, is_asked in (("all", False), ("fraction", True)):
+        course.write("course.toml", f'runs = "tuned-1"\npolicy = "{policy}"\npart.2B.runs = 1')
+        said = course.grade("2B", [File("ann.zip")])
+        assert any(each.startswith("2A has a new policy") for each in said) == is_asked

@@ -1,0 +1,209 @@
+"""`tester tune-runs`: derives a table of runs from half of the mutants, and tries it on the other half.
+
+    half of the mutants --> failure rates --+
+    the reference, sandboxed --> CPU times -+--> runs of each test --> the other half, other seeds --> tuned-*.toml
+
+Nothing of the second half has an influence on the runs. Mutants whose files say that they survive are left out.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from rich.console import Console
+from rich.table import Table
+
+from labrpc.errors import UsageError
+from tester.clusters.run import Options, reference_root
+from tester.course.grade.commands import on_os_error, say
+from tester.course.grade.grading_options import graded_here
+from tester.course.grade.run_counts import DEFAULT_RUNS, TunedPart, TunedTest
+from tester.engine.interrupts import STOPPED
+from tester.instructor import correct_designs, mutants
+from tester.instructor.matrix.failure_rates import Rate, RateRuns
+from tester.instructor.matrix.kept_results import Known, Results
+from tester.instructor.matrix.kill_matrix import RESULTS, check_arguments, chosen_mutants
+from tester.instructor.matrix.mutant_result import MutantResult
+from tester.instructor.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests, order
+from tester.instructor.matrix.run_allocation import CatchModel, allocate
+from tester.instructor.matrix.run_missing import run_missing
+from tester.instructor.matrix.tune_runs_request import TuneRunsRequest
+from tester.instructor.mutants import Mutant
+from tester.parts import ELECTIVE
+
+__all__ = ["is_held_out", "tune_runs"]
+
+_LEAST_RUNS = 3
+"""Also for a test that catches no mutant: students make other mistakes."""
+_LEAST_ELECTIVE_RUNS = 5
+"""These parts have fewer mutants to learn from."""
+
+_TUNING_SEEDS = range(1, DEFAULT_RUNS + 1)
+_HELD_OUT_SEEDS = range(1001, 1001 + DEFAULT_RUNS)
+_TIMED_SEED = 1
+_COMPARED_RUNS = (3, 5, DEFAULT_RUNS)
+
+_SANDBOXED_WORKER = "tester.course.grade.worker"
+_FILES = {WORKER: RESULTS, _SANDBOXED_WORKER: RESULTS.with_name("sandboxed.jsonl")}
+
+
+class _Stopped(Exception):
+    """The user pressed Ctrl-C."""
+
+
+def is_held_out(name: str) -> bool:
+    """Whether a mutant is in the half that checks the runs. New mutants move no others."""
+    return hashlib.sha256(name.encode()).digest()[0] % 2 == 1
+
+
+def tune_runs(out: Console, err: Console, request: TuneRunsRequest) -> int:
+    """Derives, checks and prints the runs; returns the exit code.
+
+    Raises:
+        UsageError: an argument is invalid, no mutant to learn from is caught, or the reference fails a test.
+        HarnessError: a run ended in an error that is not a verdict.
+    """
+    check_arguments(request.part or [], Options.schedule, request.out)
+    if request.out is not None and request.out.exists():
+        raise UsageError(f"{request.out} exists, and a course may be graded by its numbers; choose a new name")
+    chosen = chosen_mutants(request.folder or reference_root() / mutants.FOLDER, [], request.part or [])
+    campaign = _Campaign(err, [mutant for mutant in chosen if not mutant.survives], request.workers)
+    least = {
+        test: _LEAST_ELECTIVE_RUNS if part in ELECTIVE else _LEAST_RUNS
+        for part, tests in campaign.tests.items()
+        for test in tests
+    }
+    core = [test for part, tests in campaign.tests.items() if part not in ELECTIVE for test in tests]
+    try:
+        model, cpu_s = CatchModel(least, campaign.rates()), campaign.cpu_times()
+        runs = allocate(model, cpu_s, least=least, most=DEFAULT_RUNS, share=request.share, budgeted=core or least)
+        by_tuned = campaign.caught(runs)
+        by_equal = {count: campaign.caught(dict.fromkeys(runs, count)) for count in _COMPARED_RUNS}
+    except _Stopped:
+        return STOPPED
+    table = {}
+    for part, tests in campaign.tests.items():
+        names = {mutant.name for mutant in campaign.held_out if mutant.part == part}
+        table[part] = TunedPart(
+            tests={test: TunedTest(runs[test], cpu_s[test]) for test in tests},
+            mutants=len(names),
+            caught=len(names & by_tuned),
+            caught_by_equal_runs=[(count, len(names & its)) for count, its in by_equal.items()],
+        )
+    out.print(_tests_table(table, model, runs))
+    out.print()
+    out.print(_parts_table(table))
+    if missed := sorted(by_equal[DEFAULT_RUNS] - by_tuned):
+        say(out, f"caught only by {DEFAULT_RUNS} runs: {', '.join(missed)}")
+    if request.out is not None:
+        with on_os_error(f"{request.out} cannot be written"):
+            request.out.write_text(_as_toml(table, request.share), encoding="utf-8")
+    return 0
+
+
+class _Campaign:
+    """The measurements. Each makes the runs that are not known yet, and may raise `_Stopped`."""
+
+    def __init__(self, err: Console, chosen: Sequence[Mutant], workers: int) -> None:
+        self._err, self._workers, self._root = err, workers, reference_root()
+        self._tuning = [mutant for mutant in chosen if not is_held_out(mutant.name)]
+        self.held_out = [mutant for mutant in chosen if is_held_out(mutant.name)]
+        parts = dict.fromkeys(mutant.part for mutant in chosen)
+        self.tests = {part: [test.name for test in graded_here(part)] for part in parts}
+
+    def rates(self) -> list[dict[str, Rate]]:
+        """The rates of each mutant of the first half."""
+        groups = {part: order(tests, _TUNING_SEEDS) for part, tests in self.tests.items()}
+        plans = [RateRuns(it, {it.part: groups[it.part]}, DEFAULT_RUNS, full=True) for it in self._tuning]
+        results = self._run(plans)
+        rates = [plan.rates(results.known(plan.subject)) for plan in plans]
+        if not any(rates):
+            raise UsageError(f"none of the {len(plans)} mutants that are not held out is caught; add mutants")
+        return rates
+
+    def cpu_times(self) -> dict[str, float]:
+        """Test -> the CPU seconds of a graded run on the reference."""
+        reference = correct_designs.load_all(self._root)[0]
+        plans = [
+            PlannedRuns(reference, {part: order(tests, [_TIMED_SEED])}, 1, full=True)
+            for part, tests in self.tests.items()
+        ]
+        known = self._run(plans, _SANDBOXED_WORKER).known(plans[0].subject)
+        for run in known.values():
+            if run.verdict:
+                raise UsageError(f"the reference fails {run.test} under seed {run.seed}: {run.verdict}")
+        return {
+            test: max(0.01, round(known[test, _TIMED_SEED].cpu_s, 2)) for tests in self.tests.values() for test in tests
+        }
+
+    def caught(self, runs: Mapping[str, int]) -> set[str]:
+        """The names of the held-out mutants that fail one of `runs`."""
+        earlier, plans = self._results([PlannedRuns(it, {}, 0, full=False) for it in self.held_out], WORKER), []
+        for mutant in self.held_out:
+            tests = self.tests[mutant.part]
+            group = [(test, seed) for run, seed in enumerate(_HELD_OUT_SEEDS) for test in tests if run < runs[test]]
+            group = _likely_first(group, earlier.known((mutant.name, Options.schedule)))
+            plans.append(PlannedRuns(mutant, {mutant.part: group}, DEFAULT_RUNS, full=False))
+        results = self._run(plans)
+        return {plan.planted.name for plan in plans if MutantResult.of(plan, results.known(plan.subject)).catch}
+
+    def _results(self, plans: Sequence[PlannedRuns[Any]], program: str) -> Results:
+        keys = {plan.subject: key_of(plan.planted, self._root) for plan in plans}
+        return Results(Path.cwd() / _FILES[program], keys, tests=keys_of_tests())
+
+    def _run(self, plans: Sequence[PlannedRuns[Any]], program: str = WORKER) -> Results:
+        results = self._results(plans, program)
+        if not run_missing(self._err, self._root, results, plans, self._workers, describe=_describe, program=program):
+            raise _Stopped
+        return results
+
+
+def _likely_first(runs: list[tuple[str, int]], known: Known) -> list[tuple[str, int]]:
+    """Known failures first, then the other runs of their tests. The order changes only how long the search takes."""
+    failed = {run for run, result in known.items() if result.verdict}
+    tests = {test for test, _ in failed}
+    return sorted(runs, key=lambda run: (run not in failed, run[0] not in tests))
+
+
+def _describe(plan: PlannedRuns[Any], known: Known) -> str:
+    runs = [run for group in plan.counted(known).values() for run in group]
+    return f"{sum(bool(run.verdict) for run in runs)} of {len(runs)} runs failed"
+
+
+def _tests_table(table: Mapping[str, TunedPart], model: CatchModel, runs: Mapping[str, int]) -> Table:
+    shown = Table("part", "test", "CPU s", "runs", "second run", "one more", box=None, pad_edge=False)
+    shown.caption = "The last two columns: how many of 10,000 mistakes that run newly catches, per CPU second."
+    shown.columns[1].overflow = "fold"
+    for part, tuned in table.items():
+        for name, test in tuned.tests.items():
+            gains = (10_000 * model.gain(name, before) / test.cpu_s for before in (dict.fromkeys(runs, 1), runs))
+            shown.add_row(part, name, f"{test.cpu_s:.2f}", str(test.runs), *(f"{gain:.2f}" for gain in gains))
+    return shown
+
+
+def _parts_table(table: Mapping[str, TunedPart]) -> Table:
+    default = f"with {DEFAULT_RUNS} runs"
+    shown = Table("part", "CPU s", default, "held-out mutants", "caught", default, box=None, pad_edge=False)
+    for name, parts in (*((name, [part]) for name, part in table.items()), ("all", [*table.values()])):
+        tests = [test for part in parts for test in part.tests.values()]
+        figures = (
+            sum(test.runs * test.cpu_s for test in tests),
+            sum(DEFAULT_RUNS * test.cpu_s for test in tests),
+            sum(part.mutants for part in parts),
+            sum(part.caught for part in parts),
+            sum(part.caught_by(DEFAULT_RUNS) for part in parts),
+        )
+        shown.add_row(name, *(f"{figure:.0f}" for figure in figures))
+    return shown
+
+
+def _as_toml(table: Mapping[str, TunedPart], share: float) -> str:
+    lines = [f"# Written by tester tune-runs --share {share:g}. A test has [runs, CPU seconds]; see run_counts.py."]
+    for name, part in table.items():
+        lines += ["", f"[{name}]", f"mutants = {part.mutants}", f"caught = {part.caught}"]
+        lines += [f"caught_by_equal_runs = {[*map(list, part.caught_by_equal_runs)]}", "", f"[{name}.tests]"]
+        lines += (f'"{test}" = [{its.runs}, {its.cpu_s}]' for test, its in part.tests.items())
+    return "\n".join(lines) + "\n"
