@@ -48,9 +48,9 @@ def prepare(folder: Path, commit: str) -> None:
         plant_mutant(name, folder / "class" / name)
 
 
-def pair(work: str, folder: Path) -> tuple[float, float]:
+def pair(work: str, folder: Path, seed: int = 1) -> tuple[float, float]:
     """The CPU seconds of the earlier tree and of this one."""
-    command = [sys.executable, "-P", str(ROOT / "benchmarks" / "paired_work.py"), work, str(folder)]
+    command = [sys.executable, "-P", str(ROOT / "benchmarks" / "paired_work.py"), work, str(folder), str(seed)]
     running = [
         subprocess.Popen(command, cwd=tree, env={**os.environ, "PYTHONPATH": str(tree)}, stdout=subprocess.PIPE)
         for tree in (folder / "old", ROOT)
@@ -68,6 +68,7 @@ def main() -> None:
     parser = ArgumentParser(description=__doc__, prog="python -m benchmarks.against_commit")
     parser.add_argument("work", nargs="*", help=f"of {', '.join(WORKS)}; by default all but grading")
     parser.add_argument("--commit", default="HEAD", help="the commit to compare with; by default HEAD")
+    parser.add_argument("--seed", type=int, default=1, help="of the work `reference`")
     options = parser.parse_args()
     if unknown := set(options.work) - WORKS.keys():
         parser.error(f"there is no work {', '.join(sorted(unknown))}")
@@ -77,7 +78,7 @@ def main() -> None:
         prepare(Path(temporary), options.commit)
         print(f"{options.commit:>10} {'this tree':>10}  ratio")
         for work in options.work or [name for name in WORKS if name != "grading"]:
-            old, new = pair(work, Path(temporary))
+            old, new = pair(work, Path(temporary), options.seed)
             print(f"{old:8.2f} s {new:8.2f} s  {new / old:5.2f}  {WORKS[work].__doc__}", flush=True)
 
 

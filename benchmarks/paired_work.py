@@ -1,4 +1,4 @@
-"""The work that `against_commit.py` has two trees do: `python paired_work.py WORK FOLDER` prints [CPU seconds, result].
+"""The work that `against_commit.py` has two trees do: `paired_work.py WORK FOLDER SEED` prints [CPU seconds, result].
 
 This file is the same for both. The lab that it imports is that of the tree in PYTHONPATH.
 """
@@ -84,7 +84,7 @@ def _run_tests(folder: Path, files: str, options: Options) -> int:
 def reference(folder: Path) -> Measured:
     """All graded tests on the reference under pytest, one seed."""
     tests = [f"tests/labs/{file}::{name}" for file, names in _earlier_tests(folder, "test_*.py") for name in names]
-    command = [sys.executable, "-m", "pytest", "-q", "-n0", "--seed=1", "-pno:cacheprovider", *tests]
+    command = [sys.executable, "-m", "pytest", "-q", "-n0", f"--seed={sys.argv[3]}", "-pno:cacheprovider", *tests]
     subprocess.run([*command, "--collect-only"], check=True, capture_output=True)  # pytest compiles the tests only once
     began = os.times()
     done = subprocess.run(command, check=False, stdout=subprocess.PIPE, text=True)
