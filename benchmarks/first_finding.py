@@ -2,7 +2,7 @@
 
     python -m benchmarks.first_finding --commit COMMIT [MUTANT…]
 
-The sample is the first 30 of the mutants that both trees have, by the SHA-256 of their names. Tune a hunt on others:
+The sample is the last 30 of the mutants that both trees have, by the SHA-256 of their names. Tune a hunt on others:
 `--skip 30`. Each tree hunts its own version of a mutant in all tests of the mutant's part, in a new process. Both run
 at the same time on one CPU. Start-up is Python, the imports and compiling the changed code, without pytest's session.
 """
@@ -105,7 +105,7 @@ def main() -> None:
     parser.add_argument("mutant", nargs="*", help="hunt only these, in place of the sample and the reference")
     parser.add_argument("--commit", default="HEAD", help="the commit to compare with; by default HEAD")
     parser.add_argument("--seconds", type=float, default=4, help="CPU seconds for each hunt")
-    parser.add_argument("--skip", type=int, default=0, help="begin the sample after so many mutants")
+    parser.add_argument("--skip", type=int, default=0, help="leave out the last so many mutants")
     options = parser.parse_args()
     if hasattr(os, "sched_setaffinity"):
         os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
@@ -118,7 +118,7 @@ def main() -> None:
         print(f"{options.commit:>10} {'this tree':>10}  ratio")
         if not options.mutant:
             compare_rates(trees, options.seconds)
-        names = options.mutant or shared[options.skip :][:30]
+        names = options.mutant or shared[::-1][options.skip :][:30]
         compare_findings(trees, names, options.seconds, Path(temporary))
 
 

@@ -22,6 +22,7 @@ SHORTEST = 24
 """Shorter lists are not worth remembering."""
 
 _MOST_LISTS = 16
+_LONGEST_HEADER = 5
 _LEAVES = frozenset({type(None), bool, int, float, str, bytes})
 _Fields = Callable[[type], tuple[str, ...] | None]
 
@@ -38,7 +39,7 @@ class EncodedLists:
         self._lists: dict[Any, _List | None] = {}
         """By the id of the first item, and the way of encoding. None: it was seen once."""
         self._joined: dict[int, tuple[list[Any], bytearray]] = {}
-        """By the id of the first item: a list of bytes, and its encoded form after the array's header."""
+        """By the id of the first item: a list of bytes, and its encoded form with room for the array's header."""
 
     def joined(self, values: list[Any]) -> msgspec.Raw | None:
         """A long list of bytes in MessagePack; None if it holds anything else, or is seen for the first time.
@@ -49,18 +50,24 @@ class EncodedLists:
         if key not in self._joined:  # a log that is compacted at each save never comes again
             if len(self._joined) >= _MOST_LISTS:
                 self._joined.clear()
-            self._joined[key] = [], bytearray()
+            self._joined[key] = [], bytearray(_LONGEST_HEADER)
             return None
         items, data = self._joined.pop(key)
         new = values[len(items) :]
         items += new
         if items != values:
-            items, data, new = values[:], bytearray(), values
+            items, data, new = values[:], bytearray(_LONGEST_HEADER), values
         if not {bytes}.issuperset(map(type, new)):
             return None
-        data += msgspec.msgpack.encode(new)[len(_array_header(len(new))) :]
+        more, header = msgspec.msgpack.encode(new)[len(_array_header(len(new))) :], _array_header(len(items))
+        try:
+            data += more
+        except BufferError:  # the value that is being encoded also holds the shorter list
+            data = data + more
         self._joined[key] = items, data
-        return msgspec.Raw(_array_header(len(items)) + data)
+        whole = memoryview(data)[_LONGEST_HEADER - len(header) :]
+        whole[: len(header)] = header
+        return msgspec.Raw(whole)
 
     def encoded(self, values: Sequence[Any], encode: Callable[..., list[Any]], *way: Any) -> list[Any]:
         """The same as `encode(values, *way)`, which encodes each item on its own."""

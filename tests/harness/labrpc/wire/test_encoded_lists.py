@@ -90,3 +90,4 @@ def test_a_list_of_bytes_is_encoded_as_outside_hosts(on_host, length, changes):
         log[place : place + draw.randrange(9)] = [draw.randbytes(draw.choice([0, 300]))] * draw.choice([0, 1, 15, 16])
         for value in ([*log, draw.choice([(1, 2), bytearray(1), b""])], log, log)[draw.randrange(3) :]:
             assert on_host(Write("log", value)) == encode(Write("log", value))
+    assert on_host(several := [log, log, [*log, b"more"], log]) == encode(several)
