@@ -330,8 +330,8 @@ def watch(
 def status(access: Access, nodes: Nodes, as_json: AsJson = False) -> None:
     """Shows the role, term, log and counts of every member.
 
-    Exit code 1: clients are not served, because no node leads, the leader has no majority or is sick, or a restore has
-    not ended.
+    Exit code 1: clients are not served, because no node leads, the leader has
+    no majority or is sick, or a restore has not ended.
     """
     from google.protobuf.json_format import MessageToDict
 
