@@ -215,9 +215,7 @@ def test_a_clock_cannot_be_set():
 
 
 @pytest.mark.slow
-def test_few_files_are_enough_or_the_error_says_what_to_raise(monkeypatch):
-    if os.access("/dev/shm", os.W_OK):  # while other tests fill the disk, the votes of 15 servers are saved too late
-        monkeypatch.setenv("TMPDIR", "/dev/shm")
+def test_few_files_are_enough_or_the_error_says_what_to_raise(tmp_path):
     script = (
         "import resource\n"
         "resource.setrlimit(resource.RLIMIT_NOFILE, (MOST, MOST))\n"
