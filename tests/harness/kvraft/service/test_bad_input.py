@@ -29,7 +29,8 @@ from tests.harness.kvraft.conftest import PATIENT, eventually, kvraft_process, o
 
 
 def serve(number: int, peers: list[str], data: Path) -> subprocess.CompletedProcess[str]:
-    return kvraft_process("serve", "--id", str(number), "--peers", ",".join(peers), "--data", str(data))
+    timing = "--election", PATIENT.text  # or it would warn of the peers that call while it opens its directory
+    return kvraft_process("serve", "--id", str(number), "--peers", ",".join(peers), "--data", str(data), *timing)
 
 
 @pytest.mark.slow
