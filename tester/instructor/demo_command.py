@@ -57,7 +57,7 @@ def demo(
         typer.Option("--workers", "-n", min=0, help="Worker processes.", show_default="one for each core"),
     ] = None,
 ) -> None:
-    """Test a correct Raft on part 2A, then catch a broken one, name its mistake, and replay it."""
+    """Test a correct Raft, then catch and explain a broken one."""
     chosen = min(worker_count(), _MOST_WORKERS) if workers is None else workers
     raise typer.Exit(_demonstrate(Console(highlight=False), runs, mutant, chosen))
 

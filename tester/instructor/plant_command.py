@@ -27,7 +27,7 @@ def plant(
         Path, typer.Argument(help="The folder in which to write the changed packages.", show_default=False)
     ],
 ) -> None:
-    """Write a mutant into a folder: a copy of the reference with one mistake.
+    """Write a mutant: a solution with one known mistake.
 
     Pass the folder to pytest --solution to see the tests catch the mistake.
     docs/mutants.md lists all mistakes; docs/gallery shows common ones at work.

@@ -15,7 +15,7 @@ __all__ = ["CheckRequest"]
 
 @dataclass(frozen=True)
 class CheckRequest:
-    """Grade your own work as your instructor will, but under public seeds.
+    """Grade your work as your course will, under public seeds.
 
     The files, the rules and the tester are the same. For each test the command
     shows how many runs passed, the points, the first failure, and the command

@@ -28,7 +28,7 @@ def new(
         typer.Argument(metavar="DIR", help="The folder to make: not there yet, or empty.", show_default=False),
     ],
 ) -> None:
-    """Make a lab to work in: the tests, the handouts, and the code to complete.
+    """Make a lab with tests, handouts and code to complete.
 
     The folder is ready: cd into it and run pytest -m 2A. Each test fails at
     first, and says what to write. The lab runs on the installed harness.

@@ -29,7 +29,7 @@ def update_command(
         typer.Option(help="For instructors: also renew the course's rules and its own parts.", show_default=False),
     ] = None,
 ) -> None:
-    """Bring the corrections of a newer lab into the tree that you work in.
+    """Update the lab's tests and handouts, and keep your code.
 
     The lab, the graded tests and the handouts become those of the lab that runs
     this command. So install a newer package first; or go to the folder of a newer

@@ -23,7 +23,7 @@ def register(app: typer.Typer) -> None:
     epilog = "Exit codes: 0 written, 2 a usage error, 3 a harness error."
     app.command("github", epilog=epilog)(github_command)
     app.command("classroom50", epilog=epilog)(classroom50_command)
-    app.command("classroom", epilog=epilog)(classroom_command)
+    app.command("classroom", epilog=epilog, hidden=True)(classroom_command)
 
 
 def github_command(
@@ -33,7 +33,7 @@ def github_command(
     minutes: Annotated[int, _MINUTES] = 15,
     force: Annotated[bool, _FORCE] = False,
 ) -> None:
-    """Write the workflow with which GitHub Actions grades each push.
+    """Write a GitHub Actions workflow that grades each push.
 
     Commit it to the repository that students copy. It grades under public
     seeds, and students can change it: for grades that count, use tester grade.
@@ -61,7 +61,7 @@ def classroom50_command(
     minutes: Annotated[int, typer.Option(min=1, max=12, help=f"{_SO_FAR} Classroom 50 ends the job after 15.")] = 12,
     force: Annotated[bool, _FORCE] = False,
 ) -> None:
-    """Write the autograder.py with which Classroom 50 grades each submission.
+    """Write the autograder.py for Classroom 50.
 
     It grades under public seeds, with the tests in the student's repository:
     for grades that count, use tester grade.

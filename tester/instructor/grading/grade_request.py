@@ -15,7 +15,7 @@ __all__ = ["GradeRequest"]
 
 @dataclass(frozen=True)
 class GradeRequest:
-    """Grade submissions: run every test on each of them, under many seeds.
+    """Grade submissions under many seeds, and write reports.
 
     Only the Python files in the packages of parts, such as raft/, are graded.
     Each server runs in its own process, on the virtual clock.

@@ -62,7 +62,7 @@ def gradebook_command(
         bool, typer.Option("--missing-as-zero", help="Write 0 into the empty cells of students without a submission.")
     ] = False,
 ) -> None:
-    """Write points into the list that a course system exported, to upload it again.
+    """Fill in the points in a course system's exported list.
 
     Points follow today's course.toml and exceptions.csv. The new file has only
     students with points, so that uploading it changes nobody else's grade. Each

@@ -47,7 +47,9 @@ def gradescope_command(
     ] = False,
     out: Annotated[Path, typer.Option(help="The zip to write.")] = Path("autograder.zip"),
 ) -> None:
-    """Make the autograder zip for Gradescope; upload it under Configure Autograder.
+    """Make the autograder zip for Gradescope.
+
+    Upload it under Configure Autograder.
 
     The zip contains this program, the graded tests, the course's rules and the
     secret, but no solution. Keep it as safe as the secret. docs/results.md

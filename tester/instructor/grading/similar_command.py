@@ -38,7 +38,7 @@ def similar_command(
         typer.Option(help="A new folder for the code, as JPlag, Dolos and MOSS read it.", show_default=False),
     ] = None,
 ) -> None:
-    """List graded submissions whose code is largely another's, or the reference's.
+    """List submissions that may contain copied code.
 
     Names, comments, layout, the order of functions and the skeleton are ignored.
     A flag is a hint to read both. It changes no points, and is in no report.

@@ -16,7 +16,7 @@ __all__ = ["FalseAlarmsRequest"]
 
 @dataclass(frozen=True)
 class FalseAlarmsRequest:
-    """Look for false positives: run the graded tests on correct solutions.
+    """Check that the graded tests pass on correct solutions.
 
     One of them is the reference, the others are in tests/correct. A failing run
     shows a mistake in that solution, or a test or rule that demands too much.

@@ -24,7 +24,7 @@ Schedule = Annotated[str, typer.Option(help=f"{', '.join(SCHEDULES)}.")]
 
 @dataclass(frozen=True)
 class MutantsRequest:
-    """Show which graded tests catch which mutants: the kill matrix.
+    """Measure which graded tests catch which mutants.
 
     A mutant is a copy of the reference with one mistake. The tests of its part
     run on it: all under seed 1, then all under seed 2, and so on, until one

@@ -15,7 +15,7 @@ __all__ = ["TuneRunsRequest"]
 
 @dataclass(frozen=True)
 class TuneRunsRequest:
-    """Derive from the mutants how many runs each graded test is worth.
+    """Compute from the mutants how often to run each test.
 
     A hash of their names splits the mutants in two. One half shows how often
     each test fails, and the sandboxed reference what a run costs. Each further

@@ -40,7 +40,7 @@ def release_command(
         typer.Option(metavar="FOLDER", help="Also write the tree as a package for students.", show_default=False),
     ] = None,
 ) -> None:
-    """Make the tree that students are given.
+    """Write the lab that students get, without the solution.
 
     Students get the lab, the graded tests and their docs, and skeletons of the
     packages that they write. A skeleton keeps signatures, messages and the code

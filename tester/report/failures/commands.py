@@ -78,7 +78,7 @@ def _opened(run: str | None, seed: str | None, root: Path) -> tuple[Console, Con
 
 
 def failures_command(root: Root = Path()) -> None:
-    """List the failing runs that pytest has kept, those together that fail alike.
+    """List the kept failures, grouped by kind.
 
     Names the timeline and the replay command of the latest run of each kind.
     """
@@ -143,7 +143,7 @@ def timeline_command(
     ] = None,
     root: Root = Path(),
 ) -> None:
-    """Show what happened in a run: a column for each server, with its role and term.
+    """Show the events of a run, with a column for each server.
 
     By default, shows the events that matter near the failure, in at most 60
     lines; rows marked * concern what the verdict names. With --from, --to or
@@ -168,7 +168,7 @@ def export_command(
     ] = None,
     root: Root = Path(),
 ) -> None:
-    """Export a run's journal for other programs.
+    """Write a run as JSON Lines, or as a Perfetto trace.
 
     docs/journal.md describes the lines of the jsonl format.
 
@@ -204,7 +204,7 @@ def logs_command(
     ] = False,
     root: Root = Path(),
 ) -> None:
-    """Show what servers printed, logged and annotated in a run, in time order.
+    """Show what servers printed, logged and annotated in a run.
 
     An annotation begins with its topic, as in \\[election]; a printed line with
     its thread; a problem that the lab diagnosed with an exclamation mark.

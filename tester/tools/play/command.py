@@ -48,7 +48,7 @@ def play(
     port: Annotated[int, typer.Option(min=0, max=65535, help="0: any free port.")] = 0,
     browser: Annotated[bool, typer.Option(help="Open the page in your browser.")] = True,
 ) -> None:
-    """Drive your own Raft or store by hand, on a page in your browser.
+    """Drop messages and crash servers by hand, in a browser.
 
     Hold, drop or double messages, crash and partition servers, fire timers and
     submit commands, while the judge watches. Go back to any instant, and save

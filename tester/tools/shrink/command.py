@@ -43,7 +43,7 @@ def shrink(
     schedule: Annotated[str, typer.Option(help="The schedule of the failing run.")] = Options.schedule,
     race: Annotated[bool, typer.Option("--race", help="Detect data races; a race fails the run.")] = False,
 ) -> None:
-    """Find the few faults and scheduling decisions that make a run fail.
+    """Reduce a failing run to the few faults that it needs.
 
     Repeats the run with faults and decisions left out, and keeps each smaller run
     that fails in the same way. Explains the smallest one step by step, and saves

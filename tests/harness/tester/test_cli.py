@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import inspect
+import re
 from collections.abc import Iterator
 from itertools import pairwise
 
 import click
 import pytest
 import typer
+from typer.testing import CliRunner
 
 from kvraft.bench import command as bench
 from kvraft.scenarios import commands as scenarios
@@ -38,3 +40,14 @@ def test_no_line_is_wrapped_within_a_paragraph(line, command):
     """Help keeps its own line breaks, so a line that is too long would leave a few words alone on the next one."""
     lines = [*inspect.cleandoc(command.help or "").replace("\\", "").splitlines(), ""]
     assert [line for line, following in pairwise(lines) if len(line) > WIDTH and following] == []
+
+
+def test_help_groups_the_commands_by_user_and_gives_each_one_line(monkeypatch):
+    monkeypatch.setattr("typer.rich_utils.MAX_WIDTH", 80)
+    text = CliRunner().invoke(app, ["--help"]).output
+    panels = re.findall(r"─ For (\w+).*?\n(.*?)\n╰", text, re.DOTALL)
+
+    assert [users for users, _ in panels] == ["students", "students", "instructors", "maintainers"]
+    listed = [row.split()[1] for _, rows in panels for row in rows.splitlines()]
+    assert listed == [each.name for each in app.registered_commands if each.name != "classroom"]
+    assert CliRunner().invoke(app, ["classroom", "--help"]).exit_code == 0
