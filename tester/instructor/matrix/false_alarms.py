@@ -58,22 +58,8 @@ the runs that earlier commands made on the same simulator, judge, tests and solu
 
 {seeds}
 
-{lacks}## Keeping your own record
-
-`tester false-alarms --runs 100 --out FILE` writes this page for your code. That takes hours, so the command keeps its
-results and continues where it stopped.
-
-- `--record FILE` skips the runs that the file lists, and adds the new ones. You can commit the file, or take it to
-  another machine.
-- `--carry-over` keeps the record's passed runs although the judge has changed, and drops its failed runs. The page
-  counts the kept runs separately.
-- `--fresh` repeats all seeds up to `--runs`, recorded or not.
-
-A change of the simulator or the judge voids all runs of a record. A change of a solution, or of one part's tests, voids
-only their runs. Before the command removes void runs, it copies the record to `.raftlab/false-alarms` and says so.
-
-Use `--carry-over` only after a change that makes the judge more lenient, so that a run that passed would pass again.
-The command cannot check this.
+{lacks}The tests were corrected whenever they failed one of these. [How good the tests are](quality.md) has the rate on
+solutions that they had not seen. `tester false-alarms --help` says how to write this page for your code.
 """
 
 

@@ -33,23 +33,9 @@ A mutant is a correct solution with one small mistake. The tests of its part mus
 Add `--out FILE` to the command to write this page for your code. Each mutant is a file in `tests/mutants`, and
 `tester plant NAME DIR` writes a solution with its mistake.
 
-## Mistakes that the tests had not seen
-
-The tests were improved until they caught the mutants above, so that rate overstates what they catch in new code. In a
-separate measurement at commit 30b7fed, 20 new mistakes from students' git histories were planted in designs other than
-the reference. A hunt of 60 CPU seconds in the mistake's part found 19 of them, half within about 2 s, and three seeds
-of the graded tests found the other. These are the results of the first try. The mistakes come from public solutions to
-MIT's labs, and were recreated in this project's solutions. Language models collected and labelled them, without a look
-at the tests.
-{reported}"""
-
-_REPORTED = """
-{count} of the mutants are bugs that users and authors of other implementations reported; their files name the source
-and the harm. Language models collected them in batches, without a look at the tests. “At first” is before anything was
-changed for a batch:
-
-{rows}
-"""
+The tests were improved whenever they missed a mutant, so this rate overstates what they catch in new code.
+[How good the tests are](quality.md) has the rate on mistakes that they had not seen.
+{reports}"""
 
 _REPORTS = """
 ## Whether reports cite the faulty line
@@ -132,7 +118,7 @@ def page(findings: Sequence[MutantResult], measurement: Measurement, comparison:
         how=how,
         rates=markdown_table(["part", "mutants", "caught", "under seed 1 already"], rows),
         measurement=measurement.markdown(),
-        reported=_reported(findings) + _reports(findings),
+        reports=_reports(findings),
     )
     has_reports = _has_reports(findings)
     for part, title in PARTS.items():
@@ -143,18 +129,6 @@ def page(findings: Sequence[MutantResult], measurement: Measurement, comparison:
             cells = (_row(each) + _report_cells(each) * has_reports for each in found)
             text += f"\n## {part}: {title}\n\n{markdown_table(columns, cells)}\n"
     return text + (_section(comparison) if comparison else "")
-
-
-def _reported(findings: Sequence[MutantResult]) -> str:
-    """The results for the mutants that others have reported as bugs; "" if there are none."""
-    found = [finding for finding in findings if finding.mutant.batch]
-    titles, rows = ["batch", "mutants", "caught at first", "caught in this measurement"], []
-    for batch in sorted({finding.mutant.batch for finding in found}):
-        members = [finding for finding in found if finding.mutant.batch == batch]
-        at_first = sum(finding.mutant.caught_at_first for finding in members)
-        now = sum(finding.catch is not None for finding in members)
-        rows.append((batch, len(members), _share(at_first, len(members)), _share(now, len(members))))
-    return _REPORTED.format(count=len(found), rows=markdown_table(titles, rows)) if found else ""
 
 
 def _has_reports(findings: Sequence[MutantResult]) -> bool:

@@ -103,7 +103,7 @@ def test_every_mutant_fits_the_reference_and_compiles(path):
 
 
 def test_each_mistake_that_others_have_reported_names_source_and_harm():
-    reported = [mutant for mutant in mutants.load_all(FOLDER) if mutant.batch]
+    reported = [mutant for mutant in mutants.load_all(FOLDER) if mutant.source]
     assert len(reported) >= 100
     for mutant in reported:
         assert mutant.source.startswith("https://"), mutant.name
