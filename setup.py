@@ -1,4 +1,9 @@
-"""Adds the lab's material (see `tester.base.material`), and keeps the wheel small. The rest is in pyproject.toml."""
+"""Adds the lab's material (see `tester.base.material`), and keeps the wheel small. The rest is in pyproject.toml.
+
+With the material, `tester new` and `tester release` work without a checkout. One bzip2 archive holds the docs, mutants,
+correct designs, the files of HTML pages, and most of the instructor's modules. Modules that need a checkout are left
+out. The wheel is recompressed with `deflate` where that installs without a compiler; elsewhere it is 2 % larger.
+"""
 
 from __future__ import annotations
 

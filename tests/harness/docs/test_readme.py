@@ -25,7 +25,7 @@ def test_the_readme_shows_the_whole_report_of_the_demo():
 
 @pytest.mark.slow
 def test_the_shrunk_run_in_the_guide_is_what_shrinking_leaves(run_pytest, tmp_path):
-    guide = ROOT / "docs" / "guides" / "student.md"
+    guide = ROOT / "docs" / "guides" / "debugging.md"
     shown = re.search(r"```text\n(2 faults and .+?)\n```", guide.read_text(), re.DOTALL)
     assert shown is not None
     solution = plant_mutant("vote-without-lock", tmp_path)
@@ -35,7 +35,10 @@ def test_the_shrunk_run_in_the_guide_is_what_shrinking_leaves(run_pytest, tmp_pa
     assert shown[1] in printed
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/command-line.md", "docs/guides/student.md"])
+@pytest.mark.parametrize(
+    "page",
+    ["README.md", "docs/command-line.md", *(f"docs/guides/{name}.md" for name in ("student", "debugging", "hunting"))],
+)
 def test_every_option_that_a_page_names_exists(page, pytestconfig):
     text = (ROOT / page).read_text()
     options = set(re.findall(r"`(--[a-z-]+)", text))

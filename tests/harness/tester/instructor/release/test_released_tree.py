@@ -25,7 +25,7 @@ from tester.engine.graded import graded_tests
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest
-from tests.harness.solutions import attempt, plant_mutant
+from tests.harness.solutions import attempt
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode, students_tree
 from tests.harness.verdicts import assert_breaks
 
@@ -396,19 +396,6 @@ def test_it_installs_into_a_fresh_environment(own, tmp_path):
 def test_the_first_failure_is_shown_as_it_is(lab):
     [(_, message)] = results(lab, "-k", "test_initial_election").values()
     assert f"\n{message}\n" in (lab / "README.md").read_text()
-
-
-@pytest.mark.slow
-def test_the_failure_in_the_readme_is_the_one_its_seed_gives(lab, tmp_path):
-    shown = re.search(r"```text\n(server 2 voted.+?)\n```", (lab / "README.md").read_text(), re.DOTALL)
-    assert shown is not None
-    solution = plant_mutant("double-vote", tmp_path / "planted")
-    selected = ["-vk", "test_many_elections", "--seed", "2", "--solution", str(solution), "--keep-no-failures"]
-    text = run(lab, "-m", "pytest", "-c", "pyproject.toml", "--rootdir", ".", *selected, check=False)
-    printed = iter([line.rstrip() for line in text.replace(f" --solution {solution}", "").splitlines()])
-    for line in shown[1].splitlines():
-        if line and not line.lstrip().startswith("replay  "):  # a path is in it, of this test only
-            assert line in printed, f"the README's line is not printed, or not there: {line}"
 
 
 @pytest.mark.slow

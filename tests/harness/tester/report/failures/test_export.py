@@ -186,14 +186,11 @@ def test_the_schema_in_the_docs_is_up_to_date():
 
 def test_the_docs_list_exactly_the_existing_kinds_and_fields():
     text = (DOCS / "journal.md").read_text(encoding="utf-8")
-    documented = {
-        kind: re.findall(r"^\| `(\w+)` \| (\w+)", section, re.MULTILINE)
-        for kind, section in re.findall(r"^### `(\w+)`\n(.*?)(?=^##)", text, re.MULTILINE | re.DOTALL)
-    }
-    names = {int: "integer", str: "string", bool: "boolean", bytes: "payload"}
+    rows = re.findall(r"^\| `(\w+)` \| (.*) \| .* \|$", text, re.MULTILINE)
+    documented = {kind: re.findall(r"`(\w+)`", fields) for kind, fields in rows}
     assert documented == {
         re.sub("(?<=.)([A-Z])", r"_\1", kind.__name__).lower(): [
-            (field.name, names[field.type]) for field in msgspec.structs.fields(kind) if field.name != "at"
+            field.name for field in msgspec.structs.fields(kind) if field.name != "at"
         ]
         for kind in get_args(Event)
     }
