@@ -92,7 +92,7 @@ class DaskPool:
         try:
             import distributed
         except ImportError:
-            raise UsageError("--scheduler needs Dask; in the checkout: pip install -e '.[grade]'") from None
+            raise UsageError("--scheduler needs Dask; install raftlab with its extra [grade]") from None
         self._lost = (
             f"the Dask scheduler at {address} was lost; the results are kept, and the same command continues from "
             "there, with a running scheduler or without --scheduler"

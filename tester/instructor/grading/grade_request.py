@@ -35,7 +35,7 @@ class GradeRequest:
 
     tester grade hand-ins/ --parts 2A,2B --runs 20 --hidden-seed-file secret --out grades
 
-    course.toml can hold the options; see docs/guides/term.md.
+    course.toml can hold the options; see docs/guides/instructor.md.
     Then, in its folder: tester grade --parts 2A
     """
 

@@ -73,7 +73,7 @@ def gradebook_command(
 
     tester gradebook worksheet.csv --grades grades --parts 2A --out upload.csv
 
-    course.toml can hold the options; see docs/guides/term.md.
+    course.toml can hold the options; see docs/guides/instructor.md.
     Then, in its folder: tester gradebook --parts 2A
     """
     from tester.instructor.grading.gradebook import fill

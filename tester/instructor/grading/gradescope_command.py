@@ -52,8 +52,8 @@ def gradescope_command(
     Upload it under Configure Autograder.
 
     The zip contains this program, the graded tests, the course's rules and the
-    secret, but no solution. Keep it as safe as the secret. docs/results.md
-    explains the results.
+    secret, but no solution. Keep it as safe as the secret. For the settings
+    on Gradescope, see docs/course-systems.md.
 
     For example: tester gradescope --course course.toml --parts 2A --hidden-seed-file secret
     """

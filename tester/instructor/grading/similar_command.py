@@ -43,6 +43,15 @@ def similar_command(
     Names, comments, layout, the order of functions and the skeleton are ignored.
     A flag is a hint to read both. It changes no points, and is in no report.
 
+    A part's own package is compared, with the modules that it imports. No code
+    is run. A fingerprint is the shortest run of statements with 16 syntax nodes,
+    without constants and log lines. Other code contains it if a function has
+    these statements in this order, with anything between them.
+
+    The percentage is the share of one submission's fingerprints that the other
+    contains, in the direction where it is larger. "equal" means the same
+    fingerprints. Fewer than 8 shared ones, about 15 lines, are never flagged.
+
     For example: tester similar --grades grades --parts 2A
     """
     from tester.course.grade.course_rules import load_course

@@ -4,6 +4,9 @@
                              OUT/submissions/<name>/results.json, report.html, failures/<test>-seed-<n>/…
 
 The same outcomes always give the same bytes: no file contains a date, a duration, or anything about the machine.
+
+`failures/` has the first two failing runs of each test. Where several tests always fail in the same way, only the first
+has them.
 """
 
 from __future__ import annotations

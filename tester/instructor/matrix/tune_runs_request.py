@@ -22,6 +22,10 @@ class TuneRunsRequest:
     run goes to the test where it catches most for its CPU time. The other half,
     under other seeds, then shows what these runs catch.
 
+    Every test starts with 3 runs, or 5 in parts 1, 5 and 6. Few mutants are hard
+    to catch, so every test is also credited with unseen mistakes. CPU times
+    vary, so two tunings differ a little. The command needs a clone.
+
     All parts take about 40 CPU minutes. Results are kept in .raftlab/mutants:
     stop with Ctrl-C, and the same command continues from there.
 

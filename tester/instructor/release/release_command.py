@@ -66,7 +66,7 @@ def release_command(
 
     For example: tester release ../lab-2026 --git
 
-    course.toml can hold the options; see docs/guides/term.md.
+    course.toml can hold the options; see docs/guides/instructor.md.
     Then, in its folder: tester release
 
     To correct it during the term: tester update ../lab-2026

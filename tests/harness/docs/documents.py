@@ -21,10 +21,10 @@ test_docs_clusters.py handles these:
     <!-- files: … -->                    commands run before the next `nodes` block, in the same folder
     <!-- in the background: HOST -->     commands are services that run during the page's `dask` blocks
     <!-- failed: MUTANT, TEST, SEED -->  commands run where this run has failed; only one block has this
-    <!-- checkout: … -->                 commands run beside the project's raft, kvraft and docs
+    <!-- gradescope -->                  commands run in a copy of docs/examples/term with a secret
     <!-- example: FILE, … -->            commands run in a copy of the project with these changes from docs/examples
     <!-- course: FOLDER -->              the blocks run in turn, in one copy of that folder of docs/examples
-    <!-- term -->                        the blocks run in turn, in a copy of docs/examples/term with a download
+    <!-- term -->                        the blocks run in turn, in a copy of docs/examples/term
 """
 
 from __future__ import annotations

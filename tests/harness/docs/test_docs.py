@@ -36,7 +36,18 @@ from tests.harness.docs.documents import (
 
 MOST_NOT_RUN = 7
 
-CLUSTERS = {"cluster", "nodes", "files", "dask", "in the background", "failed", "example", "checkout", "course", "term"}
+CLUSTERS = {
+    "cluster",
+    "nodes",
+    "files",
+    "dask",
+    "in the background",
+    "failed",
+    "example",
+    "gradescope",
+    "course",
+    "term",
+}
 """What test_docs_clusters.py runs."""
 
 

@@ -166,12 +166,10 @@ def test_the_lines_that_the_journal_s_page_shows_are_those_of_its_run(failed):
     assert [event for event in events if event in shown] == shown[1:]
 
 
-@pytest.mark.parametrize("block", of_kind("console", "checkout"), ids=str)
-def test_what_an_instructor_is_told_to_do(block, tmp_path):
-    folder = tmp_path / "project"
-    for package in ("raft", "kvraft"):
-        shutil.copytree(ROOT / package, folder / package, ignore=NOT_COPIED)
-    (folder / "docs").symlink_to(DOCS)
+def test_the_autograder_can_be_tried_as_a_page_says(tmp_path):
+    [block] = of_kind("console", "gradescope")
+    folder = Path(shutil.copytree(EXAMPLES / "term", tmp_path / "course"))
+    (folder / "secret").write_text("0123456789abcdef")
     check(ROOT, block, folder=folder)
 
 
@@ -209,17 +207,15 @@ def test_a_courses_own_part_is_followed_through_every_command(tmp_path):
     assert [(test["score"], test["max_score"]) for test in tests] == [(0, 10), (20, 20)], printed
 
 
-def test_the_term_on_one_page_ends_with_the_right_upload(tmp_path):
+def test_the_instructors_guide_ends_with_the_right_upload(tmp_path):
     course = Path(shutil.copytree(EXAMPLES / "term", tmp_path / "course"))
-    for name in ("Ann Ames_11", "Bo Li_12"):
-        folder = tmp_path / "download" / f"{name}_assignsubmission_file" / "raft"
-        shutil.copytree(ROOT / "raft", folder, ignore=shutil.ignore_patterns("__pycache__"))
-    shutil.make_archive(str(course / "2A" / "submissions"), "zip", tmp_path / "download")
     for block in of_kind("console", "term"):
         text = block.text.replace("$ tester grade ", "$ tester grade --allow-unsandboxed ")  # for any machine
+        text = text.replace("secrets.token_hex()", "10**16")  # the seeds decide Bo's points
         check(ROOT, replace(block, text=text), folder=course)
     rows = csv.DictReader((course / "2A" / "upload.csv").read_text().splitlines())
-    assert {row["Full name"]: row["Grade"] for row in rows} == {"Ann Ames": "100", "Bo Li": "100", "Cid Cole": "0"}
+    points = {row["name"]: float(row["2A"]) for row in rows}
+    assert points["cid"] == 0 <= points["bo"] < points["ann"] == 100
     assert {*tomllib.loads((course / "lab" / "course.toml").read_text())} == {
         "parts",
         "runs",

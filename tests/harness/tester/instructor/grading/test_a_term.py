@@ -169,7 +169,7 @@ def test_the_work_of_a_team_counts_for_each_member_in_a_term_with_work_alone():
 
 @pytest.mark.slow
 def test_work_that_is_newer_than_the_worksheet_is_named():
-    code, worksheet = raft_in(ROOT), ROOT / "docs/examples/term/2A/worksheet.csv"
+    code, worksheet = raft_in(ROOT), Path(__file__).with_name("moodle_worksheet.csv")
     for name in ("Ann Ames", "Bo Li"):
         make_zip(Path(f"{name}.zip"), code)
     table = f"[instructor]\nresults = 'grades'\nhidden_seed_file = 'secret'\n2A.submitted = '{worksheet}'"
