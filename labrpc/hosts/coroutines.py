@@ -37,9 +37,12 @@ _UNSEEN_S = 1.0
 def host_loop() -> Any:
     """This server's `asyncio` event loop. The first call starts it, on a thread that ends with the server.
 
-    `async def` handlers run on it. Start a task from a constructor, or from any other thread, with
+    `async def` handlers run on it, and so do `async def` methods that a test calls.
+
+    Start a task from a constructor, or from any other thread, with
     `asyncio.run_coroutine_threadsafe(coroutine, host_loop())`. As for a thread, the run fails if a callback ends with
-    an exception, or a task whose exception nobody takes within a second.
+    an exception, or a task whose exception nobody takes within a second. A task that still waits 11 s after `kill()`
+    counts as a thread that has not ended. Each job of `asyncio.to_thread` gets a new thread.
     """
     host: Any = context.require("host_loop()")
     if "loop" not in host.stdlib:

@@ -61,7 +61,11 @@ class _Methods:
 
 
 class OwnServer(_Methods, Server):
-    """A handle on one server. It has the public methods of the server's class; they return None while it is down."""
+    """A handle on one server. It has the public methods of the server's class; they return None while it is down.
+
+    Attributes cannot be read. Use `call` for methods named `call`, `index`, `is_up` or `name`. Results are copies:
+    objects of the test's own classes, or plain records if it has not imported their module.
+    """
 
     _cluster: ClassCluster
 

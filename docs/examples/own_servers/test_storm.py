@@ -1,22 +1,21 @@
 from contextlib import suppress
 
-from primary_backup import Client, MendedBackup, Primary
+from tickets import Customer, Office
 
 from tester.clusters.storm import Storm
 
 
-def test_versions_differ(own_cluster, lab_run) -> None:
-    """Fails if the primary restarts between two writes, since it has no disk."""
-    storm = Storm(lab_run)
-    cluster = own_cluster({"primary": Primary, "backup": MendedBackup})
-    clients = [cluster.client(Client) for _ in range(storm.random.choice(1, 2, 3))]
-    versions = []
+def test_no_ticket_twice(own_cluster, lab_run):
+    storm = Storm(lab_run)  # before the cluster
+    cluster = own_cluster(Office, 1)
+    customers = [cluster.client(Customer) for _ in range(storm.random.choice(2, 3))]
+    tickets = []
 
-    def write(random, client) -> None:
+    def take(random, customer):
         with suppress(TimeoutError):
-            versions.append(client.write(f"value {random.below(100)}"))
+            tickets.append(customer.take())
 
-    storm.rage(cluster, {write: clients})
-    storm.settle()
-    versions.append(clients[0].write("in the calm"))
-    assert len(set(versions)) == len(versions), "two writes got the same version"
+    storm.rage(cluster, {take: customers})  # causes faults, and calls take() for idle customers
+    storm.settle()  # waits for all jobs and handlers
+    tickets.append(customers[0].take())
+    assert len(set(tickets)) == len(tickets), "a ticket was given twice"

@@ -11,7 +11,7 @@ class Roll:
 
 def test_tickets(own_cluster):
     cluster = own_cluster(Office, 1)
-    customers = [cluster.client(Customer) for _ in range(2)]
+    customers = [cluster.client(Customer) for _ in range(5)]
     for task in [cluster.spawn(customer.take) for customer in customers]:
         task.join()
     cluster.crash(0)

@@ -1,3 +1,5 @@
+import threading
+
 from labrpc import ClientEnd, Disk, rpc
 
 
@@ -5,12 +7,14 @@ class Office:
     def __init__(self, disk: Disk) -> None:
         self.disk = disk
         self.last = disk.load(0)
+        self.lock = threading.Lock()
 
     @rpc
     def take(self, count: int) -> int:
         last = self.last + count
-        self.disk.save(last)
-        self.last = last
+        with self.lock:
+            self.disk.save(last)
+            self.last = last
         return last
 
 

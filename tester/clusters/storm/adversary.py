@@ -72,6 +72,9 @@ class Storm:
     ) -> None:
         """Disturbs `cluster` for a few seconds, now and then for a minute. At the end no fault is in force.
 
+        Clients get only the faults in `CLIENTS_BEAR`, unless `faults` is a function. Half of all storms also hold
+        single messages of hosts that bear `lag`, and copy single requests of hosts that bear `echo`.
+
         Args:
             work: job -> its actors, such as clients. The storm calls `job(random, actor)` in a task, for one or more
                 actors that are not busy with this job.

@@ -9,6 +9,7 @@ A comment before a block changes that:
     <!-- collected only: REASON -->      pytest only has to select tests
     <!-- tree: skeleton -->              commands run in a student's tree as released, without the reference
     <!-- project: FOLDER -->             commands run in a copy of that folder of docs/examples, outside any lab
+    <!-- project: FOLDER, DIFF -->       the same, after that diff of the folder is applied
     <!-- fragment -->                    Python is only compiled
     <!-- file: PATH -->                  the block is a piece of that file
     <!-- story: NAME/BLOCK -->           docs/stories.py writes the block
@@ -62,7 +63,7 @@ ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
 GALLERY = DOCS / "gallery"
 PAGES = [
-    *(ROOT / name for name in ("README.md", "CONTRIBUTING.md", "CHANGELOG.md")),
+    *(ROOT / name for name in ("README.md", "CONTRIBUTING.md", "CHANGELOG.md", "docs/examples/README.md")),
     *sorted(page for page in DOCS.rglob("*.md") if {"_build", "examples"}.isdisjoint(page.relative_to(DOCS).parts)),
 ]
 

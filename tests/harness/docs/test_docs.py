@@ -106,9 +106,12 @@ def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton)
 @pytest.mark.parametrize("block", of_kind("console", "project"), ids=str)
 @pytest.mark.slow
 def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
-    """Only the first block may start workers: that takes longer than the runs."""
-    folder = Path(shutil.copytree(DOCS / "examples" / block.said, tmp_path / "project"))
-    is_first = block == of_kind("console", "project")[0]
+    """Only the first block of own-servers.md may start workers: that takes longer than the runs."""
+    name, _, diff = block.said.partition(", ")
+    folder = Path(shutil.copytree(DOCS / "examples" / name, tmp_path / "project"))
+    if diff:
+        assert run(ROOT, f"git apply {diff}", folder=folder) == ("", 0)
+    is_first = block == next(each for each in of_kind("console", "project") if each.page.name == "own-servers.md")
     check(ROOT, block, folder=folder, added={} if is_first else {"PYTEST_ADDOPTS": "-n 0"})
 
 

@@ -377,6 +377,6 @@ def test_settings_are_read_and_a_class_may_stand_in_its_test_file(tmp_path):
 @pytest.mark.slow
 def test_one_server_of_a_project_is_replayed_alone_in_the_debugger(tmp_path):
     folder = shutil.copytree(DOCS / "examples" / "own_servers", tmp_path / "project")
-    replay = "tester replay test_tickets --seed 12 --server 0 --break line=tickets.py:13"
+    replay = "tester replay test_tickets --seed 2 --server 0 --break line=tickets.py:17"
     printed, _ = run(ROOT, f"printf 'p last + 4710\\nq\\n' | {replay}", folder=folder)
     assert "4711" in printed
