@@ -60,6 +60,24 @@ def nodes(tmp_path_factory) -> Iterator[str]:
     cluster.close()
 
 
+def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
+    pytest.importorskip("grpc", reason="the service needs gRPC: pip install 'raftlab[service]'")
+    script = "".join(block.text for block in of_kind("bash") if block.page.name == "operator.md")
+    for port in (7100, 7101, 7102):
+        script = script.replace(f":{port}", f":{unused_port()}")
+    (tmp_path / "guide.sh").write_text(script)
+    shell = background("bash -e guide.sh", tmp_path, tmp_path / "printed")
+    try:
+        code = shell.wait(120)
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(shell.pid, signal.SIGKILL)
+    printed = (tmp_path / "printed").read_text()
+    assert code == 0, printed
+    for shown in re.findall(r" # (.+)", script):
+        assert shown in printed
+
+
 @pytest.mark.parametrize("block", of_kind("console", "cluster"), ids=str)
 def test_a_client_prints_what_a_page_says(block, nodes, tmp_path):
     assert block.said == "3"

@@ -4,7 +4,24 @@
                         +--> Quorums: majorities, of the voters in force
                         +--> Recovery: what a node's files hold, against what it has promised
 
-docs/service.md lists the rules that apply, and why the others do not.
+How the rules apply:
+
+* `one-leader`, `one-vote`, `vote-stays`, `up-to-date`, `offers-its-log`, `terms-rise`, `one-entry`, `same-prefix`,
+  `consistency-check`, `follows`, `tells-its-term`, `keeps-acknowledged`, `in-order`, `same-command`, `snapshot-ahead`,
+  `figure-2`, `handlers-return`: by the lab's own checks
+* `majority`, `on-a-majority`, which here includes `own-term`: counted among the voters of the leader's last entry. A
+  leader's own copy counts once it is durable
+* `term-saved`, `vote-saved`, `entries-saved`: against the node's log file: at each start, and after each save that cuts
+  entries or names a snapshot
+* `one-change`, `last-membership`: only here: one voter changes at a time, after the last change and an entry of the
+  term are committed; a node uses the last membership in its log
+* `healthy-commits`, `sick-retires`, `catches-up-first`: only in the trials: a leader that reports no problem commits; a
+  node that cannot save says so and lets another lead; a transfer to a node that lags stops no write
+* `recoverable`, `own-vote-saved`, `newer-term`, `keeps-its-log`: not judged: they ask a throwaway server, which starts
+  from a `Persister` and not from files
+* election timers, `true-role`, `new-index`, `commit-after-check`, `snapshot-state`: not judged: pre-votes and handovers
+  change when elections begin, the test calls no `get_state` or `start`, and its snapshots are opaque. A wrong commit
+  breaks `same-command` or `on-a-majority`
 """
 
 from __future__ import annotations

@@ -1,4 +1,13 @@
-"""The service's nodes on simulated hosts: they survive storms, a seed repeats its storm, and mutants are caught."""
+"""The service's nodes on simulated hosts: they survive storms, a seed repeats its storm, and mutants are caught.
+
+Only gRPC is replaced, by ordered streams over the lab's RPCs. Each seed draws 1 to 5 founders, small limits for
+batches, snapshots and logs, and a storm. In four of five storms a crash is a loss of power. Meanwhile the test puts,
+gets in all three ways, adds, removes and replaces members, hands over, hangs disks and restarts nodes. Half of all
+storms end with a trial in the calm: hung disks, slow disks, lost logs, or a transfer to a node that lags. A quarter
+have a small budget, and watches, backups and gets whose readers are slow or read nothing. The values that are found in
+those readers' objects must stay within the budget. A storm fails if a node fails or logs an error, if the history is
+not linearizable, if the members do not reach the same state in the calm, or if a rule breaks.
+"""
 
 from __future__ import annotations
 
