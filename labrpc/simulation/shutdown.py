@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 from labrpc.base.code_rules import ENDS_AFTER_KILL
 from labrpc.errors import CodeFault
 from labrpc.simulation.event_loop import EventLoop
@@ -40,7 +42,6 @@ class Shutdown:
         threads = self.remaining_threads()
         if threads:
             seconds = SHUTDOWN_NS // 1_000_000_000
-            text = (
-                f"server {self.name} still runs {len(threads)} threads {seconds} s after kill(): {', '.join(threads)}"
-            )
+            names = (name if count == 1 else f"{name} ({count} times)" for name, count in Counter(threads).items())
+            text = f"server {self.name} still runs {len(threads)} threads {seconds} s after kill(): {', '.join(names)}"
             raise ENDS_AFTER_KILL.broken(text, self.name).error(CodeFault, self._detail, is_overdue=True)

@@ -51,5 +51,5 @@ def summary(reports: Mapping[str, Sequence[Any]], clock: str) -> Iterator[str]:
             which = "1 test" if len(tests) == 1 else f"{len(tests)} tests"
             yield f"part {part}, {PARTS[part]}: {earned} of {total} points in {which}"
     if runs:
-        lived = f"{seconds / 3600:.2f} {clock} hours" if seconds >= 360 else f"{seconds:.1f} {clock} seconds"
-        yield f"{runs} {'run' if runs == 1 else 'runs'} lived {lived}"
+        took = f"{seconds / 3600:.2f} {clock} hours" if seconds >= 360 else f"{seconds:.1f} {clock} seconds"
+        yield f"{runs} {'run' if runs == 1 else 'runs'} took {took}"
