@@ -1,4 +1,4 @@
-"""Changes of leader at the worst moments for a store that answers gets without its log (thesis 6.4).
+"""Changes of leader at the worst moments for a store, above all one that answers gets without its log (thesis 6.4).
 
     leader     --heartbeat--| cut off, and a client still reads here ............ get: the old value?
     voter      -----reply---| may restart; its reply may be late      vote
@@ -95,6 +95,64 @@ class LeaderChanges:
                 if longer > lease + _MARGINS[0]:
                     self._elect_before(longer, late)
         self._demand_a_get_at(_OLD_LEADER)
+
+    def put_at_a_leader_that_is_deposed(self) -> None:
+        """A leader replicates a put, is deposed, and may refuse it. Its successor commits it all the same.
+
+        The clerk is paused meanwhile, so it gets the refusal however short its timeout is.
+        """
+        cluster, network = self._cluster, self._network
+        leader = self._settled_leader()
+        others, writer = self._others(leader), self._writers[leader]
+        for other in others:
+            network.cut(other, leader)
+        putting = cluster.spawn(self._put, writer)
+        self._wait_for_message([writer.name], [leader])
+        network.pause(writer.name)
+        cluster.sleep(0.15)
+        network.partition([leader], others)
+        self._new_leader(others)
+        network.heal()
+        cluster.sleep(ELECTION_TIMEOUT)
+        network.resume(writer.name)
+        putting.join()
+        writer.get(_KEY)
+        cluster.assert_linearizable()
+
+    def retry_at_a_leader_that_returns(self, max_raft_state: int) -> None:
+        """A leader takes a snapshot while it alone has a put and a get, and crashes. Their entries are replaced.
+
+        When it leads again, their clerks ask again. Nothing that it has restored may stand for those lost attempts.
+        """
+        cluster, network, lag = self._cluster, self._network, 0.04
+        leader = self._settled_leader()
+        others, writer = self._others(leader), self._writers[leader]
+        getter, putter = self._readers
+        for clerk in self._readers:
+            clerk.get(_KEY)  # now it knows the leader
+        self._lag(others, [leader], lag)
+        tasks = [cluster.spawn(put_alone, writer, "long", "x" * max_raft_state, 0)]
+        cluster.sleep(lag / 2)
+        for other in others:
+            network.cut(leader, other)  # their replies, which commit the long put, are under way
+        tasks += [cluster.spawn(getter.get, _KEY), cluster.spawn(put_alone, putter, "lost", "1", 0)]
+        cluster.sleep(2 * _STEP)
+        for clerk in self._readers:
+            network.pause(clerk.name)
+        cluster.sleep(2 * lag)
+        cluster.crash(leader)
+        self._lag(others, [leader], 0)
+        network.heal()
+        tasks[0].join()
+        self._put(writer)
+        cluster.start(leader)
+        cluster.elect(leader, lambda: self._put(writer))
+        for clerk in self._readers:
+            network.resume(clerk.name)
+        for task in tasks:
+            task.join()
+        getter.get("lost")
+        cluster.assert_linearizable()
 
     # -------------------------------------------------------------- the end of a lease
 

@@ -56,8 +56,8 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     if snapshot is not None and snapshot.reply is not None:
         yield Clue(
             f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, and since "
-            f"then refuses what follows index {index}: does it keep the snapshot's term, and drop a log that has "
-            "another entry there?",
+            f"then refuses what follows index {index}: does it save the snapshot, keep its term, and drop a log that "
+            "has another entry there?",
             (snapshot.reply.order,),
         )
         return

@@ -174,6 +174,8 @@ def test_a_client_that_gets_no_answer_is_named(run):
         ("snapshot-from-leader-ignored", "test_snapshot_rpc", RIGHT_RESULT),
         ("lease-longer-than-an-election", "test_old_leader", LINEARIZABLE),
         ("empty-values-not-in-snapshot", "test_snapshot_rpc", RIGHT_RESULT),
+        ("wrong-leader-taken-as-not-done", "test_old_leader", RIGHT_RESULT),
+        ("snapshot-keeps-requests-under-way", "test_snapshot_recover", CALLS_RETURN),
         ("lock-without-pause", "test_lock_many_clients", ASSERTION),
         ("clerk-without-pause", "test_no_majority", ASSERTION),
     ],
