@@ -182,7 +182,7 @@ def _stall(blow: Blow) -> Fault:
     begin = partial(disturb, kind="stall", seconds=each, choice=2 * blow.random.below(1000) + is_between)
     action = blow.on_each("stall", begin, partial(disturb, kind="stall", seconds=0))
     where = "between two locks" if is_between else "before each lock"
-    return blow.told(f"in some functions, threads of {{}} stall {span(each)} {where}"), action
+    return blow.told(f"in some functions, threads of {{}} stall {span(each)} {where}; this goes on"), action
 
 
 def race(blow: Blow) -> Fault:
@@ -190,7 +190,7 @@ def race(blow: Blow) -> Fault:
     disturb, each = blow.cluster.coordinator.disturb, blow.random.seconds(0.002, 0.2)
     begin = partial(disturb, kind="race", seconds=each, choice=blow.random.below(1000))
     action = blow.on_each("race", begin, partial(disturb, kind="race", seconds=0))
-    return blow.told(f"at some steps, threads of {{}} stall {span(each)} while they hold no lock"), action
+    return blow.told(f"threads of {{}} stall {span(each)} at some steps outside locks; this goes on"), action
 
 
 def slow_service(blow: Blow) -> Fault:
