@@ -66,7 +66,8 @@ class RealClock:
             if self._interruption is not None:
                 raise self._interruption
             arrival = self._wait_for_arrival(events[0][0] if events else limit_ns)
-            self.now = max(self.now, time.monotonic_ns() - self._origin)
+            # Histories need the order of effects, and the clock of Windows may tick only every 16 ms.
+            self.now = max(self.now + 1, time.monotonic_ns() - self._origin)
             self._watch.look()
             if self.now > limit_ns:
                 raise RunLimitExceeded(f"the run took more than {limit_ns / 1e9:g} s")

@@ -17,7 +17,7 @@ from tester.base.text import contrasted, short_repr
 from tester.judge.applied_commands import AppliedLogs
 from tester.judge.clerk_rules import CERTAIN_NO_KEY, ClerkRules
 from tester.judge.control_results import RESULT_TYPES, checked
-from tester.judge.linearizability import NotLinearizable, Refutation, events_of, host_of, refutation_of
+from tester.judge.linearizability import NotLinearizable, Refutation, events_of, host_of, refutation_of, returned_at
 from tester.judge.log_place import effect_time, log_index, log_place
 from tester.judge.operation_story import Answerer, OperationStory
 from tester.judge.trace.journal_reader import read
@@ -160,7 +160,7 @@ class Clerk:
             raise UsageError(f"clerk {self.name} is not running")
         err, value, version = (result, "", 0) if control == "put" else (result[2], result[0], result[1])
         output = KvOutput(err, value, version)
-        output = clerks.conclude(position, asked, output, clerks.coordinator.now)
+        output = clerks.conclude(position, asked, output, returned_at(clerks.coordinator.now, called))
         return output.err if control == "put" else result
 
 

@@ -29,7 +29,7 @@ from tester.clusters.own.find_project import ProjectSettings, find_project, name
 from tester.clusters.own.project_messages import ProjectMessages
 from tester.clusters.own.script import Script
 from tester.clusters.run import Run
-from tester.judge.linearizability import NotLinearizable, Undecided, refutation_of
+from tester.judge.linearizability import NotLinearizable, Undecided, refutation_of, returned_at
 from tester.judge.trace.journal_reader import read
 from tester.porcupine import Model, Operation
 
@@ -119,8 +119,8 @@ class OwnClient(_Methods):
         finally:
             self._busy = False
         if result is not None or self.is_up:
-            told = Told(self._cluster._copy(result))
-            history[_place(asked, history)] = dataclasses.replace(asked, output=told, return_time=coordinator.now)
+            told, returned = Told(self._cluster._copy(result)), returned_at(coordinator.now, asked.call_time)
+            history[_place(asked, history)] = dataclasses.replace(asked, output=told, return_time=returned)
         return result
 
 

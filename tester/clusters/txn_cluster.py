@@ -15,7 +15,7 @@ from tester.clusters.clerks import Clerk, Clerks, NotLinearizable
 from tester.clusters.shard_cluster import PATIENCE, STORE, ShardCluster
 from tester.judge.clerk_rules import CERTAIN_NO_KEY
 from tester.judge.control_results import RESULT_TYPES
-from tester.judge.linearizability import SERIALIZABLE
+from tester.judge.linearizability import SERIALIZABLE, returned_at
 from tester.judge.shard_rules import ShardRules
 from tester.porcupine import KvInput, KvOutput, Model, Operation, TxnInput, transaction_model
 from tester.porcupine.transaction_effects import ENDINGS
@@ -56,8 +56,7 @@ class TxnClerk(Clerk):
             allowed = " or ".join(ENDINGS[control])
             text = f"{host_title(self.name)}: {control}() ended in {output.err:.40}, not in {allowed}"
             raise RESULT_TYPES.broken(text, self.name, call=control).error(CodeFault)
-        # A nanosecond early, so that what the test calls next comes after it in the history.
-        returned = max(called, coordinator.now - 1)
+        returned = returned_at(coordinator.now, called)
         if isinstance(put, KvInput):
             return self._clerks.conclude(position, put, output, returned, only=CERTAIN_NO_KEY).err
         history[position] = Operation(self.name, asked, called, output, returned)

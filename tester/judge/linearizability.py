@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from labrpc.base.verdict import Rule, Verdict
 from labrpc.errors import UsageError
-from tester.judge.trace.run_elements import Reading
+from tester.judge.trace.run_elements import Call, Reading
 from tester.porcupine import CheckResult, Model, Operation
 from tester.porcupine.checker import HistoryCheck
 from tester.porcupine.errors import ModelError
@@ -23,6 +23,7 @@ __all__ = [
     "events_of",
     "host_of",
     "refutation_of",
+    "returned_at",
     "time_of_failure",
 ]
 
@@ -68,7 +69,10 @@ class Refutation(NamedTuple):
         """The verdict on the run that `reading` is of. Its text ends with `more`, which names `servers`."""
         named = sorted(self.named, key=lambda each: each is not self.culprit)
         if self.culprit is not None:
-            facts.update(called_ns=self.culprit.call_time, returned_ns=self.culprit.return_time)
+            returned = self.culprit.return_time
+            if returned is not None:  # the journal has the exact time; see `returned_at`
+                returned = next((call.end for call in _calls_of([self.culprit], reading)), returned)
+            facts.update(called_ns=self.culprit.call_time, returned_ns=returned)
         text = f"the history is not {self.property}: {self.why}{more}"
         hosts = dict.fromkeys((*map(host_of, named), *servers))
         return rule.broken(text, *hosts, events=events_of(named, reading), **facts)
@@ -100,6 +104,15 @@ def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float 
     return Refutation(str(why), in_order, named[0] if named else None, model.property)
 
 
+def returned_at(now: int, called: float) -> int:
+    """The `return_time` of an operation that returns `now`, in ns.
+
+    It is a nanosecond early. A test calls its next operation at the same instant, and the checker takes operations that
+    touch for concurrent. So a read could otherwise miss the write that has just returned.
+    """
+    return max(round(called), now - 1)
+
+
 def time_of_failure(verdict: Verdict) -> int | None:
     """When the operation without a place returned, in ns; None for a failure that showed at once."""
     returned = verdict.facts.get("returned_ns")
@@ -113,9 +126,13 @@ def host_of(operation: Operation) -> str:
 
 def events_of(operations: Sequence[Operation], reading: Reading) -> list[int]:
     """The numbers in the journal of the call and the return of each of `operations`, whose times are in ns."""
+    return [order for call in _calls_of(operations, reading) for order in (call.order, call.end_order) if order]
+
+
+def _calls_of(operations: Sequence[Operation], reading: Reading) -> list[Call]:
     calls = {(call.host, call.start): call for call in reading.calls}
     found = (calls.get((host_of(each), round(each.call_time))) for each in operations)
-    return [order for call in found if call is not None for order in (call.order, call.end_order) if order]
+    return [call for call in found if call is not None]
 
 
 def _undecided(history: Sequence[Operation], limit: str, option: str) -> Undecided:

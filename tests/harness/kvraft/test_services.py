@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import time
+from itertools import permutations
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -20,6 +23,7 @@ from tester.clusters.service_cluster import KVCluster, ReplicatedKVCluster, RSMC
 from tester.judge.clerk_rules import CERTAIN_VERSION, JUSTIFIED_MAYBE, ONE_HOLDER, TOLD_RESULT
 from tester.judge.graded_rules import FAST_PUTS, RIGHT_COUNT
 from tester.judge.linearizability import LINEARIZABLE
+from tester.judge.trace.journal_reader import read
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
 from tests.harness.verdicts import assert_breaks, breaks, golden
 
@@ -53,6 +57,23 @@ def test_what_a_service_is_given_to_apply_is_seen_however_it_imports_raft(tmp_pa
         assert [cluster.applied_by(index) for index in (1, 2, 3, 4)] == [3, 3, 3, 0]
         events = [event for event in cluster.journal if isinstance(event, Applied)]
         assert [decode_record(event.payload).command_index for event in events if event.host == "0"] == [1, 2, 3]
+
+
+@pytest.mark.parametrize("clock", ["virtual", "real"])
+def test_a_history_orders_operations_as_the_journal_does(clock, monkeypatch):
+    coarse = SimpleNamespace(monotonic_ns=lambda: time.monotonic_ns() >> 24 << 24)  # as on Windows
+    monkeypatch.setattr("labrpc.real.clock.time", coarse)
+    run = Run(1, Options(clock=clock))
+    with KVCluster(run) as cluster:
+        clerks = [cluster.clerk() for _ in range(4)]
+        for task in [cluster.spawn(lambda clerk: [clerk.get("k") for _ in range(6)], clerk) for clerk in clerks]:
+            task.join()
+        operations = list(zip(cluster.operations()[1], read(cluster.journal).calls, strict=True))
+    run.close()
+
+    assert len(operations) == 24
+    for (first, first_call), (second, second_call) in permutations(operations, 2):
+        assert (first.return_time < second.call_time) == (first_call.end_order < second_call.order)
 
 
 def test_a_raft_that_takes_more_arguments_is_seen_too(tmp_path):

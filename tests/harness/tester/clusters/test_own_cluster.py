@@ -307,6 +307,16 @@ def test_a_check_that_runs_out_of_time_accuses_nobody(shop, build):
         cluster.assert_linearizable(Appends, timeout=0)
 
 
+@pytest.mark.parametrize("reader", [0, 1], ids=["the writer", "another client"])
+def test_a_read_right_after_a_write_must_see_it(shop, build, reader):
+    cluster = build(shop.Node, 2, arguments={"first": 0})
+    clients = [cluster.client(shop.Client) for _ in range(2)]
+    clients[0].write(7)
+    assert clients[reader].read(1) == 0
+    with pytest.raises(NotLinearizable):
+        cluster.assert_linearizable(Register)
+
+
 def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in_browser):
     cluster = build(shop.Node, 2, arguments={"first": 0})
     client = cluster.client(shop.Client)

@@ -16,7 +16,7 @@ from labrpc.hosts.code.project import Project
 from labrpc.storage.file_system.disks import Disks
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Run
-from tester.judge.linearizability import NotLinearizable, refutation_of
+from tester.judge.linearizability import NotLinearizable, refutation_of, returned_at
 from tester.judge.trace.journal_reader import read
 from tester.porcupine import KvInput, KvOutput, Model, Operation, kv_model
 from tests.harness.conftest import ROOT
@@ -133,7 +133,9 @@ class SimulatedService(Cluster):
         self.outcomes[reads or "put", output.err] += 1
         operation = Operation(len(self.history), asked, called)
         if output.err in ("OK", "NO_KEY", "VERSION"):
-            self.history.append(dataclasses.replace(operation, output=output, return_time=self.coordinator.now))
+            self.history.append(
+                dataclasses.replace(operation, output=output, return_time=returned_at(self.coordinator.now, called))
+            )
             return output
         if output.err == "MAYBE" and is_put:
             self.history.append(operation)
@@ -145,7 +147,9 @@ class SimulatedService(Cluster):
         called = self.coordinator.now
         for key, value, version in self.call(node, "read", kind, pause, 2) or ():
             get, output = Operation(len(self.history), KvInput("get", key), called), KvOutput("OK", value, version)
-            self.history.append(dataclasses.replace(get, output=output, return_time=self.coordinator.now))
+            self.history.append(
+                dataclasses.replace(get, output=output, return_time=returned_at(self.coordinator.now, called))
+            )
             self.outcomes[kind, "OK"] += 1
 
     def operations(self) -> tuple[Model, Sequence[Operation]]:
