@@ -244,8 +244,8 @@ def test_the_instructors_guide_ends_with_the_right_upload(tmp_path):
 
 
 def test_every_example_is_in_a_page():
-    told = {Path(block.said).name for block in OWN if block.mark == "file" and (ROOT / block.said).parent == EXAMPLES}
-    assert told == {path.name for path in EXAMPLES.iterdir() if path.is_file()}
+    told = {name for block in OWN if block.mark == "example" for name in block.said.split(", ")}
+    assert told == {path.name for path in EXAMPLES.iterdir() if path.is_file() and path.suffix != ".md"}
 
 
 # ------------------------------------------------------------------ processes
