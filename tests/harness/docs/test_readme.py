@@ -71,3 +71,7 @@ def test_the_headline_figures_are_those_of_their_pages():
     assert f"none in {runs} runs on [{solutions} correct solutions]" in readme
     carried_over = re.compile(r"[\d,]+ of the runs were made under an earlier, stricter judge")
     assert carried_over.findall(readme) == carried_over.findall(alarms)
+
+    quality = " ".join((ROOT / "docs" / "quality.md").read_text().split())
+    [(sample, tested, hunted)] = re.findall(r"found, of (\d+) .* three seeds \| (\d+) .*? seconds \| (\d+)", quality)
+    assert re.search(rf"of {sample} from .* found {tested} at the first try, .* minute {hunted}\.", readme)
