@@ -12,9 +12,8 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 import tomllib
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 from types import ModuleType
@@ -24,6 +23,7 @@ import pytest
 from tests.harness.docs.documents import DOCS, OWN, ROOT, check, commands_of, of_kind, run, settings
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
+from tests.harness.waiting import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -114,8 +114,10 @@ def test_nodes_that_are_started_as_a_page_says_make_a_cluster(block, tmp_path, u
         options = " ".join(re.findall(r"--(?:token|tls)-\w+ \S+", command.text))
         status = f"kvraft status --nodes {','.join(addresses)} {options}"
         logs = [tmp_path / f"{number}.log" for number in range(count)]
-        wait_until(lambda: all("listens on" in log.read_text() for log in logs), lambda: str(logs))
-        wait_until(lambda: run(ROOT, status, folder=tmp_path)[1] == 0, lambda: run(ROOT, status, folder=tmp_path)[0])
+        eventually(lambda: all("listens on" in log.read_text() for log in logs), why=lambda: logs)
+        eventually(
+            lambda: run(ROOT, status, folder=tmp_path)[1] == 0, why=lambda: run(ROOT, status, folder=tmp_path)[0]
+        )
     finally:
         codes = [end(process) for process in started]
     assert codes == [0] * count, (tmp_path / "0.log").read_text()
@@ -140,7 +142,7 @@ def test_a_class_is_graded_on_a_cluster_as_a_page_says(tmp_path, unused_port):
         here = worker.replace("HOST:8786", f"127.0.0.1:{port}") + " --no-dashboard"
         started.append(background(here, tmp_path, tmp_path / "1.log"))
         said = tmp_path / "1.log"
-        wait_until(lambda: "Registered to" in said.read_text(), said.read_text)
+        eventually(lambda: "Registered to" in said.read_text(), why=said.read_text)
         for block in graded:
             for command in commands_of(block):
                 text = command.text.replace("HOST:8786", f"127.0.0.1:{port}") + " --runs 1 --allow-unsandboxed"
@@ -273,19 +275,6 @@ def end(process: subprocess.Popen[str]) -> int:
     except subprocess.TimeoutExpired:
         os.killpg(process.pid, signal.SIGKILL)
         return process.wait()
-
-
-def wait_until(is_so: Callable[[], bool], why: Callable[[], str], seconds: float = 60.0) -> None:
-    """Waits, and says why if it comes to nothing."""
-    deadline = time.monotonic() + seconds
-    while not is_so():
-        assert time.monotonic() < deadline, f"not within {seconds:g} s: {why()}"
-        time.sleep(0.1)
-
-
-def test_waiting_ends_with_a_reason():
-    with pytest.raises(AssertionError, match="not within 0 s: because"):
-        wait_until(lambda: False, lambda: "because", seconds=0)
 
 
 def test_commands_that_are_no_python_are_found_beside_it():

@@ -10,7 +10,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -28,6 +27,7 @@ from kvraft.service.process.cluster import node_ports
 from kvraft.service.process.joining import join
 from labrpc.storage.files import Files, RealFiles
 from tests.harness.conftest import ROOT
+from tests.harness.waiting import eventually
 
 PATIENT = Timing(heartbeat=0.05, election=(0.4, 0.8))
 """Timeouts for a machine that may be busy."""
@@ -48,15 +48,6 @@ def on_loop(work: Any) -> Any:
     except concurrent.futures.TimeoutError:
         _tell_what_hangs()
         raise
-
-
-def eventually(condition: Callable[[], Any], seconds: float = 60.0) -> Any:
-    """Waits until `condition` returns something true, and returns that."""
-    deadline = time.monotonic() + seconds
-    while not (found := condition()):
-        assert time.monotonic() < deadline, f"not within {seconds} s"
-        time.sleep(0.01)
-    return found
 
 
 def processes_of(folder: Path) -> list[int]:

@@ -11,8 +11,9 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tests.harness.kvraft.conftest import LocalCluster, eventually
+from tests.harness.kvraft.conftest import LocalCluster
 from tests.harness.verdicts import golden
+from tests.harness.waiting import eventually
 
 ARCHIVE = Path(__file__).with_name("release-0.1.0.tar.xz")
 

@@ -27,7 +27,8 @@ from kvraft.rpc import Err
 from kvraft.service import AsyncClient, Client, Refused, Unavailable
 from kvraft.service.client_metrics import CLIENT_FAILURES, ClientMetrics
 from kvraft.service.metrics_endpoint import MetricsEndpoint
-from tests.harness.kvraft.conftest import ROOT, Processes, eventually, on_loop
+from tests.harness.kvraft.conftest import ROOT, Processes, on_loop
+from tests.harness.waiting import eventually
 
 MONITORING = ROOT / "deploy" / "monitoring"
 DASHBOARDS = MONITORING / "grafana" / "dashboards"

@@ -16,7 +16,8 @@ import pytest
 from kvraft.scenarios.clock import SkewedClock
 from kvraft.scenarios.disk import BadDisk, FaultyFiles
 from kvraft.scenarios.nodes import NodeProgram, Nodes
-from tests.harness.kvraft.conftest import ROOT, eventually
+from tests.harness.kvraft.conftest import ROOT
+from tests.harness.waiting import eventually
 
 
 def test_a_skewed_clock_runs_at_its_rate_and_never_goes_back():

@@ -48,6 +48,7 @@ from labrpc.errors import HarnessError
 from tester.cli import app
 from tests.harness.kvraft.conftest import ROOT, environment, kvraft, processes_of
 from tests.harness.pages import HOSTILE, IN_LIGHT_AND_DARK, Page, assert_loads_nothing
+from tests.harness.waiting import eventually
 
 # -------------------------------------------------------------- plans
 
@@ -532,11 +533,8 @@ def test_a_run_that_is_killed_leaves_nothing_behind_either(tmp_path):
     process.kill()
     process.wait()
     process.stderr.close()
-    deadline = time.monotonic() + 20
-    while (processes_of(tmp_path) or list(tmp_path.iterdir())) and time.monotonic() < deadline:
-        time.sleep(0.05)
-    assert not processes_of(tmp_path)
-    assert list(tmp_path.iterdir()) == []
+    eventually(lambda: not processes_of(tmp_path), 20)
+    eventually(lambda: not any(tmp_path.iterdir()), 20)
 
 
 @pytest.mark.slow

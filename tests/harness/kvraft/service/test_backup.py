@@ -11,7 +11,8 @@ from kvraft.service.client.backup_file import read_backup, writing_backup
 from kvraft.service.consensus.entry_kinds import RESTORE
 from kvraft.service.node.table import View
 from labrpc.errors import UsageError
-from tests.harness.kvraft.conftest import eventually, kvraft, on_loop
+from tests.harness.kvraft.conftest import kvraft, on_loop
+from tests.harness.waiting import eventually
 
 KEYS = [(f"key {number}", f'ü\n"{number}\u2028', number + 1) for number in range(4500)]
 

@@ -25,7 +25,8 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.node.identity import check_identity, claim
 from kvraft.service.node.settings import Settings, parse_peers, read_token
 from labrpc.errors import UsageError
-from tests.harness.kvraft.conftest import PATIENT, eventually, kvraft_process, on_loop
+from tests.harness.kvraft.conftest import PATIENT, kvraft_process, on_loop
+from tests.harness.waiting import eventually
 
 
 def serve(number: int, peers: list[str], data: Path) -> subprocess.CompletedProcess[str]:

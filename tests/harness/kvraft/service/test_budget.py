@@ -13,7 +13,8 @@ from kvraft.service import Limits, Operation
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.net.channels import channel_options
-from tests.harness.kvraft.conftest import eventually, kvraft, on_loop
+from tests.harness.kvraft.conftest import kvraft, on_loop
+from tests.harness.waiting import eventually
 
 LIMITS = Limits(value_bytes=200_000, waiting_bytes=4 << 20)
 VALUE = "v" * 200_000

@@ -23,7 +23,8 @@ from labrpc import encode
 from labrpc.errors import UsageError
 from labrpc.storage.wal import DiskCorruption
 from raft.messages import InstallSnapshotArgs
-from tests.harness.kvraft.conftest import eventually, kvraft, on_loop
+from tests.harness.kvraft.conftest import kvraft, on_loop
+from tests.harness.waiting import eventually
 
 pytestmark = pytest.mark.usefixtures("quick_disks")
 

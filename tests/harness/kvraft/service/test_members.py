@@ -15,8 +15,9 @@ from kvraft.service import Client, Refused, Tls
 from kvraft.service.net.channels import REMOVED
 from labrpc.errors import UsageError
 from tests.harness.conftest import ROOT
-from tests.harness.kvraft.conftest import environment, eventually, kvraft
+from tests.harness.kvraft.conftest import environment, kvraft
 from tests.harness.kvraft.service.certificates import make_authority, make_certificate
+from tests.harness.waiting import eventually
 
 
 def voters(client):

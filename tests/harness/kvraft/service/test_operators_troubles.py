@@ -20,8 +20,9 @@ from kvraft.service.net.streams import Streams, greet
 from kvraft.service.node.settings import parse_peers
 from kvraft.service.process.cluster import node_ports
 from labrpc.errors import UsageError
-from tests.harness.kvraft.conftest import environment, eventually, kvraft, on_loop
+from tests.harness.kvraft.conftest import environment, kvraft, on_loop
 from tests.harness.kvraft.service.certificates import make_authority, make_certificate
+from tests.harness.waiting import eventually
 
 
 def test_a_proxy_in_the_environment_is_not_used_on_this_machine_and_named_elsewhere(local, monkeypatch):

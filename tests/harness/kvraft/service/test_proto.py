@@ -14,7 +14,8 @@ from grpc_reflection.v1alpha import reflection_pb2, reflection_pb2_grpc
 
 from kvraft.rpc import Err
 from kvraft.service import kvraft_pb2 as pb
-from tests.harness.kvraft.conftest import ROOT, eventually, on_loop
+from tests.harness.kvraft.conftest import ROOT, on_loop
+from tests.harness.waiting import eventually
 
 GENERATE = ("-m", "grpc_tools.protoc", "-I.", "kvraft/service/kvraft.proto")
 

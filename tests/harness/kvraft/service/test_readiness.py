@@ -20,7 +20,8 @@ from kvraft.service.net.links import Links
 from kvraft.service.process import serve
 from labrpc.errors import UsageError
 from raft.messages import AppendEntriesArgs
-from tests.harness.kvraft.conftest import eventually, kvraft, on_loop
+from tests.harness.kvraft.conftest import kvraft, on_loop
+from tests.harness.waiting import eventually
 
 FAULTS = {
     "cut off": ("on_request", lambda *request: None),

@@ -23,7 +23,8 @@ from kvraft.service.node.batch_delay import WAIT_SECONDS
 from kvraft.service.node.service_store import piece_of
 from labrpc import encode
 from raft.messages import InstallSnapshotArgs
-from tests.harness.kvraft.conftest import eventually, on_loop
+from tests.harness.kvraft.conftest import on_loop
+from tests.harness.waiting import eventually
 
 
 def test_puts_and_gets_have_the_labs_semantics(local):

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from pathlib import Path
 
-__all__ = ["damage", "is_running", "wait_until", "wait_until_gone"]
+from tests.harness.waiting import eventually
+
+__all__ = ["damage", "is_running", "wait_until_gone"]
 
 
 def is_running(pid: int) -> bool:
@@ -17,17 +18,9 @@ def is_running(pid: int) -> bool:
         return False
 
 
-def wait_until(condition: Callable[[], bool], patience: float = 60.0) -> None:
-    """Waits for `condition`, at most `patience` seconds, and demands it."""
-    deadline = time.monotonic() + patience
-    while not condition() and time.monotonic() < deadline:
-        time.sleep(0.01)
-    assert condition()
-
-
 def wait_until_gone(pids: Iterable[int]) -> None:
     """Killed children are gone only once the kernel has reaped them."""
-    wait_until(lambda: not any(map(is_running, pids)))
+    eventually(lambda: not any(map(is_running, pids)))
 
 
 def damage(folder: Path) -> None:

@@ -19,7 +19,7 @@ from tester.clusters.run import Options, Run
 from tester.engine import slow_machine as late_harness
 from tester.engine.attempt import Attempt
 from tester.engine.slow_machine import fair_verdict, judge_fairly
-from tests.harness.labrpc.hosts.server_processes import wait_until
+from tests.harness.waiting import eventually
 
 
 @pytest.fixture
@@ -32,7 +32,7 @@ def watch():
 def stop_for(watch: MachineWatch, seconds: float) -> None:
     """Takes the machine from the process that watches it, once that has begun to tick."""
     process = psutil.Process(watch._process.pid)
-    wait_until(lambda: process.status() == psutil.STATUS_SLEEPING and process.num_ctx_switches().voluntary > 20)
+    eventually(lambda: process.status() == psutil.STATUS_SLEEPING and process.num_ctx_switches().voluntary > 20)
     os.kill(watch._process.pid, signal.SIGSTOP)
     time.sleep(seconds)
     os.kill(watch._process.pid, signal.SIGCONT)
@@ -40,7 +40,7 @@ def stop_for(watch: MachineWatch, seconds: float) -> None:
 
 def test_a_machine_that_stands_still_is_noticed(watch):
     stop_for(watch, 0.6)
-    wait_until(lambda: watch.lost.length_ns >= 500_000_000)
+    eventually(lambda: watch.lost.length_ns >= 500_000_000)
     assert watch.lost.at_ns > 600_000_000
 
 

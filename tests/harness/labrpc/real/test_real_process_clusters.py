@@ -17,7 +17,8 @@ from labrpc.real.mirrored_disk import LostSave
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tests.harness.conftest import ROOT
-from tests.harness.labrpc.hosts.server_processes import damage, is_running, wait_until
+from tests.harness.labrpc.hosts.server_processes import damage, is_running
+from tests.harness.waiting import eventually
 
 pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="processes are forked")
 
@@ -67,8 +68,8 @@ class Judge:
 
     def check_that_nothing_is_left(self) -> None:
         self.process.communicate(timeout=30)
-        wait_until(lambda: not any(is_running(pid) for pid in self.pids))
-        wait_until(lambda: not self.folder.exists())
+        eventually(lambda: not any(is_running(pid) for pid in self.pids))
+        eventually(lambda: not self.folder.exists())
 
 
 ENDINGS = {
@@ -110,7 +111,7 @@ def test_no_process_is_left_when_judge_and_fork_server_are_killed_at_once():
     judge.process.kill()
     os.kill(judge.pids[0], signal.SIGKILL)
     judge.process.communicate()
-    wait_until(lambda: not any(is_running(pid) for pid in judge.pids))
+    eventually(lambda: not any(is_running(pid) for pid in judge.pids))
     shutil.rmtree(judge.folder)  # a folder is too much to ask
 
 
@@ -282,8 +283,8 @@ def test_forever(raft_cluster):
 def check_that_nothing_is_left_of_forever(folder: Path) -> None:
     disks, *pids = (folder / "started").read_text().split()
     assert len(pids) == 3
-    wait_until(lambda: not any(is_running(int(pid)) for pid in pids))
-    wait_until(lambda: not Path(disks).exists())
+    eventually(lambda: not any(is_running(int(pid)) for pid in pids))
+    eventually(lambda: not Path(disks).exists())
 
 
 @pytest.mark.slow
@@ -300,7 +301,7 @@ def test_a_test_that_is_ended_leaves_nothing(pytester, kill, number, told):
     test = pytester.makepyfile(FOREVER)
     command = [sys.executable, "-m", "pytest", *FEW_PLUGINS, str(test), *REAL, "--timeout", "60"]
     judge = subprocess.Popen(command, cwd=pytester.path, stdout=subprocess.PIPE, start_new_session=True, text=True)
-    wait_until(lambda: (pytester.path / "started").exists(), patience=120)
+    eventually(lambda: (pytester.path / "started").exists(), seconds=120)
     kill(judge.pid, number)
     output, _ = judge.communicate(timeout=600)
     assert told in output

@@ -25,7 +25,8 @@ from labrpc.storage.persister import Contents, MemoryPersister
 from labrpc.wire import frames
 from labrpc.wire.codec import decode_record, encode
 from tests.harness.conftest import HEADER, PROGRAMS, REACH, SNIPPET
-from tests.harness.labrpc.hosts.server_processes import damage, is_running, wait_until
+from tests.harness.labrpc.hosts.server_processes import damage, is_running
+from tests.harness.waiting import eventually
 
 pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="processes are forked")
 
@@ -373,7 +374,7 @@ def test_a_child_that_sends_too_much_has_to_wait(boot, monkeypatch):
     server = boot("def go(self):\n    while True: self.ends[0].call('Server.x', Ping(1), timeout=0)\n")
     server.call("found")
     server.ask("go")
-    wait_until(lambda: server.mailbox.qsize() > 100)
+    eventually(lambda: server.mailbox.qsize() > 100)
     time.sleep(0.5)
     most = server.mailbox.qsize()
     time.sleep(0.5)

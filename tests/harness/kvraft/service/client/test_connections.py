@@ -19,7 +19,8 @@ from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.client.connections import Connections
 from kvraft.service.node.settings import ADMITTED
-from tests.harness.kvraft.conftest import eventually, on_loop
+from tests.harness.kvraft.conftest import on_loop
+from tests.harness.waiting import eventually
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from labrpc.errors import UsageError
 from labrpc.storage.wal import DiskCorruption, recover, recover_all
 from labrpc.wire.codec import CodecError
 from raft.messages import LogEntry
-from tests.harness.kvraft.conftest import eventually
+from tests.harness.waiting import eventually
 
 
 class Opened:

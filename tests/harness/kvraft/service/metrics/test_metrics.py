@@ -29,7 +29,8 @@ from kvraft.service.process.cluster import run_cluster
 from labrpc.errors import UsageError
 from raft.messages import AppendEntriesArgs, LogEntry, RequestVoteArgs
 from raft.production import SuccessorVoteArgs
-from tests.harness.kvraft.conftest import eventually, kvraft_process, on_loop
+from tests.harness.kvraft.conftest import kvraft_process, on_loop
+from tests.harness.waiting import eventually
 
 # Names, types and labels that users' dashboards and alerts contain. They must not change.
 KEPT = """

@@ -18,7 +18,8 @@ from kvraft.service.consensus.timing import Timing
 from kvraft.service.metrics.metrics import NodeMetrics
 from kvraft.service.node.health import COMMIT, DISK, FOLDER
 from raft.raft import Role
-from tests.harness.kvraft.conftest import PATIENT, environment, eventually, kvraft, on_loop
+from tests.harness.kvraft.conftest import PATIENT, environment, kvraft, on_loop
+from tests.harness.waiting import eventually
 
 QUICK = Timing(heartbeat=0.02, election=(0.05, 0.1), disk_timeout=0.1)
 TOGETHER = replace(PATIENT, disk_timeout=0.5)

@@ -16,7 +16,8 @@ from kvraft.service.consensus.log_store import LogStore, SnapshotFile
 from labrpc import decode
 from labrpc.storage.files import Files, RealFiles
 from raft.messages import AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, LogEntry
-from tests.harness.kvraft.conftest import LocalCluster, eventually, on_loop
+from tests.harness.kvraft.conftest import LocalCluster, on_loop
+from tests.harness.waiting import eventually
 
 TERM = 1000
 """The term of the leader that the test plays. No election reaches it."""

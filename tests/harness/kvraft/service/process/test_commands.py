@@ -16,7 +16,8 @@ import pytest
 from kvraft.rpc import Err
 from kvraft.service import Client, Unavailable
 from tester.porcupine import CheckResult, KvInput, KvOutput, Operation, check_operations, kv_model
-from tests.harness.kvraft.conftest import ROOT, environment, eventually, kvraft, processes_of
+from tests.harness.kvraft.conftest import ROOT, environment, kvraft, processes_of
+from tests.harness.waiting import eventually
 
 READS = ("index", "lease", "log")
 

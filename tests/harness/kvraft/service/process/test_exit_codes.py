@@ -12,7 +12,8 @@ from kvraft.service import Client, Unavailable
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.process import cluster as cluster_command
 from kvraft.service.process.survey import Survey
-from tests.harness.kvraft.conftest import eventually, kvraft
+from tests.harness.kvraft.conftest import kvraft
+from tests.harness.waiting import eventually
 
 PEERS = ["a:1", "b:1", "c:1"]
 

@@ -34,6 +34,7 @@ from tests.harness.labrpc.hosts.long_spin import SPIN
 from tests.harness.labrpc.hosts.server_processes import is_running
 from tests.harness.solutions import changed_reference
 from tests.harness.verdicts import assert_breaks, breaks, golden
+from tests.harness.waiting import eventually
 
 LACKS = {name: reason for name, reason in protections().items() if reason}
 
@@ -87,10 +88,7 @@ def nothing_is_left(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     yield
     assert honest_run(lab) == 7
     assert shared_fork_server(sandboxed=True) is fork_server
-    deadline = time.monotonic() + 10
-    while sorted(processes_below(fork_server.pid)) != processes and time.monotonic() < deadline:
-        time.sleep(0.01)  # the kernel is still at it
-    assert sorted(processes_below(fork_server.pid)) == processes
+    eventually(lambda: sorted(processes_below(fork_server.pid)) == processes, 10)  # the kernel has to reap them
     assert list(temporary.iterdir()) == []
 
 

@@ -6,7 +6,6 @@ import os
 import signal
 import textwrap
 import threading
-import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
@@ -27,6 +26,7 @@ from tester.engine.interrupts import TIME_LIMIT
 from tester.engine.result import Result
 from tests.harness.tester.course.grade.a_class import ROOT
 from tests.harness.verdicts import assert_breaks, golden
+from tests.harness.waiting import eventually
 
 REFERENCE = {
     path.relative_to(ROOT).as_posix(): path.read_bytes()
@@ -247,10 +247,7 @@ def test_no_process_outlives_its_pool(tmp_path):
         pids += [child.pid for pid in pids for child in psutil.Process(pid).children(recursive=True)]
         running.close()
     assert len(pids) >= 4
-    deadline = time.monotonic() + 60
-    while any(_is_there(pid) for pid in pids):
-        assert time.monotonic() < deadline, "processes are left"
-        time.sleep(0.02)
+    eventually(lambda: not any(map(_is_there, pids)), why=lambda: "processes are left")
     assert not (tmp_path / "work").exists()
 
 
@@ -358,8 +355,7 @@ def test_a_worker_is_used_from_one_thread_and_stopped_from_another(tmp_path):
     found: list[object] = []
     thread = threading.Thread(target=lambda: found.append(worker.do(task(REFERENCE, "test_many_elections"))))
     thread.start()
-    while worker.pid is None:
-        time.sleep(0.01)
+    eventually(lambda: worker.pid)
     worker.stop()
     thread.join()
     assert isinstance(found[0], Lost)

@@ -6,10 +6,10 @@ import os
 import re
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 from tests.harness.tester.course.grade.a_class import ROOT
+from tests.harness.waiting import eventually
 
 
 class DaskCluster:
@@ -36,13 +36,8 @@ class DaskCluster:
         log.close()
 
     def _said(self, number: int, pattern: bytes) -> str:
-        deadline = time.monotonic() + 60
-        while time.monotonic() < deadline:
-            text = (self._folder / f"{number}.log").read_bytes()
-            if found := re.search(pattern, text):
-                return found[1].decode()
-            time.sleep(0.05)
-        raise AssertionError(f"it did not start:\n{text.decode()}")
+        log = self._folder / f"{number}.log"
+        return eventually(lambda: re.search(pattern, log.read_bytes()), why=log.read_text)[1].decode()
 
     def close(self) -> None:
         for process in reversed(self._processes):

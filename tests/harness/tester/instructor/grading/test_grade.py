@@ -29,6 +29,7 @@ from tests.harness.tester.course.grade import short_parts
 from tests.harness.tester.course.grade.a_class import ROOT, Student, make_class
 from tests.harness.tester.course.grade.test_downloads import METADATA, unpacked
 from tests.harness.verdicts import assert_breaks
+from tests.harness.waiting import eventually
 
 SECRET = "correct horse battery staple"
 CODE_OF_STOPPED = 130
@@ -345,10 +346,10 @@ def test_a_killed_grading_goes_on_where_it_was_and_repeats_nothing(folder, stude
     killed = rows()
     assert 2 <= len(killed) < 4
     assert workers.split()
-    deadline = time.monotonic() + 60
-    while any(Path(f"/proc/{pid}").exists() for pid in workers.split()):
-        assert time.monotonic() < deadline, "a worker outlives its grading"
-        time.sleep(0.05)
+    eventually(
+        lambda: not any(Path(f"/proc/{pid}").exists() for pid in workers.split()),
+        why=lambda: "a worker outlives its grading",
+    )
     result = grade(some)
     assert result.exit_code == 0, result.output
     assert f"{len(killed)} of 4 runs are already known" in result.stderr
