@@ -31,13 +31,13 @@ _CAN_POLL = hasattr(os, "set_blocking")
 
 _PROGRAM = f"""
 import os, time
-parent = os.getppid()
+parent, now = os.getppid(), time.monotonic()
 while os.getppid() == parent:
-    began, ticks = time.monotonic(), 0
+    began, ticks = now, 0  # no gap between windows: a stall there would be missed
     while (now := time.monotonic()) - began < {_WINDOW_S}:
         time.sleep({_TICK_S})
         ticks += 1
-    lost = time.monotonic() - began - ticks * {_TICK_S}
+    lost = now - began - ticks * {_TICK_S}
     if lost > {_LEAST_S}:
         os.write(1, b"%d %d\\n" % (time.monotonic_ns(), lost * 1e9))
 """

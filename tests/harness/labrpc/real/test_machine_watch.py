@@ -54,6 +54,36 @@ def test_what_was_noticed_is_known_after_the_end(watch):
     assert watch.lost == lost
 
 
+def losses_reported(stalled_call: int) -> list[int]:
+    """Runs the watching program on a fake machine that stands still for 2 s in the call with this number."""
+    now, calls, losses = 0.0, 0, []
+
+    def call(seconds=0.0):
+        nonlocal now, calls
+        calls += 1
+        now += seconds + 2 * (calls == stalled_call)
+        return now
+
+    def write(_, line):
+        call()
+        losses.append(int(line.split()[1]))
+
+    system = SimpleNamespace(
+        getppid=lambda: 100 if call() < 10 else 1,
+        monotonic=call,
+        monotonic_ns=lambda: int(call() * 1e9),
+        sleep=lambda seconds: call(seconds + 0.1),  # late, so that each window writes a line
+        write=write,
+    )
+    exec(machine_watch._PROGRAM, {"__builtins__": {"__import__": lambda *_: system}})
+    return losses
+
+
+def test_a_stall_is_noticed_wherever_it_interrupts_the_watch():
+    assert max(losses_reported(stalled_call=0)) < 1e9
+    assert [number for number in range(5, 50) if max(losses_reported(number)) < 1.999e9] == []
+
+
 def test_waiting_for_a_processor_adds_up_between_two_looks(watch, monkeypatch):
     waited, now = 0, time.monotonic_ns()
     monkeypatch.setattr(machine_watch, "time", SimpleNamespace(monotonic_ns=lambda: now))
