@@ -22,12 +22,17 @@ _LONGEST_REACTION = 200
 
 
 class Frame:
-    """One call of a function. `received` is the request, if it is a handler."""
+    """One call of a function.
 
-    __slots__ = ("caller", "has_returned", "received", "steps", "thread")
+    Attributes:
+        received: the request, if it is a handler.
+        is_whole: False if it began before the recording, which then lacks its first steps.
+    """
 
-    def __init__(self, caller: Step | None, thread: int, received: Received | None) -> None:
-        self.caller, self.thread, self.received = caller, thread, received
+    __slots__ = ("caller", "has_returned", "is_whole", "received", "steps", "thread")
+
+    def __init__(self, caller: Step | None, thread: int, received: Received | None, *, is_whole: bool = True) -> None:
+        self.caller, self.thread, self.received, self.is_whole = caller, thread, received, is_whole
         self.steps: list[Step] = []
         self.has_returned = False
 
@@ -190,8 +195,8 @@ class Steps:
                 left = stack.pop() if stack else Frame(None, thread, None)
                 step, left.has_returned = left.caller, True
             else:
-                if entry == ENTER or not stack:  # the recording may begin inside a function
-                    stack.append(Frame(step, thread, received))
+                if entry == ENTER or not stack:
+                    stack.append(Frame(step, thread, received, is_whole=entry == ENTER))
                     if step is not None:
                         step.callees.append(stack[-1])
                 if entry in codes:

@@ -158,3 +158,20 @@ def test_the_chain_of_a_double_vote_stays_on_the_voter_and_shows_its_first_vote(
     assert {link.host for link in chain} == {evidence.verdict.hosts[0]}
     assert {link.event for link in chain} <= set(evidence.verdict.events)
     assert any(line.outcome.startswith("voted_for = 1") for link in chain for line in link.lines)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("pause", "is_whole"), [(30, True), (0.5, False)], ids=["whole run", "only its end"])
+def test_a_report_claims_nothing_about_lines_before_its_recording_began(failed, tmp_path, pause, is_whole):
+    solution = tmp_path / "solution"
+    for package in ("raft", "kvraft", "shardkv"):
+        shutil.copytree(ROOT / package, solution / package)
+    file, check = solution / "shardkv" / "controller.py", "        if new.number != current"
+    waits = f"        while self.current() != new:\n            time.sleep({pause})\n"
+    file.write_text(file.read_text().replace(check, waits + check) + "import time\n")
+    evidence = failed(solution, "test_group_joins")
+    outcomes = {line.text.strip(): line.outcome for link in Report.of(evidence).causes.chain for line in link.lines}
+    before, after = outcomes["begun, current = self._read_both()"], outcomes["return is_decided"]
+    since = f"not run since {evidence.recording.begin / 1e9:.4f}"
+    assert (evidence.recording.begin == 0) is is_whole
+    assert (before, after) == (("", "not run") if is_whole else (since, since))
