@@ -15,6 +15,7 @@ from tester.engine.find_test import file_name_of
 from tester.engine.run_spec import RunSpec
 from tester.plugin.prompt import without_prompts
 from tester.plugin.pytest_internals import run_item, tear_down
+from tester.plugin.wall_limit import WallLimit
 
 __all__ = ["PytestTest", "is_lab_test"]
 
@@ -40,6 +41,7 @@ class PytestTest:
         self.run: Run | None = None
         self.phases: list[tuple[pytest.TestReport, BaseException | None]] = []
         self.is_driven = False
+        self.limit = WallLimit(item.config)
         self._function = getattr(item, "obj", None)  # --trace puts another in its place
         self._properties = list(item.user_properties)
 
@@ -89,8 +91,9 @@ class PytestTest:
             item.obj = self._function
         tear_down(item, item.parent)  # of a test in another file
         item.repr_failure = lambda excinfo, **_: str(excinfo.value)  # pytest's own text takes longer than a short run
+        prompts = contextlib.nullcontext() if isinstance(run, DebuggedRun) else without_prompts(item.config)
         try:
-            with contextlib.nullcontext() if isinstance(run, DebuggedRun) else without_prompts(item.config):
+            with prompts, self.limit.renewed():
                 self.drive()
         finally:
             del item.repr_failure

@@ -13,7 +13,7 @@ from typing import Any
 import _pytest
 import pytest
 
-__all__ = ["mark_as_shown", "matcher", "run_item", "suspend_capture", "tear_down", "uncaptured_stderr"]
+__all__ = ["mark_as_shown", "matcher", "run_item", "suspend_capture", "tear_down", "timeout_of", "uncaptured_stderr"]
 
 
 def run_item(item: pytest.Item, nextitem: pytest.Item | None = None) -> list[pytest.TestReport]:
@@ -58,6 +58,13 @@ def uncaptured_stderr(config: pytest.Config) -> int | None:
     """The descriptor for `faulthandler`; None if pytest's plugin for it is off, or needs its only timer."""
     key = getattr(config.pluginmanager.get_plugin("faulthandler"), "fault_handler_stderr_fd_key", None)
     return None if key is None or float(config.getini("faulthandler_timeout") or 0) else config.stash.get(key, None)
+
+
+def timeout_of(item: pytest.Item) -> float:
+    """The seconds that pytest-timeout gives `item` with its fixtures; 0 if there is no such limit."""
+    read = getattr(item.config.pluginmanager.get_plugin("timeout"), "_get_item_settings", None)
+    settings = read and read(item)
+    return float(settings.timeout or 0) if settings and not settings.func_only else 0.0
 
 
 def _private(owner: object, name: str) -> Any:

@@ -92,7 +92,7 @@ def shrink_run(
         on_try: called after each run with the number of runs so far and the number of decisions that are left.
 
     Raises:
-        CannotShrink: the failure does not repeat. The attempt is then unchanged.
+        CannotShrink: the failure does not repeat, or is a time limit. The attempt is then unchanged.
     """
     budget = budget or Budget()
     began = budget.clock()
@@ -135,6 +135,8 @@ class _Search:
     def __init__(self, attempt: Attempt, budget: Budget) -> None:
         assert attempt.error is not None
         run, error = attempt.run, attempt.error
+        if isinstance(error, interrupts.TookTooLong):
+            raise CannotShrink("it was stopped at its time limit, and each try could take as long")
         self._attempt = attempt
         self._patience: float | None = None
         """Seconds that a run may take; None: no limit."""

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import dataclasses
+from types import SimpleNamespace
 
 import pytest
 
 from tester.clusters.run import Options, Plan, Run
 from tester.engine.attempt import attempt, execute
 from tester.engine.graded import graded_test
+from tester.engine.interrupts import TookTooLong
 from tester.report.failures.second_run import later_symptoms
 from tests.harness.solutions import plant_mutant
 
@@ -38,6 +40,12 @@ def test_the_end_of_a_shortened_run_is_no_symptom(failing):
 def test_the_end_after_enough_events_is_no_symptom(failing, monkeypatch):
     monkeypatch.setattr("tester.report.failures.second_run._LATER_EVENTS", 1)
     assert later_symptoms(failing) == []
+
+
+@pytest.mark.parametrize(("kind", "symptoms"), [(AssertionError, ["too late"]), (TookTooLong, [])])
+def test_the_time_limit_of_the_repetition_is_no_symptom(failing, kind, symptoms):
+    failing.test = SimpleNamespace(name=TEST.name, attempt=lambda run: kind("too late"))
+    assert later_symptoms(failing) == symptoms
 
 
 def test_only_a_broken_rule_has_symptoms(failing):
