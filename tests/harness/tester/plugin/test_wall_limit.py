@@ -17,7 +17,8 @@ def note_the_limit():
 def hang():
     if signal.getitimer(signal.ITIMER_REAL)[0]:  # brings the alarm forward
         signal.setitimer(signal.ITIMER_REAL, 0.01)
-        time.sleep(1000)
+        while True:  # a signal that comes just before a sleep is handled only after it
+            time.sleep(0.1)
 
 def test_it(raft_cluster):
     note_the_limit()
