@@ -41,7 +41,7 @@ class PytestTest:
         self.run: Run | None = None
         self.phases: list[tuple[pytest.TestReport, BaseException | None]] = []
         self.is_driven = False
-        self.limit = WallLimit(item.config)
+        self.limit = WallLimit(item)
         self._function = getattr(item, "obj", None)  # --trace puts another in its place
         self._properties = list(item.user_properties)
 

@@ -188,7 +188,7 @@ class HuntUnderPytest:
         for trial in hunt.endless:
             test = self._tests[trial.target]
             command = self._command(hunt, trial, "--timeout", f"{hunt.limit_s:.0f}")
-            _say(f"left out, since a run had not ended after {hunt.limit_s:.0f} CPU seconds: {test.name}")
+            _say(f"left out, since a run exceeded {hunt.limit_s:.0f} CPU seconds or pytest's timeout: {test.name}")
             _say(f"    to see what it does: {command}")
 
     def _list_suspects(self, hunt: Hunt) -> None:

@@ -29,6 +29,7 @@ def pytest_runtestloop(session: pytest.Session) -> None:
     if not session.items:
         return
     config, test = session.config, PytestTest.of(session.items[0])
+    test.item.add_marker(pytest.mark.timeout(0), append=False)  # the run waits for its user
     at, cluster, port, browser = map(float, config.option.play.split(","))
     run, name = new_run(config, config.stash[SETTINGS].seed), test.name
     arguments = _arguments(name, run, int(cluster), config)

@@ -1,4 +1,4 @@
-"""pytest-timeout's limit on a lab test. Each run has the whole limit, also a retry or a repetition for a report.
+"""Gives each run of a lab test the full time that pytest-timeout allows the test.
 
 pytest-timeout sets one timer for a test, and cancels it at the first failure, which is when repetitions begin.
 """
@@ -12,17 +12,16 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from tester.engine.interrupts import limit_wall_time
-from tester.plugin.pytest_internals import uncaptured_stderr
+from tester.plugin.pytest_internals import timeout_of, uncaptured_stderr
 
 __all__ = ["WallLimit"]
 
 
 class WallLimit:
-    """The limit of one test. `seconds` is for a run with its fixtures; 0 is no limit."""
+    """The timer of one test."""
 
-    def __init__(self, config: pytest.Config) -> None:
-        self.seconds = 0.0
-        self._config = config
+    def __init__(self, item: pytest.Item) -> None:
+        self._item = item
         self._lift: Callable[[], None] | None = None
 
     def start(self, seconds: float) -> bool:
@@ -30,11 +29,11 @@ class WallLimit:
         if threading.current_thread() is not threading.main_thread():
             return False
         self.cancel()
-        self._lift = limit_wall_time(seconds, stderr=uncaptured_stderr(self._config))
+        self._lift = limit_wall_time(seconds, stderr=uncaptured_stderr(self._item.config))
         return True
 
     def cancel(self) -> bool:
-        """Returns whether there was a timer."""
+        """Stops the timer. Returns whether there was one."""
         lift, self._lift = self._lift, None
         if lift is not None:
             lift()
@@ -43,8 +42,8 @@ class WallLimit:
     @contextlib.contextmanager
     def renewed(self) -> Iterator[None]:
         """Limits the run in this block."""
-        if self.seconds > 0:
-            self.start(self.seconds)
+        if (seconds := timeout_of(self._item)) > 0:
+            self.start(seconds)
         try:
             yield
         finally:

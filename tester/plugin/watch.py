@@ -27,7 +27,6 @@ from tester.plugin.conclusion import conclude
 from tester.plugin.fixtures import new_run
 from tester.plugin.likeliest_first import seed_of, test_of
 from tester.plugin.options import SETTINGS
-from tester.plugin.pytest_internals import timeout_of
 
 __all__ = ["Watch"]
 
@@ -72,7 +71,6 @@ class Watch:
     def _run_until_saved(self, items: Sequence[pytest.Item]) -> None:
         for rounds, item, seed in self._runs(items):
             test = PytestTest.of(item)
-            test.limit.seconds = timeout_of(item)
             with attempt(test, new_run(self._config, seed)) as made:
                 self._learn_folders(made.run.options)
                 if self._is_saved.is_set():

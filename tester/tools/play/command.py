@@ -122,7 +122,7 @@ def _play_failure(
     code = run_pytest([
         *(each for each in arguments if each != "--check-determinism"), "--servers", "threads",
         *([] if solution is None else [f"--solution={solution}"]),
-        "-p", "raftlab.plain_imports", "-p", "tester.plugin.play", "-p", "no:xdist", "--timeout=0",
+        "-p", "raftlab.plain_imports", "-p", "tester.plugin.play", "-p", "no:xdist",
         f"--play={at},{failure.journal_hash.count('+')},{port},{int(browser)}",
         "-qq", "--capture=no", "--no-header", "--no-summary",
     ])  # fmt: skip

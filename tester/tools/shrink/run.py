@@ -92,7 +92,7 @@ def shrink_run(
         on_try: called after each run with the number of runs so far and the number of decisions that are left.
 
     Raises:
-        CannotShrink: the failure does not repeat, or is a time limit. The attempt is then unchanged.
+        CannotShrink: the failure does not repeat, or the run timed out. The attempt is then unchanged.
     """
     budget = budget or Budget()
     began = budget.clock()

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
+
 import pytest
+
+from tests.harness.conftest import ROOT
 
 pytestmark = pytest.mark.slow
 
@@ -27,6 +32,11 @@ def test_it(raft_cluster):
 """
 STALLS = "time.sleep(0.4); cluster.sleep(0.01); hang()"
 FAILS = "cluster.one_leader(); assert False"
+MARK = "pytestmark = pytest.mark.timeout(600)"
+
+
+def limits_in(folder):
+    return list(map(float, (folder / "limits").read_text().split()))
 
 
 @pytest.fixture
@@ -36,7 +46,7 @@ def run(run_pytest, tmp_path):
     def output_and_limits(body, *options):
         (tmp_path / "test_it.py").write_text(TEST % body)
         result = run_pytest("--timeout=600", *options, tests=str(tmp_path / "test_it.py"), own_process=True)
-        return " ".join(result.stdout.str().split()), list(map(float, (tmp_path / "limits").read_text().split()))
+        return " ".join(result.stdout.str().split()), limits_in(tmp_path)
 
     return output_and_limits
 
@@ -60,3 +70,19 @@ def test_a_run_that_was_stopped_is_not_shrunk(run):
     output, limits = run("hang()", "--shrink")
     assert "it was stopped at its time limit" in output
     assert len(limits) == 1
+
+
+@pytest.mark.parametrize(("body", "fewest_runs", "text"), [(FAILS, 6, "found after"), ("hang()", 1, "left out")])
+def test_each_run_of_a_hunt_has_the_limit(tmp_path, body, fewest_runs, text):
+    (tmp_path / "test_it.py").write_text(TEST % body + MARK)
+    command = [sys.executable, "-m", "tester", "hunt", "test_it.py", "--seed=1", "--seconds=5", f"--solution={ROOT}"]
+    output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
+    limits = limits_in(tmp_path)
+    assert all(300 < each <= 600 for each in limits), limits
+    assert len(limits) >= fewest_runs
+    assert text in output
+
+
+def test_play_has_no_limit_even_if_the_test_is_marked(run):
+    _, limits = run(f"pytest.exit('enough')\n{MARK}", "-p", "tester.plugin.play", "--play=0,0,0,0")
+    assert limits == [0]
