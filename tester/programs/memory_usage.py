@@ -7,10 +7,12 @@ version of Python and on what the process did before. Sizes here follow from the
 from __future__ import annotations
 
 import functools
+import sys
 from array import array
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterator
 from enum import Enum
+from itertools import chain
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any
 
@@ -39,36 +41,56 @@ def largest_field(server: object) -> str:
 
 
 def _sizes(server: object) -> Counter[str]:
-    """The bytes by field. What a container holds, at any depth, counts for the field that holds the container."""
-    todo = [
-        (name, value, False) for name, value in (("", server), *_globals(type(server).__module__.partition(".")[0]))
-    ]
-    seen: set[object] = set()
+    """The bytes by field. What a container holds, at any depth, counts for the field that holds the container.
+
+    The objects of one type are measured together, since a server that leaks has very many of a few types.
+    """
+    roots = ("", server), *_globals(type(server).__module__.partition(".")[0])
+    todo = [(name, [value], False) for name, value in roots]
+    seen: defaultdict[type, set[object]] = defaultdict(set)
     sizes: Counter[str] = Counter()
-    # With a cache in a global, the host could not be used again.
-    is_data, is_the_labs, slots = functools.cache(_is_data), functools.cache(_is_the_labs), functools.cache(_slots)
     while todo:
-        field, value, is_item = todo.pop()
-        kind: Any = type(value)
-        is_small = kind in (int, float) or (kind in (str, bytes) and len(value) <= _SHORT)
-        identity = (kind, value) if is_small else id(value)
-        if identity in seen or not is_data(kind):
-            continue
-        seen.add(identity)
-        own, parts = _content(value)
-        sizes[field] += own
-        todo += [(field, part, kind is not MethodType) for part in parts]
-        if not is_small and not is_the_labs(kind):
-            attributes = _attributes(value, slots(kind))
-            sizes[field] += _REFERENCE * len(attributes)
-            todo += [(field if is_item else f"{kind.__name__}.{name}", each, is_item) for name, each in attributes]
+        field, values, are_items = todo.pop()
+        for kind, group in _by_type(values).items():
+            if not _is_data(kind):
+                continue
+            new = _unseen(kind, group, seen[kind])
+            size, parts = _content(kind, new)
+            sizes[field] += size
+            todo.append((field, parts, kind is not MethodType))
+            attributes = [] if _is_the_labs(kind) else _attributes(kind, new)
+            sizes[field] += _REFERENCE * sum(map(len, attributes))
+            if are_items:
+                todo.append((field, list(chain.from_iterable(map(dict.values, attributes))), True))
+            else:
+                todo += [(f"{kind.__name__}.{name}", [own[name]], False) for own in attributes for name in own]
     return sizes
+
+
+def _by_type(values: list[Any]) -> dict[type, list[Any]]:
+    groups: defaultdict[type, list[Any]] = defaultdict(list)
+    for value in values:
+        groups[type(value)].append(value)
+    return groups
+
+
+def _unseen(kind: type, values: list[Any], seen: set[object]) -> list[Any]:
+    """Returns those of `values` that are not in `seen`, and adds them. Numbers and short texts go by their value."""
+    if kind is int or kind is float:
+        keys = values
+    elif kind is str or kind is bytes:
+        keys = [text if len(text) <= _SHORT else id(text) for text in values]
+    else:
+        keys = list(map(id, values))
+    new = dict(zip(keys, values, strict=True))
+    for key in seen.intersection(new):
+        del new[key]
+    seen.update(new)
+    return list(new.values())
 
 
 def _globals(package: str) -> Iterator[tuple[str, Any]]:
     """What the modules of `package` and their classes hold, except under names of Python's such as `__spec__`."""
-    import sys  # only now: a host that has `sys` cannot be used again
-
     for module in [module for name, module in sys.modules.items() if name.partition(".")[0] == package]:
         classes = [each for each in vars(module).values() if isinstance(each, type) and not issubclass(each, Enum)]
         owners: list[Any] = [module, *(each for each in classes if each.__module__ == module.__name__)]
@@ -77,39 +99,39 @@ def _globals(package: str) -> Iterator[tuple[str, Any]]:
             yield from ((f"{owner.__name__}.{name}", value) for name, value in own)
 
 
-def _content(value: Any) -> tuple[int, list[Any]]:
-    """The bytes of `value` itself, and the objects that it contains."""
-    if isinstance(value, (int, float)):
-        return _NUMBER, []
-    if isinstance(value, (str, bytes, bytearray, array)):
-        return _OBJECT + len(value) * getattr(value, "itemsize", 1), []
-    if isinstance(value, dict):
-        return _OBJECT + _TABLE_PLACE * len(value), [*dict.keys(value), *dict.values(value)]
-    if isinstance(value, (set, frozenset)):
-        return _OBJECT + _TABLE_PLACE * len(value), list(value)
-    if isinstance(value, deque) and value.maxlen is not None:
-        return _OBJECT, []
-    if isinstance(value, (list, tuple, deque)):
-        return _OBJECT + _REFERENCE * len(value), list(value)
-    if isinstance(value, functools.partial):
-        return _OBJECT, [value.func, value.args, value.keywords]
-    return _OBJECT, [value.__self__] if isinstance(value, MethodType) else []
+def _content(kind: type, values: list[Any]) -> tuple[int, list[Any]]:
+    """The bytes of `values` themselves, which are all of type `kind`, and the objects that they contain."""
+    if issubclass(kind, (int, float)):
+        return _NUMBER * len(values), []
+    size = _OBJECT * len(values)
+    if issubclass(kind, (str, bytes, bytearray)):
+        return size + sum(map(len, values)), []
+    if issubclass(kind, array):
+        return size + sum(len(numbers) * numbers.itemsize for numbers in values), []
+    if issubclass(kind, dict):
+        views: list[Any] = [*map(dict.keys, values), *map(dict.values, values)]
+        return size + _TABLE_PLACE * sum(map(len, values)), list(chain.from_iterable(views))
+    if issubclass(kind, deque):
+        values = [queue for queue in values if queue.maxlen is None]
+    if issubclass(kind, (set, frozenset, list, tuple, deque)):
+        place = _TABLE_PLACE if issubclass(kind, (set, frozenset)) else _REFERENCE
+        return size + place * sum(map(len, values)), list(chain.from_iterable(values))
+    if issubclass(kind, functools.partial):
+        return size, [part for call in values for part in (call.func, call.args, call.keywords)]
+    return size, [method.__self__ for method in values] if kind is MethodType else []
 
 
-def _attributes(value: Any, slots: list[MemberDescriptorType]) -> list[tuple[str, Any]]:
-    kind: Any = type(value)
-    found = list(vars(value).items()) if kind.__dictoffset__ else []
-    for slot in slots:
-        try:
-            found.append((slot.__name__, slot.__get__(value)))
-        except AttributeError:  # it is empty
-            continue
-    return found
-
-
-def _slots(kind: type) -> list[MemberDescriptorType]:
+def _attributes(kind: Any, values: list[Any]) -> list[dict[str, Any]]:
+    """The attributes of `values`, which are all of type `kind`. An object has one table, and one for each slot."""
+    tables: list[dict[str, Any]] = list(map(vars, values)) if kind.__dictoffset__ else []
     spaces = [vars(base) for base in kind.__mro__ if "__slots__" in vars(base)]
-    return [each for space in spaces for each in space.values() if isinstance(each, MemberDescriptorType)]
+    for slot in (slot for space in spaces for slot in space.values() if isinstance(slot, MemberDescriptorType)):
+        for value in values:
+            try:
+                tables.append({slot.__name__: slot.__get__(value)})
+            except AttributeError:  # it is empty
+                continue
+    return tables
 
 
 def _is_data(kind: Any) -> bool:
