@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import bisect
 import math
 from collections.abc import Iterator
 from itertools import pairwise
@@ -38,10 +39,9 @@ def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
             continue
         if not called <= request.sent <= returned:
             continue
-        done = [
-            note for note in run.applied.get(reply.source, []) if request.arrival_orders[0] < note.order < reply.order
-        ]
-        if not done:
+        done = run.applied.get(reply.source, [])
+        first = bisect.bisect_right(done, request.arrival_orders[0], key=lambda note: note.order)
+        if first == len(done) or done[first].order >= reply.order:
             yield Clue(
                 f"server {reply.source} answered {request.source}'s {exchange.asked} with {exchange.error} at "
                 f"{seconds(reply.sent)}, though it had done no command since the request came: an answer needs the "

@@ -79,10 +79,10 @@ def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
             held = sorted(had.values(), reverse=True)[run.majority - 2] if len(had) >= run.majority - 1 else 0
             if own and held >= own and (since is None or held > since[0]):
                 since = held, at, order
-                later = [(place, commit) for place, commit in commits if place > order]
+                later = (commit for place, commit in commits if place > order)
                 applied = run.highest_applied(leader, run.reading.events + 1)
                 end = appends[-1].message.sent
-                if applied < held and end - at > 3 * _LATE_NS and all(commit < held for _, commit in later):
+                if applied < held and end - at > 3 * _LATE_NS and all(commit < held for commit in later):
                     owners = ", ".join(sorted(name for name, last in had.items() if last >= held))
                     yield Clue(
                         f"leader {leader} of term {term} has had the acknowledgement of index {held} by server "
