@@ -62,8 +62,7 @@ class HostSettings(msgspec.Struct, array_like=True):
 
     `key`, `path` and `calm` are for its `Streams`, and so are `overrides`, which are (stream, decision, value) triples.
     `stretch_steps`, `changes`, `locks_between_stalls` and `stalls_calls_only` are for its `StallPlan`. A host
-    that `is_stormy` can be stalled at locks, and may wait for a lock for any time. If its `program` is named, it may
-    take over the modules of a host that has ended.
+    that `is_stormy` can be stalled at locks, and may wait for a lock for any time.
     """
 
     name: str
@@ -83,6 +82,7 @@ class HostSettings(msgspec.Struct, array_like=True):
     stalls_calls_only: bool = False
     is_stormy: bool = False
     program: str = ""
+    """Unused. Stored inboxes have a value in this position."""
     stalls_at_variables: bool = False
     """False only in inboxes that were recorded without these preemption points."""
     stalled_line: StalledLine | None = None

@@ -5,7 +5,7 @@ r"""`Lock`, `RLock` and `Condition` as server code on a host sees them.
 
 As in CPython, the next thread that asks gets a released lock, even if others have waited longer. A waiter that finds
 the lock taken again keeps its place at the head of the queue. Each lock knows its owner, so that `diagnosis` can tell
-which thread waits for which.
+which thread waits for which. Under some schedules a thread may stall just before it takes a lock.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import sys
 from collections import deque
 from collections.abc import Callable
 from types import CodeType
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 from labrpc.base.context import HostEnded
 from labrpc.virtual import diagnosis
@@ -32,7 +32,7 @@ _OUTSIDE = GreenThread(0, "outside the host's threads")
 class _OwnedLock(NumberedObject):
     """The common part of both kinds of lock: an owner, and a queue of threads that wait for the lock."""
 
-    __slots__ = ("_observer", "_waiters", "owner", "taken_at")
+    __slots__ = ("_lab_stalls", "_observer", "_waiters", "owner", "taken_at")
 
     is_signal: bool
 
@@ -45,6 +45,19 @@ class _OwnedLock(NumberedObject):
         ends without a release can be named by it. A `with` cannot forget to release."""
         self._waiters: deque[GreenThread] | None = None
         self._observer = self._lab_host.observer
+        self._lab_stalls = self._lab_host.stalls_at_locks
+        """Whether a thread may stall just before it takes this lock."""
+
+    @classmethod
+    def _without_stalls(cls) -> Self:
+        """Makes a lock for the inside of a queue or a barrier, which the schedule treats as one step."""
+        lock = cls()
+        lock._lab_stalls = False
+        return lock
+
+    def _may_stall(self) -> None:
+        if self._lab_stalls:
+            self._lab_host.may_stall()
 
     def _take(self) -> None:
         thread = self._lab_host.current or _OUTSIDE
@@ -66,8 +79,7 @@ class _OwnedLock(NumberedObject):
         if self._waiters:
             self._lab_host.unpark(self._waiters.popleft())
 
-    def _acquire_held(self, blocking: bool, timeout: float) -> bool:
-        """The general `acquire`: takes any arguments, and the lock may be held."""
+    def _acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         deadline = None
         if timeout != -1:
             if not blocking:
@@ -138,12 +150,8 @@ class Lock(_OwnedLock):
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         """Takes the lock. Returns False if it is not free at once (`blocking` false) or within `timeout` seconds."""
-        if self.owner is None and blocking is True and timeout == -1:
-            self.owner = thread = self._lab_host.current or _OUTSIDE
-            thread.locks_held += 1
-            if self._observer is not None:
-                self._observer.locked(self)
-        elif not self._acquire_held(blocking, timeout):
+        self._may_stall()
+        if not self._acquire(blocking, timeout):
             return False
         caller = sys._getframe(1)
         self.taken_at = caller.f_code, caller.f_lasti
@@ -171,25 +179,11 @@ class Lock(_OwnedLock):
         return self.owner is not None
 
     def __enter__(self) -> bool:
-        if self.owner is None:
-            self.owner = thread = self._lab_host.current or _OUTSIDE
-            thread.locks_held += 1
-            if self._observer is not None:
-                self._observer.locked(self)
-            return True
-        return self._acquire_held(True, -1)
+        self._may_stall()
+        return self._acquire()
 
     def __exit__(self, kind: object, error: object, trace: object) -> None:
-        owner = self.owner
-        if owner is None or self._waiters or owner is not self._lab_host.current:
-            self.release()
-        else:
-            self.owner = None
-            owner.locks_held -= 1
-            if self._observer is not None:
-                self._observer.unlocked(self, owner)
-            if owner.on_visible is not None:
-                owner.on_visible(owner, None)
+        self.release()
 
     def __repr__(self) -> str:
         state = "unlocked" if self.owner is None else "locked"
@@ -203,7 +197,7 @@ class Lock(_OwnedLock):
     _release_save = release
 
     def _acquire_restore(self, saved: None) -> None:
-        Lock.__enter__(self)
+        self._acquire()
 
 
 class RLock(_OwnedLock):
@@ -220,20 +214,18 @@ class RLock(_OwnedLock):
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         """Takes the lock once more. Returns False if that is not possible at once or within `timeout` seconds."""
-        thread = self._lab_host.current or _OUTSIDE
-        if self.owner is thread:
-            self._count += 1
-            return True
-        if self.owner is None and blocking is True and timeout == -1:
-            self.owner = thread
-            thread.locks_held += 1
-            if self._observer is not None:
-                self._observer.locked(self)
-        elif not self._acquire_held(blocking, timeout):
+        self._may_stall()
+        if not self._acquire_again(blocking, timeout):
             return False
-        caller = sys._getframe(1)
-        self.taken_at = caller.f_code, caller.f_lasti
-        self._count = 1
+        if self._count == 1:
+            caller = sys._getframe(1)
+            self.taken_at = caller.f_code, caller.f_lasti
+        return True
+
+    def _acquire_again(self, blocking: bool = True, timeout: float = -1) -> bool:
+        if self.owner is not (self._lab_host.current or _OUTSIDE) and not self._acquire(blocking, timeout):
+            return False
+        self._count += 1
         return True
 
     def release(self) -> None:
@@ -257,14 +249,10 @@ class RLock(_OwnedLock):
             return self.owner is not None
 
     def __enter__(self) -> bool:
-        if self.owner is None:
-            self.owner = thread = self._lab_host.current or _OUTSIDE
-            thread.locks_held += 1
-            if self._observer is not None:
-                self._observer.locked(self)
-            self._count = 1
-            return True
-        return self.acquire()
+        self._may_stall()
+        if self.owner is not None:
+            self._may_stall()  # stored runs count a held lock as two places for a stall
+        return self._acquire_again()
 
     def __exit__(self, kind: object, error: object, trace: object) -> None:
         self.release()
@@ -292,7 +280,7 @@ class RLock(_OwnedLock):
         return count
 
     def _acquire_restore(self, count: int) -> None:
-        self._acquire_held(True, -1)
+        self._acquire()
         self._count = count
 
 

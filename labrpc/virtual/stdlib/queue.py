@@ -1,9 +1,4 @@
-"""`queue` as server code on a host sees it.
-
-The code in this package is never preempted. So `put` and `get` on a plain queue do not take the mutex if they need not
-wait and no thread holds it. Priority queues and subclasses always take it, because they call code under test (`__lt__`,
-`_put`).
-"""
+"""`queue` as server code on a host sees it."""
 
 from __future__ import annotations
 
@@ -17,7 +12,7 @@ from typing import Any
 from labrpc.virtual import diagnosis
 from labrpc.virtual.green_thread import GreenThread
 from labrpc.virtual.stdlib.locks import Condition, Lock
-from labrpc.virtual.stdlib.wait_queues import HostObject, deadline_after, notify
+from labrpc.virtual.stdlib.wait_queues import HostObject, deadline_after
 
 __all__ = ["Empty", "Full", "LifoQueue", "PriorityQueue", "Queue", "ShutDown", "SimpleQueue"]
 
@@ -36,20 +31,13 @@ class Queue(HostObject):
 
     __module__ = "queue"
 
-    _lab_is_plain = True
-    """Whether `_qsize`, `_put` and `_get` are defined here and so call no code under test."""
-
     __class_getitem__: Any = classmethod(GenericAlias)
-
-    def __init_subclass__(cls, **kwargs: Any) -> None:
-        super().__init_subclass__(**kwargs)
-        cls._lab_is_plain = False
 
     def __init__(self, maxsize: int = 0) -> None:
         super().__init__()
         self.maxsize = maxsize
         self._init(maxsize)
-        self.mutex = Lock()
+        self.mutex = Lock._without_stalls()
         self.not_empty = Condition(self.mutex)
         self.not_full = Condition(self.mutex)
         self.all_tasks_done = Condition(self.mutex)
@@ -66,20 +54,6 @@ class Queue(HostObject):
             Full: no place is free now (`block` false) or within `timeout` seconds.
             ShutDown: the queue was shut down.
         """
-        if (
-            timeout is None
-            and self._lab_is_plain
-            and self.mutex.owner is None
-            and not self.is_shutdown
-            and not 0 < self.maxsize <= self._qsize()
-        ):
-            self._put(item)
-            self.unfinished_tasks += 1
-            if self._lab_host.observer is not None:
-                self._lab_host.synchronize(self.mutex)
-            if self.not_empty._waiters:
-                notify(self._lab_host, self.not_empty._waiters, 1)
-            return
         with self.not_full:
             self._lab_check_open()
             if self.maxsize > 0:
@@ -101,13 +75,6 @@ class Queue(HostObject):
             Empty: there is no item now (`block` false) or within `timeout` seconds.
             ShutDown: the queue was shut down and is empty.
         """
-        if timeout is None and self._lab_is_plain and self.mutex.owner is None and self._qsize():
-            if self._lab_host.observer is not None:
-                self._lab_host.synchronize(self.mutex)
-            item = self._get()
-            if self.not_full._waiters:
-                notify(self._lab_host, self.not_full._waiters, 1)
-            return item
         with self.not_empty:
             if self.is_shutdown and not self._qsize():
                 raise ShutDown
@@ -214,9 +181,6 @@ class LifoQueue(Queue):
 
     def _get(self) -> Any:
         return self.queue.pop()
-
-
-LifoQueue._lab_is_plain = True
 
 
 class PriorityQueue(Queue):

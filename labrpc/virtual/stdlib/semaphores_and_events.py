@@ -159,7 +159,7 @@ class Barrier(NumberedObject):
         self._parties = parties
         self._action = action
         self._timeout = timeout
-        self._cond = Condition(Lock())
+        self._cond = Condition(Lock._without_stalls())
         self._cond.waits_for = "waits at a Barrier"
         self._round = _Round()
 

@@ -13,7 +13,7 @@ from labrpc.base.code_rules import (
 )
 from labrpc.base.verdict import Verdict
 from labrpc.errors import CodeFault
-from tests.harness.conftest import header_line
+from tests.harness.conftest import FixedDisturbance, header_line
 from tests.harness.verdicts import assert_breaks, breaks, golden
 
 BASE = """
@@ -113,6 +113,26 @@ def test_a_function_that_ends_without_a_release_is_named(lab, world):
     error = fault(lab, world, methods)
     check(error, NO_DEADLOCK, 0, place=line_of(methods, "self.mu.acquire()"))
     assert line_of(methods, "# here") in str(error)
+
+
+@pytest.mark.parametrize("kind", ["Lock", "RLock", "Condition"])
+def test_a_forgotten_lock_is_named_by_the_servers_line_also_where_threads_stall_at_locks(lab, kind):
+    methods = f"""
+    def go(self):
+        self.mu = threading.{kind}()
+        thread = threading.Thread(target=self.look)
+        thread.start()
+        thread.join()
+        self.mu.acquire()
+    def look(self):
+        self.mu.acquire()  # here
+"""
+    disturbance = FixedDisturbance(longest_stall_ns=1000)
+    disturbance.locks_between_stalls = 2
+    cluster = lab(BASE + methods, disturbance=disturbance)
+    with pytest.raises(AssertionError) as caught:
+        cluster.server(0).call("go")
+    assert f"in look ({line_of(methods, '# here')})" in str(caught.value)
 
 
 def test_a_lock_used_as_a_signal_is_no_deadlock_but_a_warning(lab, world):

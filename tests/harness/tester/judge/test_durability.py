@@ -14,6 +14,7 @@ from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tester.clusters.service_cluster import ReplicatedKVCluster
 from tester.judge.durability import DurabilityProbe
+from tester.judge.throwaway_server import ThrowawayServer
 from tester.judge.trace.payload_decoding import message_body
 from tests.harness.conftest import FixedDisturbance
 
@@ -111,3 +112,43 @@ def test_a_server_that_cannot_answer_has_no_known_term(cluster, acknowledged):
     follower, append = acknowledged
     assert probe(cluster).saved_term(follower, "Raft.append_entries", Record("AppendEntriesArgs", {})) is None
     assert probe(cluster).saved_term(follower, "Raft.no_such_method", append) is None
+
+
+LEAVES_A_LOCK_HELD = """
+import threading
+from dataclasses import dataclass
+from labrpc import message, rpc
+
+@message
+@dataclass
+class Args:
+    term: int
+
+ApplyMsg = None
+taken_for_good = threading.Lock()
+
+class Raft:
+    service_name = "Raft"
+
+    def __init__(self, peers, me, persister, apply_ch):
+        taken_for_good.acquire()
+
+    @rpc
+    def request_vote(self, args: Args) -> Args:
+        return args
+
+    def kill(self):
+        pass
+"""
+
+
+def test_a_question_that_kept_modules_leave_unanswered_goes_to_a_new_host(tmp_path):
+    (tmp_path / "raft").mkdir()
+    (tmp_path / "raft" / "__init__.py").write_text(LEAVES_A_LOCK_HELD)
+    run = Run(1, Options(solution=tmp_path, disturbance=FixedDisturbance()))
+    cluster = RaftCluster(run, 1)
+    server = ThrowawayServer(cluster.machines, cluster.coordinator, 1, "")
+    replies = [server.ask(0, "Raft.request_vote", [Record("Args", {"term": term})])[0] for term in range(6)]
+    server.close()
+    run.close()
+    assert [reply and reply.term for reply in replies] == list(range(6))

@@ -1,0 +1,47 @@
+"""The modules that the judge's throwaway host keeps from one boot to the next.
+
+The judge boots that host thousands of times in a run, and an import takes ten times as long as the rest of a boot. The
+modules are put back as far as `Definitions` can, which is not quite a fresh import. So the judge confirms each finding
+on a new host, and no server of the run ever gets such modules.
+"""
+
+from __future__ import annotations
+
+from labrpc.hosts.code.bundle import CodeBundle
+from labrpc.hosts.code.definitions import Definitions
+from labrpc.hosts.coroutines import end_tasks
+from labrpc.virtual.kernel import Kernel
+
+__all__ = ["KeptModules"]
+
+_OF_EVENT_LOOPS = "loop", "loops", "sockets"
+"""The entries of `host.stdlib` that are of no use once the host's threads have ended."""
+
+
+class KeptModules:
+    """Records what `host` holds right after it has imported its program."""
+
+    def __init__(self, host: Kernel, bundle: CodeBundle) -> None:
+        self._host, self._bundle = host, bundle
+        self._own = self._own_names()
+        self._types = dict(host.registry.types)
+        modules = host.loader.modules
+        libraries = [module for name, module in modules.items() if name not in self._own]
+        self._definitions = Definitions([modules[name] for name in self._own], [host.loader.builtins, *libraries])
+
+    def restore(self) -> bool:
+        """Undoes what the last boot did to the modules. Returns whether that was possible."""
+        host = self._host
+        for name in self._own_names():
+            if name not in self._own:  # a function has imported it
+                del host.loader.modules[name]
+        if "asyncio.tasks" in host.loader.modules:
+            end_tasks(host.loader.modules)
+        for name in _OF_EVENT_LOOPS:
+            host.stdlib.pop(name, None)
+        host.registry.takes_strangers, host.registry.types = False, dict(self._types)
+        return self._definitions.restore()
+
+    def _own_names(self) -> list[str]:
+        bundle = self._bundle
+        return [name for name in self._host.loader.modules if name in bundle.modules or name in bundle.packages]
