@@ -1,7 +1,7 @@
 """Where the lab's material lies: graded tests, handouts, mutants, and whatever else students are given.
 
 a checkout, or a student's tree    tests/labs, docs/handouts, tests/mutants, pyproject.toml, … beside raft/
-an installed package               the same paths below tester/material/, where setup.py puts them (most in an archive)
+an installed package               the same paths below tester/material/, where pyproject.toml puts them
 the students' package              likewise, with all else of their tree that is not the lab's code
 """
 

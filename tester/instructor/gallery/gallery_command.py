@@ -46,9 +46,6 @@ def gallery_command(
 
     To show another mistake: add its entry, then run tester gallery NAME.
     """
-    from tester.instructor.mutants import refuse_package
-
-    refuse_package()
     from tester.instructor.gallery.make_gallery import make_gallery
 
     out_console, err_console = Console(highlight=False), Console(stderr=True, highlight=False)

@@ -31,7 +31,7 @@ from tester.instructor.grading.term.facts import Facts, stored_course
 from tester.instructor.grading.term.matching import Matcher
 from tester.instructor.grading.term.teams import read_teams, set_teams
 from tester.instructor.release.own_parts import files_of_own_parts
-from tester.instructor.release.release_rules import rules_file
+from tester.instructor.release.release_rules import FILE as RELEASE_RULES
 from tester.instructor.release.skeleton import ModuleRules, exported_names, skeleton
 from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, packages_of
 
@@ -215,7 +215,7 @@ def _skeleton_and_reference(package: str) -> tuple[Files, Files]:
         }
     if package not in LAB_PACKAGES:
         return {path: text for path, text in files_of_own_parts().items() if path in files}, files
-    rules = {path: each for path, each in load(rules_file(root), _Release).modules.items() if path in files}
+    rules = {path: each for path, each in load(root / RELEASE_RULES, _Release).modules.items() if path in files}
     exported: dict[str, frozenset[str]] = {}
     for path in sorted(rules, key=lambda path: path.endswith("__init__.py")):  # packages export names of modules
         exported[module_of(path)] = exported_names(files[path].decode(), rules[path], exported)

@@ -21,9 +21,6 @@ def register(app: typer.Typer) -> None:
 
 
 def _run(out: Console, err: Console, request: FalseAlarmsRequest) -> int:
-    from tester.instructor.mutants import refuse_package
-
-    refuse_package()
     from tester.instructor.matrix.false_alarms import false_alarms
 
     return false_alarms(out, err, request)

@@ -20,9 +20,6 @@ def register(app: typer.Typer) -> None:
 
 
 def _run(out: Console, err: Console, request: TuneRunsRequest) -> int:
-    from tester.instructor.mutants import refuse_package
-
-    refuse_package()
     from tester.instructor.matrix.tune_runs import tune_runs
 
     return tune_runs(out, err, request)

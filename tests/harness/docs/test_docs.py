@@ -311,7 +311,7 @@ def test_files_that_a_page_names_exist(page):
             r"`((?:benchmarks|deploy|docs|kvraft|labrpc|mapreduce|raft|shardkv|tester|tests|txnkv)/[\w./-]+)`", text
         )
     )
-    made = {path for path in named if "_build" in path or path == "tester/material/"}  # by `make docs` and setup.py
+    made = {path for path in named if "_build" in path or path == "tester/material/"}  # by `make docs` and a build
     assert [path for path in sorted(named - examples - made) if not (ROOT / path).exists()] == []
 
 

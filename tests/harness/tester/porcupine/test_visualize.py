@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 from collections.abc import Iterator
-from importlib import resources
 from typing import Any
 
 import pytest
@@ -203,11 +202,6 @@ def test_it_is_written_to_a_path_or_a_file(tmp_path):
     file = io.StringIO()
     exported(register_model(), info, file, time_unit="ns")
     assert (tmp_path / "page.html").read_text(encoding="utf-8") == file.getvalue()
-
-
-def test_the_parts_of_the_page_are_packaged():
-    pyproject = resources.files("tester").joinpath("..", "pyproject.toml").read_text(encoding="utf-8")
-    assert '"tester.porcupine" = ["page/*"]' in pyproject
 
 
 # -------------------------------------------------------------- in a browser

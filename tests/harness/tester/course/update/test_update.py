@@ -337,6 +337,35 @@ def test_a_folder_that_leads_elsewhere_is_not_written_to(tree, tmp_path):
     assert (tmp_path / "shared" / "network.py").read_text() == FIRST["labrpc/network.py"]
 
 
+SETUPTOOLS = FIRST["pyproject.toml"] + '[build-system]\nbuild-backend = "setuptools.build_meta"\n'
+
+
+@pytest.fixture
+def tree_with_setup_py(tree) -> Path:
+    """A student's tree of a release that was built with setuptools."""
+    files = FIRST | {"pyproject.toml": SETUPTOOLS, "setup.py": "setup()\n"}
+    write(tree, files)
+    (tree / MARKER).write_bytes(marker_of(("raft", "kvraft"), release_of(files).files).text())
+    return tree
+
+
+def test_setup_py_goes_with_the_pyproject_that_needed_it(tree_with_setup_py):
+    update(tree_with_setup_py)
+    assert contents(tree_with_setup_py).keys() == {*NEXT, MARKER}
+
+
+def test_setup_py_stays_as_long_as_an_edited_pyproject_needs_it(tree_with_setup_py):
+    tree = tree_with_setup_py
+    write(tree, {"pyproject.toml": f"{SETUPTOOLS}[tool.mine]\n"})
+    for _ in range(2):
+        update(tree)
+        assert contents(tree)["setup.py"] == "setup()\n"
+
+    write(tree, {"pyproject.toml": contents(tree)["pyproject.toml.new"] + "[tool.mine]\n"})
+    update(tree)
+    assert contents(tree).keys() == {*NEXT, MARKER, "pyproject.toml.new"}
+
+
 def test_something_else_in_the_place_of_a_file_is_an_error(tree):
     write(tree, {"labrpc/clock.py/x": ""})
     with pytest.raises(UsageError, match=r"the lab has a file labrpc/clock.py, but in .* something else"):

@@ -178,7 +178,7 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
         ('addopts_without = [', 'addopts_without = ["-q", ', "addopts no longer contain -q"),
         ('[modules."kvraft/lock.py"]', '[modules."kvraft/locks.py"]', "rules for exactly the modules under made"),
         ('given = ["StateMachine"]', 'given = "StateMachine"', "expected `array`, got `str`"),
-        ('packaged =', 'packaged', "tester/instructor/release/release.toml is not TOML: "),
+        ('tables =', 'tables', "tester/instructor/release/release.toml is not TOML: "),
     ],
     ids=range(14),
 )  # fmt: skip
@@ -186,6 +186,15 @@ def test_a_release_toml_that_does_not_fit_is_an_error(project, before, after, co
     change(project / FILE, before, after)
     with pytest.raises(UsageError, match=complaint):
         check_tree(changed := load_manifest(project), make_tree(changed))
+
+
+@pytest.mark.slow
+def test_a_release_toml_from_the_time_of_setup_py_gives_the_same_tree(project, made):
+    change(project / FILE, "[files]", 'packaged = ["tests/mutants/**"]\nnot_packaged = ["tester/x.py"]\n[files]')
+    change(project / FILE, '"LICENSE",', '"LICENSE", "setup.py",')
+    change(project / FILE, "tables = [", 'tables = ["tool.setuptools.packages.find", "tool.setuptools.package-data",')
+    change(project / FILE, "\nwithout = [", """\nwithout = ['tool.setuptools.package-data."kvraft.service"',""")
+    assert make_tree(load_manifest(project)) == made
 
 
 @pytest.mark.slow
@@ -356,7 +365,7 @@ def test_dependencies_are_ours_and_pinned_as_ours(tree):
     assert "pytester" in ours["tool"]["pytest"]["ini_options"]["addopts"]
     assert "optional-dependencies" not in made["project"]
     assert "pytester" not in made["tool"]["pytest"]["ini_options"]["addopts"]
-    assert made["tool"].keys() == {"setuptools", "pytest", "mypy", "pyright"}
+    assert made["tool"].keys() == {"hatch", "pytest", "mypy", "pyright"}
     pins = tree["constraints.txt"].decode().splitlines()[1:]
     assert set(pins) < set((ROOT / "constraints.txt").read_text().splitlines())
     names = {pin.partition("==")[0].lower() for pin in pins}
@@ -368,13 +377,14 @@ def test_toml_that_is_written_says_what_was_read():
     ours = (
         '[project]\nname = "ä \\"x\\""\nkeywords = ["a", "b"]\n[project.urls]\n"a b" = "c"\n[tool.pytest.ini_options]\n'
     )
-    ours += 'addopts = ["-q", "-x"]\n[tool.setuptools.packages.find]\ninclude = ["b", "a"]\n'
+    ours += 'addopts = ["-q", "-x"]\n[tool.hatch.build]\nonly-include = ["a", "a.py", "b", "c.py"]\n'
+    ours += '[tool.hatch.build.targets.wheel]\ndev-mode-dirs = ["."]\nforce-include = {x = "y"}\n'
     rules = {"tables": ["project", "tool"], "without": ["project.keywords"], "addopts_without": ["-x"]}
-    assert tomllib.loads(pyproject(ours, rules)) == {
+    assert tomllib.loads(pyproject(ours, rules, ["a/x.py", "bc/x.py", "c.py"])) == {
         "project": {"name": 'ä "x"', "urls": {"a b": "c"}},
         "tool": {
             "pytest": {"ini_options": {"addopts": ["-q"]}},
-            "setuptools": {"packages": {"find": {"include": ["a", "b"]}}},
+            "hatch": {"build": {"only-include": ["a", "c.py"], "targets": {"wheel": {"dev-mode-dirs": ["."]}}}},
         },
     }
 

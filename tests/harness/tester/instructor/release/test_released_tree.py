@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import ast
-import importlib.metadata
-import importlib.util
 import json
 import re
 import shutil
@@ -362,11 +360,8 @@ def test_with_the_reference_back_in_its_place_tests_pass(own):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(importlib.util.find_spec("setuptools") is None, reason="setuptools is not installed here")
 def test_it_installs_into_a_fresh_environment(own, tmp_path):
     """Offline: the packages that it needs are this environment's."""
-    if int(importlib.metadata.version("setuptools").partition(".")[0]) < 77:
-        pytest.skip("setuptools here is older than 77")
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", str(tmp_path / "venv")], check=True)
     python = tmp_path / "venv" / "bin" / "python"
     [folder] = (tmp_path / "venv" / "lib").glob("python*/site-packages")

@@ -252,8 +252,6 @@ def test_it_is_written_to_a_path(tmp_path):
     assert (tmp_path / "page.html").read_text(encoding="utf-8") == expected
 
 
-def test_the_parts_of_the_page_are_packaged_and_short():
-    pyproject = resources.files("tester").joinpath("..", "pyproject.toml").read_text(encoding="utf-8")
-    assert '"tester.report.timeline" = ["page/*"]' in pyproject
+def test_the_parts_of_the_page_are_short():
     for part in resources.files("tester.report.timeline").joinpath("page").iterdir():
         assert len(part.read_text(encoding="utf-8").splitlines()) < 500, part.name
