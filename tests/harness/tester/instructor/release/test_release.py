@@ -190,7 +190,7 @@ def test_a_release_toml_that_does_not_fit_is_an_error(project, before, after, co
 
 @pytest.mark.slow
 def test_a_release_toml_from_the_time_of_setup_py_gives_the_same_tree(project, made):
-    change(project / FILE, "[files]", 'packaged = ["tests/mutants/**"]\nnot_packaged = ["tester/x.py"]\n[files]')
+    change(project / FILE, "\n[files]", '\npackaged = ["tests/mutants/**"]\nnot_packaged = ["tester/x.py"]\n[files]')
     change(project / FILE, '"LICENSE",', '"LICENSE", "setup.py",')
     change(project / FILE, "tables = [", 'tables = ["tool.setuptools.packages.find", "tool.setuptools.package-data",')
     change(project / FILE, "\nwithout = [", """\nwithout = ['tool.setuptools.package-data."kvraft.service"',""")
