@@ -1,7 +1,8 @@
 """Decides on one partition with the fastest method that works, and finds the evidence for the verdict.
 
 First comes the model's own decision. If there is none and the partition is small, the textbook search gets a small
-budget. After that comes the general search.
+budget: a history of many keys is checked two to three times as fast if most of them need no more. After that comes the
+general search.
 
 An operation that never returned may take effect at any later time, so each of them slows all the rest of the general
 search. Where there are many, a first search considers only the latest ones. If it finds no order, the full one follows.
@@ -15,7 +16,7 @@ from collections.abc import Callable, Iterator
 from tester.porcupine.errors import ModelError
 from tester.porcupine.explain import explain_stuck, where
 from tester.porcupine.linearization_info import is_in_time
-from tester.porcupine.model import CheckResult, Decision, Model, Operation, Traits
+from tester.porcupine.model import CheckResult, Decision, Model, Operation
 from tester.porcupine.model_steps import Stepper, replay
 from tester.porcupine.stage_search import StageSearch, traits_of
 from tester.porcupine.unknown_outcomes import Dive, StateGraph, Sweep
@@ -49,7 +50,6 @@ class PartitionCheck:
         self._boxed = False
         self._is_hopeful = True
         """Whether the search considers only the latest operations that never returned."""
-        self._traits: list[Traits] = []
         self._order: list[int] | None = None
         self._run: Iterator[None] | None = None
         self._rivals: list[Dive | Sweep] = []
@@ -88,10 +88,8 @@ class PartitionCheck:
 
     def _plain(self) -> None:
         stepper = self._stepper()
-        self._traits = traits_of(stepper)
-        observers = None if self.model.traits is None else [traits.observer for traits in self._traits]
         budget = _BUDGET_FACTOR * len(self.operations) + _BUDGET
-        verdict, order = plain_search(stepper, observers, budget=budget)
+        verdict, order = plain_search(stepper, budget=budget)
         if verdict is CheckResult.OK:
             self._accept(stepper, order)
         self.verdict = verdict
@@ -104,7 +102,7 @@ class PartitionCheck:
             self._rivals = [Dive(graph), Sweep(graph)]
         self._is_hopeful &= pending > 2 * _MOST_PENDING
         most = _MOST_PENDING if self._is_hopeful else None
-        self.search = StageSearch(self.model, stepper, self._traits or traits_of(stepper), most_pending=most)
+        self.search = StageSearch(self.model, stepper, traits_of(stepper), most_pending=most)
         self._run = self.search.run()
 
     def _slice(self) -> None:

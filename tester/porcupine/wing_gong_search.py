@@ -6,10 +6,6 @@ If it meets a return, the last choice was wrong, and is undone.
 
 The search needs no tables, so it decides easy histories before a more complex search has been set up. But its memo
 holds masks as wide as the history, so it is not for long ones.
-
-Observers (`Traits.observer`) are linearized as soon as they are possible, and this choice is never undone. The reason:
-if r is an observer that is possible now, and A·r·B completes the linearization, then r·A·B does too. r has the right
-result now, changes nothing for A, and does not delay any other operation.
 """
 
 from __future__ import annotations
@@ -47,28 +43,21 @@ class Prefixes:
 
 
 def plain_search(
-    stepper: Stepper,
-    observers: Sequence[bool] | None = None,
-    *,
-    budget: int | None = None,
-    prefixes: Prefixes | None = None,
+    stepper: Stepper, *, budget: int | None = None, prefixes: Prefixes | None = None
 ) -> tuple[CheckResult, list[int]]:
-    """(verdict, linearization). The verdict is UNKNOWN after more than `budget` steps of the model.
+    """Returns the verdict and the linearization. The verdict is UNKNOWN after more than `budget` steps of the model.
 
     Args:
-        observers: for each operation, whether it is an observer.
         prefixes: collects every partial linearization at which the search got stuck.
     """
     operations = stepper.operations
     entries: list[tuple[Any, int, int]] = []
     left = 0
     for index, operation in enumerate(operations):
+        entries.append((operation.call_time, 0, index))
         if operation.return_time is not None:
-            entries.append((operation.call_time, 0, index))
             entries.append((operation.return_time, 1, index))
             left += 1
-        elif observers is None or not observers[index]:  # an observer that never returned has no result to check
-            entries.append((operation.call_time, 0, index))
     entries.sort()  # at equal times, calls come first, because intervals are closed
     count = len(entries)
     following = [*range(1, count + 1), 0]  # entry 0 is the head; entries are numbered from 1
@@ -87,7 +76,7 @@ def plain_search(
     state = stepper.initial
     done = 0  # the mask of linearized operations
     seen: set[tuple[int, Any]] = set()
-    trail: list[tuple[int, Any, bool]] = []  # (call entry, the state before it, whether it is never undone)
+    trail: list[tuple[int, Any]] = []  # (call entry, the state before it)
     steps = 0
     entry = following[0]
     while left:
@@ -97,17 +86,12 @@ def plain_search(
                 return CheckResult.UNKNOWN, []
             index = operation_at[entry]
             after = apply(state, index)
-            if after is IMPOSSIBLE:
+            key = (done | 1 << index, after)
+            if after is IMPOSSIBLE or key in seen:
                 entry = following[entry]
                 continue
-            forced = observers is not None and observers[index]
-            if not forced:
-                key = (done | 1 << index, after)
-                if key in seen:
-                    entry = following[entry]
-                    continue
-                seen.add(key)
-            trail.append((entry, state, forced))
+            seen.add(key)
+            trail.append((entry, state))
             done |= 1 << index
             state = after
             before, behind = preceding[entry], following[entry]
@@ -122,21 +106,18 @@ def plain_search(
             entry = following[0]
             continue
         if prefixes is not None:
-            prefixes.offer([operation_at[call] for call, _, _ in trail])
-        while True:
-            if not trail:
-                return CheckResult.ILLEGAL, []
-            entry, state, forced = trail.pop()
-            index = operation_at[entry]
-            done ^= 1 << index
-            back = return_entry[index]
-            if back:
-                following[preceding[back]] = back
-                preceding[following[back]] = back
-                left += 1
-            following[preceding[entry]] = entry
-            preceding[following[entry]] = entry
-            if not forced:
-                break
+            prefixes.offer([operation_at[call] for call, _ in trail])
+        if not trail:
+            return CheckResult.ILLEGAL, []
+        entry, state = trail.pop()
+        index = operation_at[entry]
+        done ^= 1 << index
+        back = return_entry[index]
+        if back:
+            following[preceding[back]] = back
+            preceding[following[back]] = back
+            left += 1
+        following[preceding[entry]] = entry
+        preceding[following[entry]] = entry
         entry = following[entry]
-    return CheckResult.OK, [operation_at[call] for call, _, _ in trail]
+    return CheckResult.OK, [operation_at[call] for call, _ in trail]
