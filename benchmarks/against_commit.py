@@ -1,10 +1,11 @@
-"""Compares the CPU time of this tree with that of a commit, to show what a change costs.
+"""Compares the CPU time of graded tests in this tree with that at a commit, to show what a change costs.
 
-    python -m benchmarks.against_commit [WORK…] [--commit COMMIT]        by default HEAD
+    python -m benchmarks.against_commit                                 all tests on the reference, against HEAD
+    python -m benchmarks.against_commit --commit COMMIT --solution DIR -m "2B or 2C" --servers processes
 
-Both trees do the same work at the same time on one CPU, so that a machine whose speed varies slows both alike. The work
-is in `paired_work.py`. Each tree runs its own version of the graded tests that the earlier commit has. Both trees must
-come to the same result.
+Other options go to pytest. Both trees run at the same time on one CPU, so that a machine whose speed varies slows both
+alike. Each runs its own version of the tests, and none may fail. A test whose journal has changed does other work, so
+the last row sums only the tests with equal journals.
 """
 
 from __future__ import annotations
@@ -15,22 +16,26 @@ import os
 import shutil
 import subprocess
 import sys
-from argparse import ArgumentParser
+from argparse import ArgumentParser, RawDescriptionHelpFormatter
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from tempfile import TemporaryDirectory
-
-from benchmarks.paired_work import WORKS
-from tester.instructor import correct_designs
-from tests.harness.solutions import plant_mutant
+from typing import NamedTuple
 
 ROOT = Path(__file__).parent.parent
-CORRECT = ("reference", "a-thread-a-call", "thread-a-peer", "actor")
-BROKEN = ("busy-election-timer", "double-vote")
+
+
+class Timed(NamedTuple):
+    """The result of one test in one tree."""
+
+    cpu_s: float
+    journal_hash: str
 
 
 def unpack(commit: str, folder: Path) -> Path:
     """Writes the tree of `commit` into `folder`/old, and returns that."""
-    subprocess.run(["git", "archive", "-o", str(folder / "old.zip"), commit], cwd=ROOT, check=True)
+    if subprocess.run(["git", "archive", "-o", str(folder / "old.zip"), commit], cwd=ROOT, check=False).returncode:
+        raise SystemExit(f"cannot read the commit {commit}")
     shutil.unpack_archive(folder / "old.zip", folder / "old")
     for package in ("kvraft", "labrpc", "raft", "tester"):  # or one tree would start much later than the other
         for tree in (folder / "old", ROOT):
@@ -38,48 +43,57 @@ def unpack(commit: str, folder: Path) -> Path:
     return folder / "old"
 
 
-def prepare(folder: Path, commit: str) -> None:
-    """Writes the earlier tree into `folder`/old, and a class of six into `folder`/class."""
-    unpack(commit, folder)
-    for design in correct_designs.load_all(ROOT):
-        if design.name in CORRECT:
-            design.plant(ROOT, folder / "class" / design.name)
-    for name in BROKEN:
-        plant_mutant(name, folder / "class" / name)
+def timed_tests(tree: Path, arguments: list[str]) -> dict[str, Timed]:
+    """Runs the graded tests of `tree` with these arguments of pytest, and returns their results by name."""
+    with TemporaryDirectory(prefix="raftlab-times-") as folder:
+        file = Path(folder, "times.json")
+        command = [sys.executable, "-P", str(ROOT / "benchmarks" / "timed_tests.py"), str(file), "tests/labs"]
+        command += ["-qx", "-n0", "-pno:cacheprovider", "--keep-no-failures", *arguments]
+        environment = {**os.environ, "PYTHONPATH": str(tree)}
+        done = subprocess.run(command, cwd=tree, env=environment, capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise SystemExit(f"{done.stdout}{done.stderr}pytest has exit code {done.returncode} in {tree}")
+        return {name: Timed(*result) for name, result in json.loads(file.read_bytes()).items()}
 
 
-def pair(work: str, folder: Path, seed: int = 1) -> tuple[float, float]:
-    """The CPU seconds of the earlier tree and of this one."""
-    command = [sys.executable, "-P", str(ROOT / "benchmarks" / "paired_work.py"), work, str(folder), str(seed)]
-    running = [
-        subprocess.Popen(command, cwd=tree, env={**os.environ, "PYTHONPATH": str(tree)}, stdout=subprocess.PIPE)
-        for tree in (folder / "old", ROOT)
-    ]
-    outputs = [each.communicate()[0] for each in running]
-    if any(each.returncode for each in running):
-        raise SystemExit(f"{work} failed")
-    (old, old_result), (new, new_result) = (json.loads(output.splitlines()[-1]) for output in outputs)
-    if old_result != new_result:
-        raise SystemExit(f"{work}: the results differ: {old_result} and {new_result}")
-    return old, new
+def print_comparison(old: dict[str, Timed], new: dict[str, Timed]) -> None:
+    """Prints a row for each test that both trees have, and the sums."""
+
+    def print_row(title: str, tests: list[str]) -> None:
+        before, after = (sum(tree[test].cpu_s for test in tests) for tree in (old, new))
+        ratio = f"{after / before:5.2f}" if before else "    -"
+        print(f"{before:8.2f} s {after:8.2f} s  {ratio}  {title}")
+
+    common = [test for test in new if test in old]
+    equal = [test for test in common if old[test].journal_hash == new[test].journal_hash]
+    for test in common:
+        print_row(test if test in equal else f"{test} (another journal)", [test])
+    print_row(f"{len(common)} in all", common)
+    print_row(f"{len(equal)} with equal journals", equal)
 
 
 def main() -> None:
-    parser = ArgumentParser(description=__doc__, prog="python -m benchmarks.against_commit")
-    parser.add_argument("work", nargs="*", help=f"of {', '.join(WORKS)}; by default all but grading")
+    parser = ArgumentParser(
+        description=__doc__,
+        prog="python -m benchmarks.against_commit",
+        formatter_class=RawDescriptionHelpFormatter,
+        allow_abbrev=False,
+    )
     parser.add_argument("--commit", default="HEAD", help="the commit to compare with; by default HEAD")
-    parser.add_argument("--seed", type=int, default=1, help="of the work `reference`")
-    options = parser.parse_args()
-    if unknown := set(options.work) - WORKS.keys():
-        parser.error(f"there is no work {', '.join(sorted(unknown))}")
+    parser.add_argument(
+        "--solution", type=Path, help="the folder of the code to test; by default each tree's reference"
+    )
+    parser.add_argument("--seed", type=int, default=1, help="by default 1")
+    options, arguments = parser.parse_known_args()
+    arguments.append(f"--seed={options.seed}")
+    if options.solution is not None:
+        arguments.append(f"--solution={options.solution.resolve()}")
     if hasattr(os, "sched_setaffinity"):
         os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
-    with TemporaryDirectory(prefix="raftlab-pair-") as temporary:
-        prepare(Path(temporary), options.commit)
-        print(f"{options.commit:>10} {'this tree':>10}  ratio")
-        for work in options.work or [name for name in WORKS if name != "grading"]:
-            old, new = pair(work, Path(temporary), options.seed)
-            print(f"{old:8.2f} s {new:8.2f} s  {new / old:5.2f}  {WORKS[work].__doc__}", flush=True)
+    with TemporaryDirectory(prefix="raftlab-pair-") as folder, ThreadPoolExecutor(2) as pool:
+        old, new = pool.map(timed_tests, (unpack(options.commit, Path(folder)), ROOT), (arguments, arguments))
+    print(f"{options.commit:>10} {'this tree':>10}  ratio")
+    print_comparison(old, new)
 
 
 if __name__ == "__main__":

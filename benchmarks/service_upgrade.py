@@ -80,7 +80,7 @@ async def upgrade(cluster: Cluster, trees: dict[str, Path], recording: Recording
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--commit", default="79f6a2d")
+    parser.add_argument("--commit", default="b5663fa")
     parser.add_argument("--keys", type=int, default=5000, help="new keys that are written while each node is away")
     parser.add_argument("--history", type=Path, help="keep the history in this file")
     arguments = parser.parse_args()
