@@ -14,12 +14,10 @@ from msgspec import Struct
 
 from tester.base import stored_files
 
-__all__ = ["DEFAULT_RUNS", "FOR_NEW_COURSES", "TunedPart", "TunedTest", "run_count", "table_names", "tuned_table"]
+__all__ = ["DEFAULT_RUNS", "TunedPart", "TunedTest", "run_count", "table_names", "tuned_table"]
 
 DEFAULT_RUNS = 20
 """The runs of a test for which nothing else is set."""
-
-FOR_NEW_COURSES = "tuned-1"
 
 
 class TunedTest(Struct, frozen=True, array_like=True):

@@ -8,19 +8,21 @@ from dataclasses import replace
 from rich.table import Table
 
 from tester.course.grade.course_rules import Course
-from tester.course.grade.run_counts import DEFAULT_RUNS, FOR_NEW_COURSES, run_count, tuned_table
+from tester.course.grade.run_counts import DEFAULT_RUNS, run_count, tuned_table
 from tester.parts import TABLE
 
 __all__ = ["choices_table", "cpu_seconds"]
 
-_CHOICES: tuple[int | str, ...] = (3, 5, FOR_NEW_COURSES, DEFAULT_RUNS)
+_TUNED = "tuned-1"
+"""It also holds the CPU time of each test, and how many mutants each number of runs catches."""
+_CHOICES: tuple[int | str, ...] = (3, 5, _TUNED, DEFAULT_RUNS)
 _RARE = 0.1
 """The share of one test's runs that a rare failure spoils."""
 
 
 def cpu_seconds(course: Course) -> float:
     """Roughly the CPU time of a correct submission. A test that was never timed counts as an average one."""
-    table, seconds = tuned_table(FOR_NEW_COURSES), 0.0
+    table, seconds = tuned_table(_TUNED), 0.0
     for part in course.parts:
         timed = {name: test.cpu_s for name, test in table[part].tests.items()} if part in table else {}
         average, rules = statistics.fmean(timed.values() or [1]), course.of_part(part)
@@ -58,7 +60,7 @@ def _range(numbers: list[int]) -> str:
 def _caught(course: Course) -> str:
     """The held-out mutants that the runs catch. If just these runs were not measured, fewer runs give a bound."""
     mutants, caught, is_exact = 0, 0, True
-    for name, part in tuned_table(FOR_NEW_COURSES).items():
+    for name, part in tuned_table(_TUNED).items():
         runs = {rule.test: rule.runs for rule in course.of_part(name)}
         if not runs.keys() >= part.tests.keys():
             continue

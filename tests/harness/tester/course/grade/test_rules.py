@@ -43,7 +43,7 @@ def test_the_example_loads_and_says_what_its_comments_say():
     assert found.name == "Distributed Systems"
     assert found.parts == ("2A", "2B", "3A")
     backup, put = rule(found, "test_backup"), rule(found, "test_reliable_put")
-    assert (backup.points, backup.policy, backup.threshold) == (15, "threshold", 0.9)
+    assert (backup.points, backup.policy, backup.threshold, backup.runs) == (15, "threshold", 0.9, 20)
     assert backup.visibility == "after_due_date"
     assert (backup.earned(18), backup.earned(17)) == (15, 0)
     assert (put.policy, put.runs, put.visibility) == ("fraction", 10, "visible")
