@@ -16,8 +16,6 @@ from pathlib import Path
 import msgspec
 import pytest
 from rich.console import Console
-from rich.live import Live
-from rich.text import Text
 
 from labrpc.base.random_streams import Overrides
 from labrpc.errors import HarnessError, UsageError
@@ -27,10 +25,10 @@ from tester.clusters.run import Options, Run
 from tester.engine.attempt import execute
 from tester.engine.graded import part_and_points
 from tester.engine.pool import Limits, WorkerProcess, is_worker, serve
+from tester.engine.progress_line import ProgressLine
 from tester.engine.pytest_command import start_pytest
 from tester.engine.run_spec import RunSpec
 from tester.engine.status import Status
-from tester.engine.waiting.line_pace import LinePace
 from tester.judge.data_races import describe
 from tester.plugin.collected_test import PytestTest, is_lab_test
 from tester.plugin.conclusion import conclude, shrunk_file
@@ -152,19 +150,14 @@ class HuntUnderPytest:
         return finding is not None
 
     def _search(self, hunt: Hunt) -> None:
-        console, pace = Console(stderr=True, no_color=not wants_colour(self._config), highlight=False), LinePace()
-        with Live(
-            console=console, transient=True, auto_refresh=False, redirect_stdout=False, redirect_stderr=False
-        ) as live:
+        console, before = Console(stderr=True, no_color=not wants_colour(self._config)), hunt.cpu_s
 
-            def show() -> None:
-                line = f"{_many(hunt.runs, 'run')}, {hunt.cpu_s:.0f} of {hunt.seconds:g} CPU seconds"
-                line += f", branches reached: {sum(map(len, hunt.branches.values()))}"
-                if console.is_terminal:
-                    live.update(Text(line), refresh=True)
-                elif pace.is_due():
-                    _say(line)
+        def show() -> None:
+            text = f"{_many(hunt.runs, 'run')}, {hunt.cpu_s:.0f} of {hunt.seconds:g} CPU seconds"
+            text += f", {sum(map(len, hunt.branches.values()))} branches"
+            progress.update(text, hunt.cpu_s - before, hunt.seconds - before)
 
+        with ProgressLine(console, "0 runs", has_thread=self._request.processes > 1) as progress:
             if self._request.processes == 1:
                 return hunt.search(self._make, on_run=show)
             start = functools.partial(start_pytest, self._config.invocation_params.args)

@@ -19,13 +19,12 @@ from tester.course.grade.github_report import GitHubReport
 from tester.course.grade.grades_database import Store
 from tester.course.grade.job_plan import check_runs, jobs_of
 from tester.course.grade.jobs_and_outcomes import Outcome, Refusal
-from tester.course.grade.progress import announce, do_with_progress
+from tester.course.grade.progress import GradingProgress
 from tester.course.grade.read_submissions import take_folder
 from tester.course.grade.scores import SubmissionScore, TestScore, shown
 from tester.course.grade.seeds import PublicSeeds, read_seeds
 from tester.course.grade.worker_pool import Limits, LocalPool
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
-from tester.engine.waiting.run_times import RUN_TIMES, RunTimes
 from tester.engine.worker_count import worker_count
 from tester.parts import PARTS
 
@@ -63,15 +62,13 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         suite = grading_options.suite_digest()
         plan = jobs_of(course, [submission], source)
         store.begin([submission], plan, parts=course.parts, suite=suite, seeds=source.fingerprint)
-        missing, names = store.missing(), {submission.digest: [submission.name]}
-        times = RunTimes(RUN_TIMES, "graded", workers, folder)
-        announce(err, missing, workers, times)
+        missing = store.missing()
+        progress = GradingProgress(err, {submission.digest: [submission.name]}, missing)
         is_stopped = False
         with LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit)) as pool:
             for part in course.parts:
                 try:
-                    jobs = [job for job in missing if job.part == part]
-                    do_with_progress(err, store, pool, course, names, jobs, times)
+                    progress.do(store, [job for job in missing if job.part == part], pool, course)
                     _show_part(out, score(submission, store.outcomes(submission.digest), course), part, folder)
                     _show_secret(out, course, part)
                 except KeyboardInterrupt:

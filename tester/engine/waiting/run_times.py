@@ -1,25 +1,20 @@
-"""Remembers what runs took on this machine, and how they ended, test by test.
+"""Remembers what pytest's runs took on this machine, and how they ended, in `.raftlab/run-times.json`.
 
-    .raftlab/run-times.json     kind of runs, code -> test -> seconds
-
-If the code has changed since, only runs that passed count: a test that passes takes about as long as before, and one
-that fails may end at any time.
+The next session uses it to order its tests (`likeliest_first`), and to decide whether workers pay (`spread_runs`).
 """
 
 from __future__ import annotations
 
 import contextlib
-import hashlib
 import platform
-from collections.abc import Iterable
 from pathlib import Path
+from statistics import fmean
 
 import msgspec
 
 from labrpc.errors import UsageError
 from labrpc.storage.files import replacing
 from tester.base.stored_files import load
-from tester.parts import PACKAGES
 
 __all__ = ["RUN_TIMES", "Record", "RunTimes", "seconds_of"]
 
@@ -27,23 +22,18 @@ RUN_TIMES = Path(".raftlab") / "run-times.json"
 """Below the folder that the runs are started in."""
 
 _MOST_KINDS = 50
-_MANY = 5
-"""So many runs of a test say more than all earlier ones."""
-_CROWDED = 1.4
-"""How much longer a run takes beside others than alone. It is 1.0 to 2.0: they share caches, power and often a core."""
 
 
 class Record(msgspec.Struct):
-    """What a run of a test takes, in seconds: on average under this version of the code, and if it passes.
+    """What is known of one test.
 
     Attributes:
-        runs, failures: how many there were, under any version of the code.
+        seconds: what a run took on average, in the latest session that ran the test.
+        runs, failures: how many there were in all sessions.
         failed_seed: that of its first failure in the latest session that ran it; None: it passed there.
     """
 
-    code: str
     seconds: float
-    passed: float | None = None
     runs: int = 0
     failures: int = 0
     failed_seed: int | None = None
@@ -51,7 +41,7 @@ class Record(msgspec.Struct):
     @property
     def failures_per_second(self) -> float:
         """An estimate. A test that has never failed is taken to fail now and then."""
-        return (self.failures + 1) / (self.runs + 10) / max(self.passed or self.seconds, 0.001)
+        return (self.failures + 1) / (self.runs + 10) / max(self.seconds, 0.001)
 
 
 class _File(msgspec.Struct):
@@ -64,78 +54,45 @@ class _File(msgspec.Struct):
 
 
 class RunTimes:
-    """What runs of one kind take.
+    """The records of the runs of one kind.
 
     Args:
-        file: where it is kept.
+        file: where they are kept.
         kind: the mode of the runs: clock, servers and the like.
-        workers: how many of them go on at the same time.
-        code: the folder with the code under test; None: that of many submissions.
+        code: the folder with the code under test.
     """
 
-    def __init__(self, file: Path, kind: str, workers: int, code: Path | None = None) -> None:
-        self._file = file
-        of = f"{kind}; {'submissions' if code is None else code.resolve()}; "
-        alone, beside = f"{of}alone", f"{of}beside others"
-        self._kind, self._other_kind = (alone, beside) if workers == 1 else (beside, alone)
-        self._kinds = alone, beside
-        self._of_others = 1 / _CROWDED if workers == 1 else _CROWDED
-        self._code = "" if code is None else _digest(code)
-        self._spent: dict[str, list[tuple[float, bool]]] = {}
-        """Test -> seconds of each run, and whether it passed."""
-        self._failed_seeds: dict[str, int] = {}
+    def __init__(self, file: Path, kind: str, code: Path) -> None:
+        self._file, self._kind = file, f"{kind}; {code.resolve()}"
+        self._seconds: dict[str, list[float]] = {}
+        self._failed_seeds: dict[str, list[int]] = {}
 
     def records(self) -> dict[str, Record]:
-        """What is known of each test, from the latest session on any number of cores."""
-        kinds = _read(self._file).kinds.items()
-        return {test: each for kind, tests in kinds if kind in self._kinds for test, each in tests.items()}
+        """Returns what earlier sessions have saved of each test."""
+        return _read(self._file).kinds.get(self._kind, {})
 
-    def known(self, tests: Iterable[str]) -> tuple[dict[str, float], bool]:
-        """The seconds that a run of each test takes, if that is known; and whether only if the runs pass."""
-        kinds = _read(self._file).kinds
-        alike, others = kinds.get(self._kind, {}), kinds.get(self._other_kind, {})
-        seconds, must_pass = {}, False
-        for test in tests:
-            took, factor = (alike.get(test), 1.0) if test in alike else (others.get(test), self._of_others)
-            if took is not None and took.code == self._code:
-                seconds[test] = took.seconds * factor
-            elif took is not None and took.passed is not None:
-                seconds[test], must_pass = took.passed * factor, True
-        return seconds, must_pass
-
-    def add(self, test: str, seconds: float, *, passed: bool, seed: int | None = None) -> None:
-        """A run of `test` took so long."""
-        if not passed and seed is not None:
-            self._failed_seeds.setdefault(test, seed)
-        self._spent.setdefault(test, []).append((seconds, passed))
+    def add(self, test: str, seconds: float, *, passed: bool, seed: int) -> None:
+        """Records a run of `test`."""
+        self._seconds.setdefault(test, []).append(seconds)
+        if not passed:
+            self._failed_seeds.setdefault(test, []).append(seed)
 
     def save(self, selection: str = "") -> None:
         """Keeps what was added, and its sum as that of `selection`. Without a place to write, it is forgotten."""
-        if not self._spent:
+        if not self._seconds:
             return
         kept = _read(self._file)
-        tests, known = kept.kinds.pop(self._kind, {}), self.records()
         if selection:
             kept.selections.pop(selection, None)
-            total = sum(seconds for runs in self._spent.values() for seconds, _ in runs)
+            total = sum(map(sum, self._seconds.values()))
             kept.selections = dict([*kept.selections.items(), (selection, total)][-_MOST_KINDS:])
-        for test, runs in self._spent.items():
-            before = tests.get(test)
-            same = before if before is not None and before.code == self._code else None
-            passed = [seconds for seconds, has_passed in runs if has_passed]
-            tests[test] = Record(
-                self._code,
-                _mean([seconds for seconds, _ in runs], None if same is None else same.seconds) or 0.0,
-                _mean(passed, None if before is None else before.passed),
-                len(runs) + (known[test].runs if test in known else 0),
-                len(runs) - len(passed) + (known[test].failures if test in known else 0),
-                self._failed_seeds.pop(test, None),
-            )
-            if (other := kept.kinds.get(self._other_kind, {}).get(test)) is not None:
-                other.runs, other.failures, other.failed_seed = msgspec.structs.astuple(tests[test])[-3:]
-        self._spent.clear()
-        kinds = {**kept.kinds, self._kind: tests}
-        kept.kinds = dict(list(kinds.items())[-_MOST_KINDS:])
+        tests = kept.kinds.pop(self._kind, {})
+        for test, seconds in self._seconds.items():
+            before, failed = tests.get(test, Record(0)), self._failed_seeds.pop(test, [])
+            runs, failures = before.runs + len(seconds), before.failures + len(failed)
+            tests[test] = Record(fmean(seconds), runs, failures, failed[0] if failed else None)
+        self._seconds.clear()
+        kept.kinds = dict([*kept.kinds.items(), (self._kind, tests)][-_MOST_KINDS:])
         with contextlib.suppress(OSError):
             self._file.parent.mkdir(exist_ok=True)
             with replacing(self._file) as beside:  # another session may read or write at the same time
@@ -147,14 +104,6 @@ def seconds_of(file: Path, selection: str) -> float:
     return _read(file).selections.get(selection, 0.0)
 
 
-def _mean(seconds: list[float], before: float | None) -> float | None:
-    """The mean of what runs took; of a few runs and of what was known before."""
-    if not seconds:
-        return before
-    mean = sum(seconds) / len(seconds)
-    return mean if before is None or len(seconds) >= _MANY else (mean + before) / 2
-
-
 def _read(file: Path) -> _File:
     """What is kept; nothing if it is another machine's, or damaged."""
     try:
@@ -162,12 +111,3 @@ def _read(file: Path) -> _File:
     except UsageError:
         kept = _File()
     return kept if kept.machine == platform.node() and kept.version == 1 else _File(platform.node())
-
-
-def _digest(folder: Path) -> str:
-    """Changes with the code in `folder`."""
-    digest = hashlib.sha256()
-    for path in sorted(path for package in PACKAGES for path in (folder / package).rglob("*.py")):
-        with contextlib.suppress(OSError):
-            digest.update(f"{path.relative_to(folder)}\0".encode() + path.read_bytes())
-    return digest.hexdigest()[:16]

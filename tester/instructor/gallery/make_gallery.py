@@ -9,10 +9,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from rich.console import Console
-from rich.text import Text
 
 from labrpc.errors import HarnessError, UsageError
 from tester.course.grade.commands import on_os_error, say
+from tester.engine.progress_line import ProgressLine
 from tester.instructor import mutants
 from tester.instructor.gallery.entries import GalleryEntry, chosen, load_entries
 from tester.instructor.gallery.exhibit import Exhibit, Progress, catch, replay
@@ -118,9 +118,6 @@ def _text(file: Path) -> str | None:
 
 @contextlib.contextmanager
 def _progress(err: Console, name: str) -> Iterator[Progress]:
-    """Shows the progress on a line of the terminal, which disappears at the end."""
-    if not err.is_terminal:
-        yield lambda text: None
-        return
-    with err.status(Text(f"{name}: replaying")) as status:
-        yield lambda text: status.update(Text(f"{name}: {text}"))
+    """Yields a function that shows what is being done for the mutant `name`."""
+    with ProgressLine(err, f"{name}: replaying") as line:
+        yield lambda text: line.update(f"{name}: {text}")

@@ -21,13 +21,12 @@ from tester.course.grade.grades_database import FILE as GRADES
 from tester.course.grade.grades_database import Store
 from tester.course.grade.job_plan import check_runs, jobs_of
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
-from tester.course.grade.progress import announce, do_with_progress
+from tester.course.grade.progress import GradingProgress
 from tester.course.grade.read_submissions import Taken
 from tester.course.grade.run_jobs import needed_jobs
 from tester.course.grade.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
 from tester.course.grade.worker_pool import Limits, LocalPool, Pool
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
-from tester.engine.waiting.run_times import RUN_TIMES, RunTimes
 from tester.engine.worker_count import worker_count
 from tester.instructor.grading.cost_of_runs import choices_table
 from tester.instructor.grading.grade_request import GradeRequest
@@ -221,9 +220,7 @@ def _do(err: Console, store: Store, course: Course, request: GradeRequest, submi
     for submission in submissions:
         names.setdefault(submission.digest, []).append(plain(submission.original or submission.name))
     with contextlib.closing(_pool(request)) as pool:
-        times = RunTimes(RUN_TIMES, "graded" if request.scheduler is None else "graded on Dask", pool.size)
-        announce(err, missing, pool.size, times)
-        do_with_progress(err, store, pool, course, names, missing, times)
+        GradingProgress(err, names, missing).do(store, missing, pool, course)
 
 
 def _pool(request: GradeRequest) -> Pool:

@@ -20,9 +20,9 @@ from rich.console import Console
 from labrpc.errors import HarnessError, UsageError
 from tester.course.grade.commands import say
 from tester.course.grade.jobs_and_outcomes import Job
-from tester.course.grade.progress import RunProgress
 from tester.course.grade.worker_pool import Limits, LocalPool, Lost, Task, Worker
 from tester.engine import code_fingerprint as fingerprint
+from tester.engine.progress_line import ProgressLine
 from tester.instructor.matrix.kept_results import Known, Results, StoredRun
 from tester.instructor.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests
 
@@ -56,7 +56,8 @@ def run_missing(
         HarnessError: a worker was lost, or a run ended in an error that is not a verdict.
     """
     began, cpu_began = time.monotonic(), _children_cpu()
-    left = {id(plan): sum(map(len, plan.missing(results.done(plan.subject)))) for plan in plans}
+    planned = {id(plan): sum(map(len, plan.missing(results.done(plan.subject)))) for plan in plans}
+    made = dict.fromkeys(planned, 0)
     has_schedules = len({plan.schedule for plan in plans}) > 1
 
     def name_of(plan: PlannedRuns[Any]) -> str:
@@ -65,18 +66,20 @@ def run_missing(
     def make_runs(worker: Worker, plan: PlannedRuns[Any]) -> None:
         for trial in _new_trials(worker, root, results, plan):
             results.add(plan.subject, trial)
-            left[id(plan)] -= 1
-            progress.run_ended(name_of(plan))
+            made[id(plan)] += 1
+            done, total = sum(made.values()), sum(planned.values())
+            progress.update(f"{done} of {total} runs, now of {name_of(plan)}", done, total)
 
     try:
         with (
             TemporaryDirectory(prefix="raftlab-matrix-") as folder,
-            RunProgress(err, runs=sum(left.values()), solutions=len(plans), kind="solutions") as progress,
+            ProgressLine(err, f"0 of {sum(planned.values())} runs") as progress,
             LocalPool(workers, Path(folder) / "work", limits=_LIMITS, program=program) as pool,
         ):
-            for plan, _ in pool.each(plans, make_runs):
-                progress.skip(left[id(plan)])  # a failure made them needless
-                progress.solution_ended(name_of(plan), describe(plan, results.known(plan.subject)))
+            for number, (plan, _) in enumerate(pool.each(plans, make_runs), 1):
+                planned[id(plan)] = made[id(plan)]  # a failure has made the others needless
+                if not err.is_terminal:
+                    say(err, f"[{number}/{len(plans)}] {name_of(plan)}: {describe(plan, results.known(plan.subject))}")
     except KeyboardInterrupt:
         say(err, CONTINUES)
         return False

@@ -1,8 +1,9 @@
-"""What users of pytest see while many runs go on: on a terminal, in a pipe, and before the first run."""
+"""What users of pytest see while many runs go on: on a terminal, and in a pipe."""
 
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import pty
 import re
@@ -12,10 +13,9 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-import msgspec
 import pytest
 
-from tester.engine.waiting.line_pace import LinePace
+from tester.engine import progress_line
 from tester.engine.waiting.run_times import RUN_TIMES
 from tester.plugin.progress import RunsUnderPytest
 from tests.harness.conftest import ROOT
@@ -75,10 +75,10 @@ def piped(command, pytester, tmp_path, monkeypatch):
 @pytest.mark.parametrize("workers", [0, 2])
 def test_a_terminal_has_one_line_for_all_runs(command, tmp_path, workers):
     shown = on_terminal([*command, "-n", str(workers)], tmp_path)
-    assert re.search(r"━ \d+/20 runs", shown)
+    assert re.search(r"━ 0:\d\d:\d\d \d+ of 20 runs", shown)
     if not workers:  # then it changes with each run
-        assert re.search(r"━ 10/20 runs, all passed, about \d+ s left", shown)
-        assert "━ 20/20 runs, all passed" in shown
+        assert " 10 of 20 runs, all passed" in shown
+        assert " 20 of 20 runs, all passed" in shown
     assert "...." not in shown
     assert "20 passed" in shown
 
@@ -89,26 +89,15 @@ def test_a_few_runs_get_pytests_dots(piped):
 
 
 @pytest.mark.slow
-def test_a_long_run_is_announced_once_earlier_runs_are_known(piped, tmp_path):
-    assert "will take" not in piped("-n0")
-    file = tmp_path / RUN_TIMES
-    kept = msgspec.json.decode(file.read_bytes())
-    [tests] = kept["kinds"].values()
-    assert set(tests) == {"test_quick", "test_other"}
-    for took in tests.values():
-        took["seconds"] = 30.0
-    file.write_bytes(msgspec.json.encode(kept))
-    assert "\n20 runs will take about 10 min\n" in piped("-n0")
-
-
-@pytest.mark.slow
 def test_a_session_that_keeps_nothing_remembers_nothing(piped, tmp_path):
     piped("-n0", "-p", "no:cacheprovider")
     assert not (tmp_path / RUN_TIMES).exists()
+    piped("-n0")
+    assert (tmp_path / RUN_TIMES).exists()
 
 
 def test_a_log_gets_plain_lines(monkeypatch):
-    monkeypatch.setattr(LinePace, "is_due", lambda _: True)
+    monkeypatch.setattr(progress_line, "monotonic", itertools.count(0, 30).__next__)
     lines: list[str] = []
     reporter = SimpleNamespace(write_line=lines.append, flush=lambda: None, showfspath=None)
     config: Any = SimpleNamespace(pluginmanager=SimpleNamespace(getplugin=lambda _: reporter))

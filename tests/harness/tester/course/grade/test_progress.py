@@ -1,60 +1,32 @@
-"""How far a grading is, in a log: a line now and then, with the time that is left."""
+"""How far a grading is, in a log: a line now and then, and one for each submission."""
 
 from __future__ import annotations
 
 import io
+import itertools
 
-import pytest
 from rich.console import Console
 
-from labrpc.base.verdict import ASSERTION
 from tester.course.grade.jobs_and_outcomes import Job, Outcome, Status
-from tester.course.grade.progress import GradingProgress, RunProgress, announce
-from tester.engine.waiting.line_pace import LinePace
-from tester.engine.waiting.run_times import RunTimes
-
-JOBS = [Job("d", "2A", "test_a", run, seed=run) for run in range(4)]
+from tester.course.grade.progress import GradingProgress
+from tester.engine import progress_line
 
 
-@pytest.fixture
-def log(monkeypatch) -> Console:
-    """A console whose output is no terminal, with a line for each run."""
-    monkeypatch.setattr(LinePace, "is_due", lambda _: True)
-    return Console(file=io.StringIO(), width=200)
+def test_a_log_has_runs_and_submissions_without_the_runs_that_are_not_needed(monkeypatch):
+    monkeypatch.setattr(progress_line, "monotonic", itertools.count(0, 60).__next__)
+    jobs, log = [Job(digest, "2A", "test_a", run, seed=run) for digest in "ab" for run in range(2)], io.StringIO()
+    progress = GradingProgress(Console(file=log), {"a": ["ann"], "b": ["bob", "cid"]}, jobs)
 
+    progress.outcome(Outcome(jobs[0], Status.FAILED))
+    progress.needless(jobs[1])
+    progress.outcome(Outcome(jobs[2], Status.PASSED))
+    progress.outcome(Outcome(jobs[3], Status.PASSED))
 
-def lines(log: Console) -> list[str]:
-    return log.file.getvalue().splitlines()  # type: ignore[attr-defined]
-
-
-def test_a_grading_says_how_far_it_is_and_learns(log, tmp_path):
-    times = RunTimes(tmp_path / "times.json", "graded", 1)
-    with GradingProgress(log, {"d": ["ann"]}, JOBS, workers=1, times=times) as progress:
-        for job in JOBS:
-            progress.outcome(Outcome(job, Status.PASSED, wall_s=40.0))
-    assert lines(log) == [
-        "1 of 4 runs, about 2 min left",
-        "2 of 4 runs, about 80 s left",
-        "3 of 4 runs, about 40 s left",
-        "4 of 4 runs",
-        "[1/1] ann: 4 runs, all passed",
+    assert log.getvalue().splitlines() == [
+        "1 of 4 runs, 0 of 2 submissions, about 3 min left",
+        "[1/2] ann: 1 runs, 1 failed",
+        "1 of 3 runs, 1 of 2 submissions, about 4 min left",
+        "2 of 3 runs, 1 of 2 submissions, about 90 s left",
+        "[2/2] bob, cid: 2 runs, all passed",
+        "3 of 3 runs, 2 of 2 submissions",
     ]
-    times.save()
-    announce(log, JOBS, 1, RunTimes(tmp_path / "times.json", "graded", 1))
-    assert lines(log)[-1] == "4 runs will take about 3 min"
-
-
-def test_what_was_lost_tells_nothing(log, tmp_path):
-    times = RunTimes(tmp_path / "times.json", "graded", 1)
-    with GradingProgress(log, {"d": ["ann"]}, JOBS[:1], times=times) as progress:
-        progress.outcome(Outcome(JOBS[0], Status.HARNESS, verdict=ASSERTION.broken("the worker was lost")))
-    times.save()
-    assert not (tmp_path / "times.json").exists()
-
-
-def test_runs_that_are_not_needed_do_not_count(log):
-    with RunProgress(log, runs=10, solutions=1, kind="solutions") as progress:
-        progress.run_ended("x")
-        progress.skip(8)
-        progress.run_ended("x")
-    assert lines(log) == ["1 of 10 runs", "2 of 2 runs"]

@@ -1,0 +1,96 @@
+"""Shows how far a long piece of work is, and roughly how long the rest will take.
+
+    on a terminal   ━━━━━━━━━━━━━━━━━━━━ 0:00:46 120 of 900 runs, all passed, about 5 min left
+    in a log        120 of 900 runs, all passed, about 5 min left
+
+The estimate assumes that the rest goes as fast as the work so far.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from time import monotonic
+from typing import TYPE_CHECKING, Self
+
+from rich.console import Console
+
+if TYPE_CHECKING:
+    from rich.progress import Progress
+
+__all__ = ["ProgressLine"]
+
+_FIRST_ESTIMATE_S = 3.0
+"""Before this, the rate mostly shows how long workers take to start."""
+_SHORTEST_GAP_S, _LONGEST_GAP_S = 10.0, 60.0
+"""Between these bounds, the gap between two lines of a log is a tenth of the time so far."""
+
+
+class ProgressLine:
+    """A line that changes on a terminal, and is removed when the `with` block ends. A log gets a line now and then.
+
+    It may be entered again, so that other output can be printed in between.
+
+    Args:
+        console: gets the changing line if it is a terminal, and otherwise the lines of a log.
+        text: is shown until the first `update`.
+        log: prints the lines of a log in place of `console`, even if that is a terminal.
+        has_thread: whether a thread redraws the line between updates. It would disturb runs in this process.
+    """
+
+    def __init__(
+        self, console: Console, text: str, *, log: Callable[[str], None] | None = None, has_thread: bool = True
+    ) -> None:
+        self._console, self._has_thread = console, has_thread
+        self._bar = _bar(console, text, has_thread) if console.is_terminal else None
+        self._log = log or (self._print if self._bar is None else None)
+        self._began = self._last_logged = monotonic()
+
+    def update(self, text: str, done: float = 0, total: float | None = None) -> None:
+        """Shows `text`. With a `total`, in the unit of `done`, it also fills the bar and adds the time that is left."""
+        now = monotonic()
+        elapsed = now - self._began
+        if total is not None and 0 < done < total and elapsed >= _FIRST_ESTIMATE_S:
+            text += f", about {_rounded(elapsed * (total - done) / done)} left"
+        if self._bar is not None:
+            task = self._bar.task_ids[0]
+            self._bar.update(task, description=text, completed=done, total=total, refresh=not self._has_thread)
+        if self._log is not None and now - self._last_logged >= min(_LONGEST_GAP_S, max(_SHORTEST_GAP_S, elapsed / 10)):
+            self._last_logged = now
+            self._log(text)
+
+    def _print(self, text: str) -> None:
+        self._console.out(text, highlight=False)
+
+    def __enter__(self) -> Self:
+        if self._bar is not None:
+            self._bar.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        if self._bar is not None:
+            self._bar.live.stop()
+
+
+def _bar(console: Console, text: str, has_thread: bool) -> Progress:
+    from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn  # most sessions of pytest show no bar
+
+    bar = Progress(
+        BarColumn(20),
+        TimeElapsedColumn(),
+        TextColumn("{task.description}", markup=False),
+        console=console,
+        transient=True,
+        auto_refresh=has_thread,
+        redirect_stdout=False,
+        redirect_stderr=False,
+    )
+    bar.add_task(text, total=None)
+    return bar
+
+
+def _rounded(seconds: float) -> str:
+    """Formats a duration no more exactly than an estimate deserves: `40 s`, `6 min`, `2.5 h`."""
+    if seconds < 95:
+        step = 5 if seconds < 30 else 10
+        return f"{max(5, step * round(seconds / step))} s"
+    return f"{round(seconds / 60)} min" if seconds < 95 * 60 else f"{seconds / 3600:.1f} h"
