@@ -15,7 +15,7 @@ _GROUPS = {
         "clerks cluster cluster_table kv_traffic mapreduce_cluster options own own_cluster "
         "raft_cluster service_cluster shard_cluster shard_traffic solution_cluster storm txn_cluster txn_traffic"
     ),
-    "engine": "sandboxed waiting",
+    "engine": "sandboxed",
     "report": "clues failures timeline",
     "tools": "hunt play replay shrink",
     "course": "grade update",
@@ -60,7 +60,6 @@ MOVED = {
     "tester.trace.leaders": "tester.judge.trace.raft_run",
     "tester.trace.raft_logs": "tester.judge.trace.known_logs",
     "tester.trace.raft_roles": "tester.judge.trace.raft_history",
-    "tester.waiting.runs_under_pytest": "tester.plugin.progress",
 }
 
 

@@ -11,10 +11,10 @@ from collections.abc import Mapping
 
 import pytest
 
-from tester.engine.waiting.run_times import Record
 from tester.parts import PARTS
 from tester.plugin.collected_test import is_lab_test
 from tester.plugin.options import SETTINGS
+from tester.plugin.run_times import Record
 
 __all__ = ["order", "records_of", "seed_of", "test_of"]
 

@@ -16,9 +16,9 @@ import pytest
 
 from tester.engine.debugged_run import calls_breakpoint
 from tester.engine.nearest_code import nearest_code
-from tester.engine.waiting.run_times import RUN_TIMES, seconds_of
 from tester.engine.worker_count import worker_count
 from tester.plugin.expected_time import expected_seconds
+from tester.plugin.run_times import RUN_TIMES, seconds_of
 
 __all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "selection_of", "spread"]
 

@@ -6,7 +6,7 @@ import platform
 
 import pytest
 
-from tester.engine.waiting.run_times import Record, RunTimes
+from tester.plugin.run_times import Record, RunTimes
 
 
 @pytest.fixture
