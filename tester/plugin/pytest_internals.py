@@ -7,13 +7,12 @@ from __future__ import annotations
 
 import contextlib
 import operator
-from collections.abc import Callable, Container
 from typing import Any
 
 import _pytest
 import pytest
 
-__all__ = ["mark_as_shown", "matcher", "run_item", "suspend_capture", "tear_down", "timeout_of", "uncaptured_stderr"]
+__all__ = ["mark_as_shown", "run_item", "suspend_capture", "tear_down", "timeout_of", "uncaptured_stderr"]
 
 
 def run_item(item: pytest.Item, nextitem: pytest.Item | None = None) -> list[pytest.TestReport]:
@@ -35,12 +34,6 @@ def run_item(item: pytest.Item, nextitem: pytest.Item | None = None) -> list[pyt
 def tear_down(item: pytest.Item, following: Any) -> None:
     """Ends the fixtures that the node `following` does not share; all of them if it is None."""
     _private(item.session, "_setupstate.teardown_exact")(following)
-
-
-def matcher(expression: str) -> Callable[[Container[str]], bool]:
-    """Evaluates an expression of `-m` or `-k`, given what contains the names that are true. An empty one is true."""
-    compiled = _private(_pytest, "mark.expression.Expression").compile(expression)
-    return lambda names: not expression or compiled.evaluate(lambda name, /, **_: name in names)
 
 
 def mark_as_shown(report: Any) -> None:

@@ -2,7 +2,7 @@
 
     pytest -m 2A --runs 100 --> a worker process of pytest-xdist for each core
 
-So are a few seeds, if the chosen tests are expected to take long, or did so last time.
+So are a few seeds, if the chosen tests took long last time.
 Whoever says `-n` decides; `-n 0` keeps all runs in one process. So do options and code that need the terminal, and the
 real clock, on which runs must not disturb each other.
 """
@@ -17,7 +17,6 @@ import pytest
 from tester.engine.debugged_run import calls_breakpoint
 from tester.engine.nearest_code import nearest_code
 from tester.engine.worker_count import worker_count
-from tester.plugin.expected_time import expected_seconds
 from tester.plugin.run_times import RUN_TIMES, seconds_of
 
 __all__ = ["FEWEST_RUNS", "may_stop", "needs_terminal", "order_in_rounds", "selection_of", "spread"]
@@ -44,11 +43,7 @@ def spread(config: pytest.Config) -> None:
 
 
 def _is_worth_it(config: pytest.Config, runs: int) -> bool:
-    if runs >= FEWEST_RUNS or seconds_of(config.rootpath / RUN_TIMES, selection_of(config)) >= _LEAST_S:
-        return True
-    # Workers would lack the plugins that a program has given to pytest.main, and --sw needs the tests in order.
-    needs_one = config.invocation_params.plugins or getattr(config.option, "stepwise", False)
-    return not needs_one and runs * expected_seconds(config) >= _LEAST_S
+    return runs >= FEWEST_RUNS or seconds_of(config.rootpath / RUN_TIMES, selection_of(config)) >= _LEAST_S
 
 
 def selection_of(config: pytest.Config) -> str:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
-from tester.plugin.pytest_internals import matcher
+from tester.plugin.pytest_internals import tear_down
 
 CONFTEST = """
 import pytest
@@ -59,11 +61,6 @@ def test_an_item_runs_again_with_new_fixtures_and_only_its_own_output(pytester):
     assert [line for line in result.outlines if line.startswith("run ")] == ["run 2"]
 
 
-def test_expressions_are_evaluated():
-    assert [matcher(text)({"a"}) for text in ("", "a", "a and b", "not b")] == [True, True, False, True]
-
-
-def test_a_missing_interface_is_an_error_that_names_the_version(monkeypatch):
-    monkeypatch.delattr("_pytest.mark.expression.Expression")
+def test_a_missing_interface_is_an_error_that_names_the_version():
     with pytest.raises(pytest.UsageError, match=pytest.__version__):
-        matcher("a")
+        tear_down(SimpleNamespace(session=object()), None)

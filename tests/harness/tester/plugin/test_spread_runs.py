@@ -10,8 +10,6 @@ import pytest
 from tester.engine.graded import graded_tests
 from tester.engine.worker_count import worker_count
 from tester.plugin import spread_runs
-from tester.plugin.expected_time import chosen_tests
-from tests.harness.conftest import ROOT
 
 WANTED = {
     "runs": "100", "clock": "virtual", "numprocesses": None, "tx": [], "collectonly": False, "usepdb": False,
@@ -25,9 +23,8 @@ def workers(folder: Path, **changes: object) -> object:
     option = SimpleNamespace(**{**WANTED, **changes})
     config = SimpleNamespace(
         option=option,
-        args=option.file_or_dir,
         rootpath=folder,
-        invocation_params=SimpleNamespace(dir=folder, plugins=None),
+        invocation_params=SimpleNamespace(dir=folder),
     )
     spread_runs.spread(config)  # type: ignore[arg-type]
     return option.numprocesses
@@ -50,26 +47,6 @@ def test_a_hundred_runs_take_all_cores(tmp_path):
 )  # fmt: skip
 def test_what_needs_one_process_has_one(tmp_path, changes):
     assert workers(tmp_path, **changes) is None
-
-
-@pytest.mark.parametrize(
-    ("changes", "expected"),
-    [({}, 4), ({"markexpr": "2B or 2c"}, 4), ({"markexpr": "2A"}, None), ({"markexpr": "2A", "runs": "5"}, 4),
-     ({"keyword": "initial"}, None), ({"markexpr": "2A or"}, None), ({"file_or_dir": [str(ROOT / "tests")]}, None)],
-    ids=["all", "long parts", "a short part", "some seeds", "one test", "a slip", "other tests too"],
-)  # fmt: skip
-def test_a_first_run_takes_all_cores_if_its_tests_are_long(tmp_path, changes, expected):
-    assert workers(tmp_path, **{"runs": "1", "file_or_dir": [str(ROOT / "tests/labs")], **changes}) == expected
-
-
-@pytest.mark.parametrize(
-    "arguments",
-    [["-m", "not 2B"], ["-k", "Snapshot and not 4b"], ["-m", "2A or 3A", "--deselect", "tests/labs/test_2a"]],
-    ids=" ".join,
-)
-def test_the_estimate_is_of_the_tests_that_pytest_collects(pytester, arguments):
-    items, _ = pytester.inline_genitems(ROOT / "tests/labs", "-p", "no:cacheprovider", *arguments)
-    assert [test.name for _, test in chosen_tests(items[0].config)] == [item.name for item in items[0].session.items]
 
 
 def test_n_decides(tmp_path):
