@@ -13,6 +13,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Self
 
 from rich.console import Console
+from rich.control import Control
 
 if TYPE_CHECKING:
     from rich.progress import Progress
@@ -63,6 +64,7 @@ class ProgressLine:
 
     def __enter__(self) -> Self:
         if self._bar is not None:
+            self._console.control(Control.move_to_column(0))  # or it would wrap after the name that pytest has begun
             self._bar.start()
         return self
 
@@ -73,11 +75,12 @@ class ProgressLine:
 
 def _bar(console: Console, text: str, has_thread: bool) -> Progress:
     from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn  # most sessions of pytest show no bar
+    from rich.table import Column
 
     bar = Progress(
         BarColumn(20),
         TimeElapsedColumn(),
-        TextColumn("{task.description}", markup=False),
+        TextColumn("{task.description}", markup=False, table_column=Column(overflow="fold")),
         console=console,
         transient=True,
         auto_refresh=has_thread,
