@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import os
 import shutil
 import signal
 import textwrap
@@ -24,7 +23,7 @@ from tester.base.course_parts import use_course
 from tester.clusters.cluster import Cluster
 from tester.clusters.run import Options, Run
 from tester.parts import course_folder
-from tester.plugin.options import SEED_VARIABLE
+from tests.harness import shell_variables
 from tests.harness.own_pytest import TEMPORARY_ROOT, run_in_process
 from tests.harness.verdicts import golden_file_of
 
@@ -44,23 +43,15 @@ REACH = (Path(__file__).parent / "programs" / "reach.py").read_text()
 
 Lab = Callable[..., Cluster]
 
-# No test draws a seed by chance: neither Hypothesis, nor a pytest that a test starts. None fails for a slow machine.
+# No test draws a seed by chance, and none fails for a slow machine.
 settings.register_profile("ours", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("ours")
-os.environ[SEED_VARIABLE] = "1"
 
 # Hypothesis also draws constants from all imported modules, so its examples would depend on the earlier tests.
 providers._get_local_constants = lambda: providers._local_constants
 
-# `pytester` gives each test a new home folder. With the cache in there, each would compile the reference again.
-os.environ.setdefault("XDG_CACHE_HOME", str(Path.home() / ".cache"))
-
 # For each call of a command, Typer reads the annotations of all commands. That takes longer than most commands do.
 typer.main.get_params_from_function = functools.cache(typer.main.get_params_from_function)
-
-# A worker that has run the service's tests forks later, for a terminal or to read a submission. By default gRPC starts
-# threads in the child, which abort it when it closes their files. gRPC reads this once, so it is set before any test.
-os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
 
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # a shell ignores it in the background, and tests send it
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -79,6 +70,11 @@ class FixedDisturbance(Disturbance):
         self.mean_gap_steps = mean_gap_steps
         self.longest_stall_ns = longest_stall_ns
         self.longest_async_save_ns = longest_async_save_ns
+
+
+@pytest.hookimpl(trylast=True)  # pytest's own output still follows NO_COLOR
+def pytest_configure() -> None:
+    shell_variables.replace()
 
 
 @pytest.hookimpl(wrapper=True)
