@@ -25,7 +25,7 @@ VERSION_DEPENDENT = (
     "tests/harness/released/test_old_paths.py",
     "tests/harness/tester/plugin/test_pytest_internals.py",
 )
-ALL_PARTS = ("tests/labs", *VERSION_DEPENDENT, "--seed=1", "-n", "auto", "--dist=worksteal")
+ONE_SEED = (*VERSION_DEPENDENT, "--seed=1", "-n", "auto", "--dist=worksteal")
 
 SEEDS = range(10, 13)
 ALL_SCHEDULES = (
@@ -90,6 +90,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="+")
     parser.add_argument("--results", type=Path, help="the JUnit file of `make test`, which replaces this Python's run")
+    parser.add_argument("--parts", nargs="+", default=["*"], help="the parts whose tests are run; by default all")
     parser.add_argument("--download", action="store_true", help="only get the missing interpreters")
     options = parser.parse_args()
     others = [version for version in options.versions if version != HERE]
@@ -98,12 +99,13 @@ def main() -> int:
         return 0
     pythons = {version: environment(version) for version in others}
     expected = journal_hashes(sys.executable, *ALL_SCHEDULES, hash_seed="0")
-    expected |= (
-        hashes_in(options.results) if options.results else journal_hashes(sys.executable, *ALL_PARTS, hash_seed="0")
-    )
+    files = sorted(file for part in options.parts for file in ROOT.glob(f"tests/labs/test_{part.lower()}_*.py"))
+    graded = [*(str(file.relative_to(ROOT)) for file in files), *ONE_SEED]
+    here = hashes_in(options.results) if options.results else journal_hashes(sys.executable, *graded, hash_seed="0")
+    expected |= {run: digest for run, digest in here.items() if any(f".{file.stem}." in run for file in files)}
     status = 0
     for version, python in pythons.items():
-        found = journal_hashes(python, *ALL_PARTS, hash_seed="1")
+        found = journal_hashes(python, *graded, hash_seed="1")
         found |= journal_hashes(python, *ALL_SCHEDULES, "--servers=processes", hash_seed="2")
         differing = differences(expected, found)
         print(

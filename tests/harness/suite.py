@@ -10,6 +10,9 @@ from collections.abc import Generator
 import pytest
 
 from labrpc.virtual import interpreter_state
+from tests.harness import shell_variables
+
+pytest_plugins = ["tests.harness.tiers"]
 
 LONGEST = (
     "test_docs.py",
@@ -35,6 +38,12 @@ LONGEST = (
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--shuffle", type=int, metavar="SEED", help="shuffle the test files, and the tests of each file")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_sessionstart() -> None:
+    """Runs before the workers start, so that Python's own variables do not reach them either."""
+    shell_variables.replace()
 
 
 def pytest_report_header(config: pytest.Config) -> list[str]:
@@ -67,5 +76,5 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
     if seed is not None:
         items.sort(key=place)
-    elif config.option.markexpr == "slow":
+    elif config.option.dist == "loadfile":
         items.sort(key=lambda item: (*LONGEST, item.path.name).index(item.path.name))

@@ -83,6 +83,7 @@ def skeleton(tmp_path_factory) -> Path:
 
 @pytest.mark.parametrize("block", of_kind("console"), ids=str)
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["student.md:*", "0.md:*"])
 def test_what_a_page_says_is_printed(block, student_tree):
     check(student_tree, block)
 
@@ -98,6 +99,7 @@ def test_what_takes_long_selects_tests(block, run_pytest):
 
 @pytest.mark.parametrize("block", of_kind("console", "tree"), ids=str)
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["0.md:*"])
 def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton):
     assert block.said == "skeleton"
     check(skeleton, block)
@@ -105,6 +107,7 @@ def test_what_a_page_says_is_printed_before_anything_is_written(block, skeleton)
 
 @pytest.mark.parametrize("block", of_kind("console", "project"), ids=str)
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["README.md:*"])
 def test_what_a_page_says_is_printed_in_another_project(block, tmp_path):
     """Only the first block of own-servers.md may start workers: that takes longer than the runs."""
     name, _, diff = block.said.partition(", ")
@@ -133,7 +136,7 @@ def test_every_mark_is_known():
         assert block.mark in marks.get(block.kind, {block.mark}), f"{block} has the comment {block.mark!r}"
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_page_of_the_gallery_can_be_followed(tmp_path_factory):
     """The others have the same commands, but for names and seeds."""
     shapes = set()
@@ -224,7 +227,7 @@ def test_each_time_and_clerk_that_a_story_names_is_in_what_is_shown(page):
 @pytest.mark.parametrize(
     "name", ["no-consistency-check", "race", "output-written-in-place", "install-again-overwrites"]
 )
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_story_can_be_followed(name, stories, tmp_path):
     """Its commands print what its blocks show, where the mistake is the student's own."""
     [story] = [each for each in stories.load_stories() if each.name == name]

@@ -60,6 +60,7 @@ def nodes(tmp_path_factory) -> Iterator[str]:
     cluster.close()
 
 
+@pytest.mark.exhaustive
 def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
     pytest.importorskip("grpc", reason="the service needs gRPC: pip install 'raftlab[service]'")
     script = "".join(block.text for block in of_kind("bash") if block.page.name == "operator.md")
@@ -78,12 +79,14 @@ def test_the_operators_guide_ends_with_a_backup(tmp_path, unused_port):
         assert shown in printed
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("block", of_kind("console", "cluster"), ids=str)
 def test_a_client_prints_what_a_page_says(block, nodes, tmp_path):
     assert block.said == "3"
     check(ROOT, block, folder=tmp_path, added={"KVRAFT_NODES": nodes})
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("block", of_kind("python", "cluster"), ids=str)
 def test_a_client_in_python_does_what_a_page_says(block, nodes, monkeypatch):
     monkeypatch.setenv("KVRAFT_NODES", nodes)
@@ -94,6 +97,7 @@ def test_a_client_in_python_does_what_a_page_says(block, nodes, monkeypatch):
     assert printed.getvalue() == shown.text
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("block", {block.text: block for block in of_kind("console", "nodes")}.values(), ids=str)
 def test_nodes_that_are_started_as_a_page_says_make_a_cluster(block, tmp_path, unused_port):
     pytest.importorskip("grpc", reason="the service needs gRPC: pip install 'raftlab[service]'")
@@ -126,6 +130,7 @@ def test_nodes_that_are_started_as_a_page_says_make_a_cluster(block, tmp_path, u
 # ------------------------------------------------------------------ grading on a cluster
 
 
+@pytest.mark.exhaustive
 def test_a_class_is_graded_on_a_cluster_as_a_page_says(tmp_path, unused_port):
     pytest.importorskip("distributed", reason="Dask is not installed: pip install 'raftlab[grade]'")
     [services] = of_kind("console", "in the background")
@@ -171,12 +176,14 @@ def failed(tmp_path_factory) -> Path:
     return tree
 
 
+@pytest.mark.exhaustive
 @pytest.mark.skipif(not shutil.which("jq"), reason="there is no jq here")
 def test_what_a_page_says_of_a_run_that_failed(failed):
     [block] = of_kind("console", "failed")
     check(failed, block)
 
 
+@pytest.mark.exhaustive
 def test_the_lines_that_the_journal_s_page_shows_are_those_of_its_run(failed):
     shown = [line for block in of_kind("json") if block.page.name == "journal.md" for line in block.text.splitlines()]
 
@@ -186,6 +193,7 @@ def test_the_lines_that_the_journal_s_page_shows_are_those_of_its_run(failed):
     assert [event for event in events if event in shown] == shown[1:]
 
 
+@pytest.mark.exhaustive
 def test_the_autograder_can_be_tried_as_a_page_says(tmp_path):
     [block] = of_kind("console", "gradescope")
     folder = Path(shutil.copytree(EXAMPLES / "term", tmp_path / "course"))
@@ -193,6 +201,7 @@ def test_the_autograder_can_be_tried_as_a_page_says(tmp_path):
     check(ROOT, block, folder=folder)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("block", of_kind("console", "example"), ids=str)
 def test_a_worked_example_does_what_its_page_says(block, tmp_path):
     tree = checkout(tmp_path / "project", "labrpc", "tester", "tests")
@@ -205,6 +214,7 @@ def test_a_worked_example_does_what_its_page_says(block, tmp_path):
     check(tree, block)
 
 
+@pytest.mark.exhaustive
 def test_a_courses_own_part_is_followed_through_every_command(tmp_path):
     blocks = of_kind("console", "course")
     course = Path(shutil.copytree(EXAMPLES / blocks[0].said, tmp_path / "course"))
@@ -227,6 +237,7 @@ def test_a_courses_own_part_is_followed_through_every_command(tmp_path):
     assert [(test["score"], test["max_score"]) for test in tests] == [(0, 10), (20, 20)], printed
 
 
+@pytest.mark.exhaustive
 def test_the_instructors_guide_ends_with_the_right_upload(tmp_path):
     course = Path(shutil.copytree(EXAMPLES / "term", tmp_path / "course"))
     for block in of_kind("console", "term"):

@@ -16,6 +16,7 @@ from tests.harness.conftest import ROOT
 from tests.harness.solutions import plant_mutant
 
 
+@pytest.mark.slow
 def test_the_readme_shows_the_whole_report_of_the_demo():
     solution = mutants.find(ROOT / mutants.FOLDER, "double-vote").solution(ROOT)
     test = graded_test("test_many_elections")
@@ -23,7 +24,7 @@ def test_the_readme_shows_the_whole_report_of_the_demo():
     assert f"```text\n{report}\n```" in (ROOT / "README.md").read_text(), "run: python docs/stories.py --readme"
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_shrunk_run_in_the_guide_is_what_shrinking_leaves(run_pytest, tmp_path):
     guide = ROOT / "docs" / "guides" / "debugging.md"
     shown = re.search(r"```text\n(2 faults and .+?)\n```", guide.read_text(), re.DOTALL)

@@ -64,7 +64,7 @@ class Links(HTMLParser):
                 self.ids.add(value)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere(site):
     pages = {page: Links(page.read_text(encoding="utf-8")) for page in site.rglob("*.html")}
     assert len(pages) > 60, "pages, and the runs in them"
@@ -81,7 +81,7 @@ def test_the_site_is_made_without_a_warning_and_all_its_links_lead_somewhere(sit
     assert not wrong
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_each_run_that_is_told_is_in_its_page(site, monkeypatch):
     timelines = script(DOCS, "timelines", monkeypatch)
     texts = [page.read_text(encoding="utf-8") for page in site.rglob("*.html")]
@@ -108,14 +108,14 @@ def test_each_run_that_is_told_is_in_its_page(site, monkeypatch):
         ("reference/porcupine", "tester.porcupine.check_operations"),
     ],
 )
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_reference_has_all_packages(site, page, said):
     assert f'id="{said}"' in (site / f"{page}.html").read_text(encoding="utf-8")
 
 
 @IN_LIGHT_AND_DARK
 @pytest.mark.parametrize("width", [390, 1280], ids=["phone", "desktop"])
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_pages_fit_and_their_runs_are_drawn(site, browser, width, color_scheme):
     context = browser.new_context(viewport={"width": width, "height": 850}, color_scheme=color_scheme)
     page = context.new_page()
@@ -182,7 +182,7 @@ def printing(monkeypatch) -> ModuleType:
     return script(DOCS, "printing", monkeypatch)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_every_handout_is_printed_once(printing, tmp_path):
     written = printing.write(tmp_path, pdf=False)
     names = printing.names()
@@ -218,7 +218,7 @@ def test_what_is_not_printed_is_named(printing):
     assert "gallery/double-vote.md" not in "".join(Links(page).targets)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_handout_is_a_pdf(printing, tmp_path):
     try:
         weasyprint = importlib.import_module("weasyprint")

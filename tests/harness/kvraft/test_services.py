@@ -76,6 +76,7 @@ def test_a_history_orders_operations_as_the_journal_does(clock, monkeypatch):
         assert (first.return_time < second.call_time) == (first_call.end_order < second_call.order)
 
 
+@pytest.mark.slow
 def test_a_raft_that_takes_more_arguments_is_seen_too(tmp_path):
     solution = changed_rsm(
         tmp_path, "Raft(peers, me, persister, self.apply_ch)", 'Raft(peers, me, persister, self.apply_ch, "x")'

@@ -102,7 +102,7 @@ def test_above_two_labs_it_asks_for_one_of_them(run):
 # ------------------------------------------------------------------ tests that use the lab
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("workers", ["0", "1"])
 def test_tests_that_use_the_lab_have_its_header_marks_and_points(run, workers):
     graded = f"from tester.parts import part\n\n@part('2A', points=3)\n{ELECTION}"

@@ -43,6 +43,7 @@ def lab(files, tmp_path, monkeypatch) -> Path:
     return tmp_path / "lab"
 
 
+@pytest.mark.slow
 def test_it_has_few_files_and_no_harness(lab, files):
     assert is_small_lab(lab)
     assert len(files) <= 150
@@ -60,6 +61,7 @@ def lab_of(release, folder: Path, file: str, old: bytes, changed: bytes) -> Path
     return folder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -82,6 +84,7 @@ def test_a_lab_of_another_harness_gets_a_warning_until_it_is_updated(release, la
     assert (other / "raft/raft.py").read_text() == "mine = True"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lost", [WHEELS, "release.json"])
 def test_an_update_restores_what_a_copy_has_lost(release, lab, files, monkeypatch, lost):
     shutil.move(lab / lost, lab.parent)
@@ -135,7 +138,7 @@ def given_handlers(files):
             yield f"{server.service_name}.{name}", *typing.get_type_hints(getattr(server, name)).values()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("checker", ["mypy", "pyright"])
 def test_a_type_checker_finds_only_the_misspelt_field_of_each_reply(lab, files, checker):
     lines = ["from typing import assert_type", "from labrpc import AsyncClientEnd"]
@@ -163,6 +166,7 @@ def test_a_type_checker_finds_only_the_misspelt_field_of_each_reply(lab, files, 
 # ------------------------------------------------------------------ handouts
 
 
+@pytest.mark.slow
 def test_handout_0_leads_to_a_passing_test(lab, run_pytest):
     page, file = lab / "docs/handouts/0.md", lab / "raft/raft.py"
     assert len(page.read_text().splitlines()) <= 150

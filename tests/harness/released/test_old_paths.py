@@ -16,6 +16,7 @@ def test_an_old_path_has_the_public_names_of_the_new_one(old):
     assert all(getattr(alias, name) is getattr(new, name) for name in getattr(new, "__all__", ()))
 
 
+@pytest.mark.slow
 def test_a_module_is_loaded_once_in_whichever_way_a_program_names_it():
     program = """
 import labrpc, tester

@@ -26,6 +26,7 @@ def bench(cluster, *arguments):
     return kvraft("bench", "--nodes-at", ",".join(cluster.peers), *QUICK, *arguments)
 
 
+@pytest.mark.smoke("kvraft bench")
 def test_a_load_on_a_cluster_that_runs_and_its_comparison(quick_disks, local, tmp_path):
     cluster = local()
     cluster.leader()
@@ -51,7 +52,7 @@ def test_a_load_on_a_cluster_that_runs_and_its_comparison(quick_disks, local, tm
     assert "the same settings and the same machine" in done.stdout
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_cluster_of_its_own(tmp_path):
     file = tmp_path / "result.json"
     gets = (*QUICK, "--read-share", "1")  # a put may wait for a busy disk longer than this load lasts
@@ -84,7 +85,7 @@ def under_way(tmp_path: Path, *arguments: str) -> Iterator[subprocess.Popen[str]
         yield process
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP], ids=["told to end", "its terminal is gone"])
 def test_a_signal_ends_it_with_what_there_was_and_leaves_no_node(tmp_path, number):
     with under_way(tmp_path, "--nodes", "1", "--seconds", "60") as bench:
@@ -124,7 +125,7 @@ def test_the_leader_is_killed_once_there_is_load(monkeypatch, capsys):
     assert "worst 1500 ms of 3" in capsys.readouterr().out
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_node_that_ended_meanwhile_is_told_of(tmp_path):
     """With fewer followers a write takes less work, so the figures are not those of the cluster that was asked for."""
     with under_way(tmp_path, "--nodes", "3", "--seconds", "1.5") as bench:

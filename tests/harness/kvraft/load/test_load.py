@@ -189,6 +189,7 @@ def setup(records: list[Recorded], load: Load) -> int:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["index"])
 @pytest.mark.parametrize("reads", ["index", "lease", "log"])
 def test_reads_are_linearizable_while_leaders_change(quick_disks, local, reads):
     cluster = local()

@@ -244,7 +244,7 @@ def ways_of(metrics: ClientMetrics) -> set[str]:
     return {reason for each in metrics._failures for reason, count in each.items() if count.value}
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @needs_prometheus
 def test_every_panel_and_alert_finds_what_it_asks_for(tmp_path, unused_port, unused_address):
     registry = CollectorRegistry()

@@ -114,6 +114,7 @@ def test_misuse_is_told_in_a_line(options, text):
     assert done.stderr.count("\n") == 1
 
 
+@pytest.mark.smoke("kvraft scenario")
 def test_the_list_says_what_each_shows():
     done = kvraft("scenario", "--list")
     assert done.returncode == 0
@@ -403,7 +404,7 @@ def test_texts_on_the_page_stay_texts(name):
     assert "alert(1)" not in "".join(Page(text).tags)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @IN_LIGHT_AND_DARK
 def test_the_page_fits_a_phone(open_in_browser, tmp_path):
     path = tmp_path / "run.html"
@@ -429,6 +430,7 @@ def test_an_outcome_is_json_and_only_kept_promises_hold():
 QUICK = ("--nodes", "3", "--clients", "8", "--election", "0.4-0.8")
 
 
+@pytest.mark.slow
 def test_a_sound_cluster_holds_and_leaves_nothing_behind(tmp_path):
     done = subprocess.run(
         [
@@ -468,7 +470,7 @@ def test_a_sound_cluster_holds_and_leaves_nothing_behind(tmp_path):
     assert not processes_of(tmp_path)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("mistake", "broken"), [("forgets", {"linearizable", "no acknowledged write lost"}), ("stale", {"linearizable"})]
 )
@@ -512,7 +514,7 @@ def start_a_run(tmp_path: Path, until: str = "begins: SIGKILL") -> subprocess.Po
     return process
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_run_that_is_ended_early_gives_the_verdict_of_what_ran(tmp_path):
     process = start_a_run(tmp_path, "is over: SIGKILL")
     while "begins: SIGKILL" not in (line := process.stderr.readline()):  # operations are answered until then
@@ -537,7 +539,7 @@ def test_a_run_that_is_killed_leaves_nothing_behind_either(tmp_path):
     eventually(lambda: not any(tmp_path.iterdir()), 20)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_nodes_in_every_kind_of_trouble_come_back(tmp_path, monkeypatch):
     """A plan with every fault once, one soon after the other."""
     plan = [

@@ -141,6 +141,7 @@ def test_a_damaged_log_stops_its_node_and_no_other(local):
         assert log.read_bytes() == data
 
 
+@pytest.mark.slow
 def test_a_peer_that_belongs_elsewhere_is_refused(local, caplog):
     cluster = local()
     with cluster.client() as client:
@@ -158,6 +159,7 @@ def test_a_peer_that_belongs_elsewhere_is_refused(local, caplog):
         assert len(cluster.node(moved).store) == 0
 
 
+@pytest.mark.slow
 def test_a_jumping_clock(local, monkeypatch):
     cluster = local(timing=Timing(heartbeat=0.05, election=(1.0, 2.0)))
     with cluster.client() as client:
@@ -235,6 +237,7 @@ async def _transfer(node, to):
     assert node.raft.transfer_leadership(to)
 
 
+@pytest.mark.slow
 def test_a_node_whose_directory_is_an_older_copy_is_named_and_not_asked_for_ever(local, caplog):
     cluster = local()
     with cluster.client() as client:
@@ -260,6 +263,7 @@ def test_a_node_whose_directory_is_an_older_copy_is_named_and_not_asked_for_ever
         assert sent.count(victim) < 20 + (time.monotonic() - began) / PATIENT.heartbeat, "heartbeats only"
 
 
+@pytest.mark.slow
 def test_a_peer_that_answers_garbage_is_asked_again(local, monkeypatch, caplog):
     cluster = local()
     with cluster.client() as client:
@@ -280,6 +284,7 @@ def test_a_peer_that_answers_garbage_is_asked_again(local, monkeypatch, caplog):
         assert f"node {peer} answers what this node does not understand" in caplog.messages
 
 
+@pytest.mark.slow
 def test_tokens(local, tmp_path):
     cluster = local(token="s3cret")
     with cluster.client(token="s3cret") as client:
@@ -336,7 +341,7 @@ def test_idle_half_open_and_garbled_connections(local):
         assert client.put("a", "last", 30) is Err.OK
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_ten_thousand_idle_connections(processes):
     """As many connections as this system lets one process open. Half of them send the beginning of a request."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -380,6 +385,7 @@ def _is_closed(connection: socket.socket) -> bool:
     return True
 
 
+@pytest.mark.slow
 def test_more_clients_than_streams(local):
     cluster = local(limits=Limits(streams=3))
     clients = [cluster.client() for _ in range(3)]
@@ -472,6 +478,7 @@ def test_a_stranger_on_the_nodes_service_is_refused(local):
         assert client.put("a", "1", 0) is Err.OK
 
 
+@pytest.mark.slow
 def test_what_is_no_text_or_no_version_is_refused_at_once(local):
     with local().client() as client:
         for key, value, version in (("a", "\ud800", 0), ("\ud800", "1", 0), (7, "1", 0), ("a", b"1", 0)):

@@ -55,6 +55,7 @@ def is_logged(caplog, text):
 # ------------------------------------------------------------------ damage
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("harm", [flip, Path.unlink], ids=["a bit", "gone"])
 def test_a_damaged_snapshot_is_written_anew_and_reaches_nobody(local, caplog, harm):
     cluster = alone(local)

@@ -25,6 +25,7 @@ from tests.harness.kvraft.service.certificates import make_authority, make_certi
 from tests.harness.waiting import eventually
 
 
+@pytest.mark.slow
 def test_a_proxy_in_the_environment_is_not_used_on_this_machine_and_named_elsewhere(local, monkeypatch):
     with node_ports(1) as (port,):
         for name in ("no_proxy", "no_grpc_proxy", "grpc_proxy", "https_proxy"):
@@ -36,7 +37,7 @@ def test_a_proxy_in_the_environment_is_not_used_on_this_machine_and_named_elsewh
             client.status("a.invalid:7000")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_watches_and_peers_leave_a_node_that_hangs(processes):
     cluster = processes()
     with Client(cluster.peers, timeout=60) as watcher, Client(cluster.peers[1:], timeout=60) as client:
@@ -128,7 +129,7 @@ async def crowd(count, nodes, timeout):
     return results
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_thousand_clients_that_connect_at_once_are_answered(processes):
     _allow_many_connections()
     assert set(background_loop().later(crowd(1000, processes().peers, 90)).result()) == {("", 0, Err.NO_KEY)}

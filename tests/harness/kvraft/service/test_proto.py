@@ -43,6 +43,7 @@ def test_every_err_of_the_lab_is_on_the_wire_but_the_clerks_own_and_those_of_sha
     assert {err.name for err in Err} - set(pb.Err.keys()) == {"MAYBE", "WRONG_GROUP", "OLD"}
 
 
+@pytest.mark.slow
 def test_health_and_reflection(local):
     cluster = local(token="s3cret")  # health checks and reflection need no token
     leader = cluster.leader()

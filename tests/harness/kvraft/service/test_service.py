@@ -27,6 +27,7 @@ from tests.harness.kvraft.conftest import on_loop
 from tests.harness.waiting import eventually
 
 
+@pytest.mark.slow
 def test_puts_and_gets_have_the_labs_semantics(local):
     with local().client() as client:
         assert client.get("a") == ("", 0, Err.NO_KEY)
@@ -44,6 +45,7 @@ def test_one_node_is_a_cluster(local):
         assert client.get("a") == ("1", 1, Err.OK)
 
 
+@pytest.mark.slow
 def test_a_follower_names_the_leader_and_has_not_started_what_it_refuses(local):
     cluster = local()
     with cluster.client() as client:
@@ -169,6 +171,7 @@ def test_a_put_whose_answer_is_lost_is_maybe(local):
         assert client.get("a") == ("2", 2, Err.OK)
 
 
+@pytest.mark.slow
 def test_watchers_see_the_present_and_every_change(local):
     cluster = local()
     with cluster.client() as client:
@@ -219,6 +222,7 @@ async def _channel(address: str) -> Any:
     return grpc.aio.insecure_channel(address)
 
 
+@pytest.mark.slow
 def test_a_watch_goes_on_when_its_node_is_gone(local):
     cluster = local()
     with cluster.client() as client:
@@ -231,6 +235,7 @@ def test_a_watch_goes_on_when_its_node_is_gone(local):
         events.close()
 
 
+@pytest.mark.slow
 def test_no_round_of_reads_for_each_read(local):
     cluster = local()
     with cluster.client() as client:
@@ -281,6 +286,7 @@ def test_nothing_acknowledged_is_lost_when_leaders_end(local, graceful):
             assert client.get("a") == (str(version), version + 1, Err.OK)
 
 
+@pytest.mark.slow
 def test_a_graceful_stop_hands_over_without_an_election_timeout(local):
     cluster = local()
     with cluster.client() as client:
@@ -390,6 +396,7 @@ def test_all_nodes_restarted_at_once_have_everything(local):
         assert [client.get(f"key-{number}")[0] for number in range(50)] == [str(number) for number in range(50)]
 
 
+@pytest.mark.slow
 def test_what_is_too_large_is_refused_and_harms_nobody(local):
     cluster = local()
     limits = cluster.node(0).settings.limits
@@ -404,6 +411,7 @@ def test_what_is_too_large_is_refused_and_harms_nobody(local):
         assert len(client.get("k" * limits.key_bytes)[0]) == limits.value_bytes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "text"), [(5_000_000, "this cluster takes"), (20_000_000, "no cluster takes")])
 def test_what_is_longer_than_a_message_is_refused_and_holds_up_nobody(local, size, text):
     with local(1).client() as client:
@@ -432,6 +440,7 @@ def test_a_client_with_nobody_to_talk_to_gives_up_in_time(unused_address, no_col
         assert time.process_time() - cpu < 0.3, "it must not spin"
 
 
+@pytest.mark.slow
 def test_an_idle_cluster_sleeps(local, no_collections):
     cluster = local()
     with cluster.client() as client:
@@ -441,6 +450,7 @@ def test_an_idle_cluster_sleeps(local, no_collections):
         assert time.process_time() - cpu < 0.5, "three nodes with 20 heartbeats a second"
 
 
+@pytest.mark.slow
 def test_status_tells_of_everyone(local):
     cluster = local()
     with cluster.client() as client:

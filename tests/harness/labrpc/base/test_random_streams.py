@@ -56,6 +56,7 @@ def test_a_decision_does_not_depend_on_what_was_asked_before(
         assert other.at(*question) == answers[question]
 
 
+@pytest.mark.slow
 @given(seeds, names, st.lists(bounds, max_size=20))
 def test_drawing_takes_the_decisions_in_order(seed: int, name: str, asked: list[int]) -> None:
     stream = Streams(seed).stream(name)

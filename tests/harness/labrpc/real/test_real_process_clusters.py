@@ -81,6 +81,7 @@ ENDINGS = {
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["a test fails"])
 @pytest.mark.parametrize("ending", ENDINGS)
 def test_nothing_is_left_when_the_judge_ends(ending):
     Judge(ENDINGS[ending]).check_that_nothing_is_left()
@@ -94,6 +95,7 @@ def test_nothing_is_left_when_the_judge_is_sent(number):
     judge.check_that_nothing_is_left()
 
 
+@pytest.mark.slow
 def test_nothing_is_left_when_paused_servers_lose_their_judge():
     judge = Judge("cluster.network.pause(0)\nprint('paused', flush=True)\ncluster.sleep(60)\n")
     assert judge.process.stdout is not None
@@ -127,6 +129,7 @@ def run_cluster(servers: int = 3) -> Any:
     return RaftCluster(Run(1, Options(clock="real", servers="processes")), servers)
 
 
+@pytest.mark.slow
 def test_killed_servers_recover_from_their_disks():
     cluster = run_cluster()
     try:
@@ -215,7 +218,7 @@ def test_a_clock_cannot_be_set():
 # ------------------------------------------------------------------ machines in need
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_few_files_are_enough_or_the_error_says_what_to_raise(tmp_path):
     script = (
         "import resource\n"
@@ -259,7 +262,7 @@ def test_a_disk_that_fails_is_not_the_servers_fault(tmp_path):
 # ------------------------------------------------------------------ graded tests
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_graded_tests_pass_on_the_reference(run_pytest):
     names = ["initial_election", "basic_agree", "persist_basic", "rsm_shutdown", "snapshot_init"]
     result = run_pytest(*REAL, "-k", " or ".join(names), tests=str(ROOT / "tests" / "labs"), own_process=True)
@@ -287,7 +290,7 @@ def check_that_nothing_is_left_of_forever(folder: Path) -> None:
     eventually(lambda: not Path(disks).exists())
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("kill", "number", "told"),
     [

@@ -118,6 +118,7 @@ def boot(tmp_path: Path, fork_server: ForkServer) -> Iterator[Boot]:
 # ------------------------------------------------------------------ disks and crashes
 
 
+@pytest.mark.slow
 def test_a_restart_finds_what_was_saved(boot):
     server = boot()
     server.call("save", b"one")
@@ -127,6 +128,7 @@ def test_a_restart_finds_what_was_saved(boot):
     assert server.restart().call("found") == (b"two", b"")
 
 
+@pytest.mark.slow
 def test_a_kill_amid_saves_leaves_what_one_of_them_left(boot):
     server = boot()
     for round_ in range(10):
@@ -200,6 +202,7 @@ labrpc.storage.disk_store.DiskStore.commit = lambda self, state, *rest: state ==
 """
 
 
+@pytest.mark.slow
 def test_a_persister_that_forgets_a_save_is_caught_at_the_next_crash(tmp_path, monkeypatch):
     """The store is broken only in the servers' processes."""
     start = "import sys; sys.path.insert(0, {root!r})\n" + FORGETFUL
@@ -383,6 +386,7 @@ def test_a_child_that_sends_too_much_has_to_wait(boot, monkeypatch):
     assert not is_running(server.process.pid)
 
 
+@pytest.mark.slow
 def test_large_messages_come_through_in_pieces(boot):
     server = boot("def echo(self, data): return data\n")
     data = os.urandom(5_000_000)

@@ -108,7 +108,7 @@ def test_a_broken_rule_is_found_and_told_with_the_way_to_the_virtual_clock(run_p
     assert "tester replay test_initial_election --seed 3" in text
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_server_that_remembers_its_clients_is_told_how_much(run_pytest, tmp_path):
     solution = tmp_path / "solution"
     for package in ("raft", "kvraft"):

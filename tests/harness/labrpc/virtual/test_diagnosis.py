@@ -154,7 +154,7 @@ def test_a_lock_used_as_a_signal_is_no_deadlock_but_a_warning(lab, world):
     assert any("Server.mu is released by a thread that does not hold it" in text for text in cluster.run.warnings)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_spin_is_reported_with_its_line_instead_of_hanging(lab, world):
     methods = """
     def go(self):

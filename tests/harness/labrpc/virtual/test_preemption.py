@@ -42,7 +42,7 @@ def failures(solution: Path | None, disturbance: FixedDisturbance) -> list[str]:
     return verdicts
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_vote_handler_without_its_lock_votes_twice_under_preemption(lockless):
     found = failures(lockless, FixedDisturbance(20, 5_000_000))
     assert len(found) >= 3

@@ -163,6 +163,7 @@ def test_an_unknown_schedule_is_an_error():
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["none"])
 @pytest.mark.parametrize("schedule", SCHEDULES)
 def test_a_run_is_the_same_in_child_processes_and_from_its_record(schedule):
     for seed in (2, 5, 7):

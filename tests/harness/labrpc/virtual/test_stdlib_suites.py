@@ -115,6 +115,7 @@ def cases() -> list[Any]:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "case"), cases())
 def test_cpython_case_passes_on_a_host_under_preemption(name: str, case: str) -> None:
     for seed in range(min(SEEDS, LONG_CASES.get(case, SEEDS))):

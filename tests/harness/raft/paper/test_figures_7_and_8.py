@@ -24,6 +24,7 @@ FIGURE_7 = {
 }
 
 
+@pytest.mark.slow
 def test_a_new_leader_repairs_the_logs_of_figure_7(bench: Bench) -> None:
     """Figure 7; §5.3: followers that lack entries, or have extra ones, end with the leader's log.
 

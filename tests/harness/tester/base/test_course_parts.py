@@ -105,6 +105,7 @@ def test_only_the_packages_of_a_submission_are_taken_whatever_it_declares(course
     assert list(take_folder(handed_in, parts=["7A"]).files) == [CODE]
 
 
+@pytest.mark.slow
 def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     def fingerprint() -> str:
         code_fingerprint.forget()
@@ -212,7 +213,7 @@ def test_an_update_renews_the_courses_part_or_leaves_it_alone(course):
 # ------------------------------------------------------------------ a part of the lab itself
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_part_of_the_lab_is_one_entry_and_its_own_files(course, tmp_path):
     tree = checkout(tmp_path / "project", "raftlab", "tester", "tests")
     for name in ("LICENSE", "constraints.txt"):

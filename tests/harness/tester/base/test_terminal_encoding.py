@@ -40,6 +40,7 @@ def folder(tmp_path_factory) -> Path:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["cp1252"])
 @pytest.mark.parametrize(
     ("encoding", "command"),
     [

@@ -31,6 +31,7 @@ def early(run: Run) -> None:
         LeaderChanges(functools.partial(ReplicatedKVCluster, run), servers=3).read_after_early_elections()
 
 
+@pytest.mark.exhaustive(but=["lease-counted-from-the-reply-early"])
 @pytest.mark.parametrize(
     ("name", "script"),
     [

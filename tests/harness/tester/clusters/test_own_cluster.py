@@ -143,6 +143,7 @@ def build(shop):
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["processes-real"])
 @pytest.mark.parametrize("clock", ["virtual", "real"])
 def test_groups_disks_and_libraries_work_in_every_world(shop, build, clock, world):
     options = {"world": {"clock": clock, "servers": world}, "imports": ("shop_clock",)}
@@ -172,7 +173,7 @@ def test_a_long_wait_for_a_lock_is_only_a_warning(shop, build):
     assert any("has waited 2 s for" in warning for warning in cluster.run.warnings)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_each_case_of_a_test_is_kept_and_replayed_apart(tmp_path):
     source = """
         import pytest
@@ -213,7 +214,7 @@ def test_status(own_cluster, lab_run):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_run_does_not_depend_on_the_classes_of_other_test_files(tmp_path):
     for field in "ab":
         (tmp_path / f"test_{field}.py").write_text(STATUS.format(field=field))
@@ -317,6 +318,7 @@ def test_a_read_right_after_a_write_must_see_it(shop, build, reader):
         cluster.assert_linearizable(Register)
 
 
+@pytest.mark.slow
 def test_a_failure_is_told_without_a_word_of_raft(shop, build, tmp_path, open_in_browser):
     cluster = build(shop.Node, 2, arguments={"first": 0})
     client = cluster.client(shop.Client)
@@ -384,7 +386,7 @@ def test_settings_are_read_and_a_class_may_stand_in_its_test_file(tmp_path):
         assert (code, "raftlab: --seed" in printed) == (0, file == "test_node.py"), printed
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_one_server_of_a_project_is_replayed_alone_in_the_debugger(tmp_path):
     folder = shutil.copytree(DOCS / "examples" / "own_servers", tmp_path / "project")
     replay = "tester replay test_tickets --seed 2 --server 0 --break line=tickets.py:17"

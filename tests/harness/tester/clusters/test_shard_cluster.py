@@ -80,6 +80,7 @@ def test_a_clerk_may_wait_for_a_new_configuration_after_wrong_group(tmp_path):
     assert attempt("test_requests_come_again", 1, solution=tmp_path) is None
 
 
+@pytest.mark.slow
 def test_a_clerk_may_have_missed_a_wrong_group_that_was_delivered(tmp_path):
     change = Replacement(
         "shardkv/clerk.py", "in_doubt or has_failed", "in_doubt or has_failed or err is Err.WRONG_GROUP"
@@ -88,6 +89,7 @@ def test_a_clerk_may_have_missed_a_wrong_group_that_was_delivered(tmp_path):
     assert attempt("test_shards_move_to_and_fro", 1, solution=tmp_path) is None
 
 
+@pytest.mark.slow
 def test_the_disks_of_a_group_are_probed(tmp_path):
     shutil.copytree(ROOT / "shardkv", plant_mutant("vote-not-saved", tmp_path) / "shardkv")
     golden(str(attempt("test_one_group", 1, solution=tmp_path)))

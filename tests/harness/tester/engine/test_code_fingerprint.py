@@ -266,7 +266,7 @@ print(json.dumps([failed, sorted(called)]))
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_graded_runs_call_only_code_that_counts(covered, tmp_path):
     """Traces a passing run of each part and some failing runs, with hosts in processes and in threads."""
     broken = {"leader-silent-at-first": "test_initial_election", "newer-version-is-fine": "test_reliable_put"}

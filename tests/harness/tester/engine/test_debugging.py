@@ -85,6 +85,7 @@ def session(tmp_path) -> Session:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["ctrl-d"])
 @pytest.mark.parametrize(
     ("typed", "options"),
     [("q\n", []), ("n\nn\nexit\n", []), ("", []), ("q\n", ["-x", "--pdb"]), ("q\n", ["-s"]), ("q\n", ["--clock=real"])],
@@ -164,7 +165,7 @@ def test_a_failing_run_is_repeated_without_stopping(session, tmp_path):
     assert "at most one vote per term" in text
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("options", [["--servers=processes"], ["--runs=2", "-n2"]], ids=["processes", "workers"])
 def test_without_a_terminal_the_breakpoint_is_reported(session, stopping, options):
     code, text = session.run(INITIAL, "--seed=2", f"--solution={stopping}", *options)
@@ -178,7 +179,7 @@ def test_python_s_own_setting_turns_breakpoints_off(session, stopping):
     assert session.run(INITIAL, "--seed=2", f"--solution={stopping}")[0] == 0
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_replay_stops_there_too(session, stopping):
     command = ("replay", "test_initial_election", "--seed=2", f"--solution={stopping}")
     for server in ([], ["--server=1"]):

@@ -83,6 +83,7 @@ def root(tmp_path_factory):
         yield root
 
 
+@pytest.mark.slow(but=["a crash-KeyboardInterrupt"])
 @pytest.mark.parametrize("error", [interrupts.TookTooLong, KeyboardInterrupt])
 @pytest.mark.parametrize("case", CASES)
 def test_a_stuck_run_is_ended(case, error, root, monkeypatch):

@@ -56,6 +56,7 @@ def test_the_sample_has_every_design():
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=[f"{name}-{test}" for name, test in dict(sample()).items()])
 @pytest.mark.parametrize(("name", "test"), sorted(sample()))  # a design is compiled once
 def test_a_correct_solution_of_another_design_passes(planted, name, test):
     assert attempt(test, 1, solution=planted(name)) is None

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
 
 
+@pytest.mark.smoke("tester demo")
 def test_the_demo_catches_the_broken_raft_and_replays_its_run(capfd):
     result = CliRunner().invoke(app, ["demo", "--runs", "1", "-n", "1"], catch_exceptions=False)
     assert result.exit_code == 0, capfd.readouterr().out

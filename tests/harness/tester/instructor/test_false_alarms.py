@@ -55,6 +55,7 @@ def command_line(*arguments: str) -> CommandResult:
     return CliRunner().invoke(app, ["false-alarms", *arguments])
 
 
+@pytest.mark.slow
 def test_a_correct_design_passes_in_a_worker_process():
     result = command_line("batching", "--part", "2A", "--runs", "1", "--workers", "1")
     assert result.exit_code == 0, result.output
@@ -251,6 +252,7 @@ def test_no_file_of_graded_tests_imports_another():
     assert [file.name for file in files if re.search(r"^\s*(from|import) .*\btest_", file.read_text(), re.M)] == []
 
 
+@pytest.mark.smoke("tester false-alarms")
 def test_what_fails_is_told_with_the_command_that_replays_it(tmp_path, monkeypatch):
     """Of a Raft that votes twice, taken for a correct one."""
     odd = tmp_path / "odd"

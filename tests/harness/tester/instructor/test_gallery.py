@@ -39,14 +39,14 @@ def folder(tmp_path, monkeypatch) -> Path:
 # ------------------------------------------------------------------ pages
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_pages_are_what_the_kept_runs_show():
     result = command_line("gallery", "--check")
     assert result.exit_code == 0, result.output
     assert "27 files are up to date" in result.output
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_changed_page_is_named_and_can_be_renewed(folder):
     page = folder / "double-vote.md"
     made = page.read_text()
@@ -62,7 +62,7 @@ def test_a_changed_page_is_named_and_can_be_renewed(folder):
     assert command_line("gallery", "double-vote", "--check", "--out", str(folder)).exit_code == 0
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_run_that_fails_no_more_is_named_and_found_again(folder):
     kept = folder / "vote-not-saved.json"
     found = kept.read_text()
@@ -103,7 +103,7 @@ def test_a_mistake_of_the_user_is_told(arguments, expected):
     assert expected in str(result.exception)
 
 
-@pytest.mark.slow
+@pytest.mark.smoke("tester gallery")
 def test_a_mutant_that_no_longer_fits_is_an_error(monkeypatch, tmp_path, folder):
     changed = shutil.copytree(MUTANTS, tmp_path / "mutants")
     text = (changed / "double-vote.toml").read_text()
@@ -132,6 +132,7 @@ def test_a_malformed_entry_is_an_error(tmp_path, entry, expected):
 # ------------------------------------------------------------------ planting
 
 
+@pytest.mark.smoke("tester plant")
 def test_a_planted_mistake_is_the_reference_but_for_it(tmp_path):
     folder = tmp_path / "planted"
     result = command_line("plant", "double-vote", str(folder))

@@ -124,6 +124,7 @@ def test_there_are_enough_mistakes_of_each_part_and_no_two_are_the_same():
     assert len({mutant.difference(ROOT) for mutant in known}) == len(known)
 
 
+@pytest.mark.smoke("tester gallery")
 def test_a_mutant_that_no_longer_fits_is_an_error(tmp_path):
     path = tmp_path / "stale.toml"
     text = (FOLDER / "double-vote.toml").read_text()
@@ -148,12 +149,14 @@ def test_a_malformed_mutant_is_an_error(tmp_path, text):
 # ------------------------------------------------------------------ the command
 
 
+@pytest.mark.slow
 def test_a_mutant_that_cannot_be_imported_is_not_counted_as_caught(two_tests, tmp_path):
     (tmp_path / "broken.toml").write_text(EQUIVALENT.replace("return 1 + servers // 2", "return ("))
     result = command_line("--folder", str(tmp_path))
     assert "broken cannot be imported, so no test can judge it" in str(result.exception)
 
 
+@pytest.mark.smoke("tester mutants")
 def test_a_mutant_is_caught_in_a_worker_process_and_its_report_is_measured_once(monkeypatch):
     command = "leader-silent-at-first", "--runs", "1", "--workers", "1", "--out", "page.md", "--json", "out.json"
     result = command_line(*command, reports=True)
@@ -190,6 +193,7 @@ def test_a_sample_of_the_mistakes_is_caught():
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["any-vote-request-resets-the-timer-test_only_one_can_lead"])
 @pytest.mark.parametrize(
     ("mutant", "test"),
     [
@@ -212,7 +216,7 @@ def test_a_test_sharpened_for_a_mistake_catches_it(tmp_path, mutant, test):
     golden(found.text)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_mistake_that_survives_is_named_and_is_exit_code_1(two_tests, tmp_path):
     mistakes = tmp_path / "mistakes"
     mistakes.mkdir()
@@ -275,7 +279,7 @@ def test_a_killed_campaign_goes_on_where_it_was(monkeypatch):
     assert sorted(runs) == sorted(order([test.name for test in graded_tests("2A")], range(1, 13))), "each once"
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_ctrl_c_says_that_the_same_command_goes_on():
     command = [sys.executable, "-m", "tester", "mutants", "double-vote", "--runs", "60", "--full"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
@@ -288,6 +292,7 @@ def test_ctrl_c_says_that_the_same_command_goes_on():
     assert "stopped; the results are kept, and the same command continues from there" in said
 
 
+@pytest.mark.slow
 def test_a_run_has_its_time_however_busy_the_machine_is():
     with interrupts.limits(cpu_s=0.2):
         time.sleep(0.5)  # others have the machine
@@ -366,6 +371,7 @@ def test_a_mistake_of_the_user_is_told(arguments, expected):
     assert not RUNS.exists()
 
 
+@pytest.mark.slow
 def test_the_help_has_an_example():
     result = command_line("--help")
     assert "tester mutants double-vote --runs 40 --full" in result.output

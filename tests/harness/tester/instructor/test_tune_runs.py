@@ -100,7 +100,7 @@ def tuned(file: str) -> TunedPart:
     return stored_files.load(Path(file), dict[str, TunedPart])["2A"]
 
 
-@pytest.mark.slow
+@pytest.mark.smoke("tester tune-runs")
 def test_runs_come_from_one_half_and_are_tried_on_the_other(made):
     part = tuned("first.toml")
 

@@ -33,6 +33,7 @@ def leave_unwritten(package: Path, *methods: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["-1"])
 @pytest.mark.parametrize("placeholder", [0, -1, None])
 def test_a_raft_without_a_log_passes_part_2a(tmp_path, placeholder):
     solution = VARIANTS["a-thread-a-call"].plant(ROOT, tmp_path)

@@ -36,6 +36,7 @@ def test_an_unknown_kind_is_refused():
         Rule("misspelt", "It holds.", kind="liveness")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "rule", "warns", "fails"),
     [
@@ -57,6 +58,7 @@ def test_a_rule_warns_once_where_it_costs_no_points(tmp_path, mutant, rule, warn
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["append-not-saved-saves-2C"])
 @pytest.mark.parametrize(
     ("mutant", "feature", "part"),
     [
@@ -72,7 +74,7 @@ def test_a_mistake_in_a_feature_costs_no_more_than_leaving_it_out(mutant, featur
     assert submission(mutant, feature).points(tests) <= whole.points(tests)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_comparison_finds_the_rise_that_tests_without_subjects_allow(monkeypatch):
     monkeypatch.setattr(Subject, "demand", lambda *_: None)
     monkeypatch.setattr(comparison, "submission", functools.cache(comparison.submission.__wrapped__))

@@ -134,7 +134,7 @@ def storm(solution: Path, test: str, seed: int) -> Counter[str]:
         run.close()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("design", DESIGNS)
 def test_the_tracker_agrees_with_the_servers(design, tmp_path, monkeypatch):
     monkeypatch.delitem(FAULTS, "hurry")  # after a clock jump, the recording's times are not the journal's

@@ -32,6 +32,7 @@ def run(home: Path, *command: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["home"])
 @pytest.mark.parametrize(
     "written",
     [

@@ -137,6 +137,7 @@ def test_the_report_shows_what_servers_printed(run_pytest, double_vote, tmp_path
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["-arguments0-True"])
 @pytest.mark.parametrize(
     ("no_color", "arguments", "coloured"), [("", ["--color=yes"], True), ("1", [], False), ("", [], False)]
 )
@@ -293,7 +294,7 @@ def test_points_are_summed_by_part_and_need_every_run(run_pytest, double_vote):
     assert "part 2A, leader election: 10 of 20 points" in failing_one.stdout.str()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("workers", [(), ("-n", "2")])
 def test_similar_failures_are_counted_and_only_the_first_is_shown_in_full(run_pytest, double_vote, workers):
     result = run_pytest("-k", "re_election", "--seed", "1", "--runs", "3", "--solution", str(double_vote), *workers)

@@ -71,7 +71,7 @@ def piped(command, pytester, tmp_path, monkeypatch):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("workers", [0, 2])
 def test_a_terminal_has_one_line_for_all_runs(command, tmp_path, workers):
     shown = on_terminal([*command, "-n", str(workers)], tmp_path)
@@ -133,6 +133,7 @@ def test_a_session_that_was_stopped_says_how_many_runs_were_made(piped, tmp_path
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["a bar"])
 @pytest.mark.parametrize("arguments", [[], ["--runs=1"], ["-n2"]], ids=["a bar", "letters", "workers"])
 def test_a_run_that_does_not_end_is_told_to_who_waits(command, tmp_path, arguments):
     (tmp_path / "conftest.py").write_text("import tester.plugin.long_run\ntester.plugin.long_run.LONG_S = 0.001\n")
@@ -142,6 +143,7 @@ def test_a_run_that_does_not_end_is_told_to_who_waits(command, tmp_path, argumen
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["terminal"])
 @pytest.mark.parametrize("plugin", ["xdist", "terminal", "cacheprovider"])
 def test_it_needs_no_other_plugin(piped, plugin):
     piped("-p", f"no:{plugin}")

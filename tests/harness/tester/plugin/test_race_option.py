@@ -31,6 +31,7 @@ def racy(tmp_path_factory):
     return solution
 
 
+@pytest.mark.slow
 def test_a_race_fails_only_where_that_is_asked_for_and_changes_no_journal(racy):
     results = []
     for races in ("off", "note", "fail"):
@@ -49,6 +50,7 @@ def test_the_option_is_part_of_the_replay_command(run_pytest, racy):
     result.stdout.fnmatch_lines(["data race on Raft.*Raft.mu*", "*replay*--race"])
 
 
+@pytest.mark.slow
 def test_a_failures_second_run_finds_the_race_unasked(racy):
     with execute(RunSpec("test_many_elections", 2, Options(solution=racy))) as made:
         second = second_run(made)

@@ -24,7 +24,7 @@ def said_by_pytest(folder, *arguments):
     return done.stdout + done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("folder", "arguments", "line"),
     [

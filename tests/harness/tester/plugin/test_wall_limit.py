@@ -51,6 +51,7 @@ def run(run_pytest, tmp_path):
     return output_and_limits
 
 
+@pytest.mark.exhaustive(but=["shrinking and recording"])
 @pytest.mark.parametrize(
     ("body", "options", "fewest_runs"),
     [
@@ -72,6 +73,7 @@ def test_a_run_that_was_stopped_is_not_shrunk(run):
     assert len(limits) == 1
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("body", "fewest_runs", "text"), [(FAILS, 6, "found after"), ("hang()", 1, "left out")])
 def test_each_run_of_a_hunt_has_the_limit(tmp_path, body, fewest_runs, text):
     (tmp_path / "test_it.py").write_text(TEST % body + MARK)

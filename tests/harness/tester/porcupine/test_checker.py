@@ -73,6 +73,7 @@ def get(client: int, value: str, version: int, start: float, end: float) -> Oper
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["cas"])
 @pytest.mark.parametrize("kind", MODELS)
 def test_every_method_agrees_with_brute_force(kind: str) -> None:
     model = MODELS[kind]()
@@ -345,6 +346,7 @@ def test_without_a_timeout_there_is_a_verdict_and_with_one_there_may_be_none() -
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["cas-5000"])
 @pytest.mark.parametrize(
     ("kind", "operations"), [("kv", 100_000), ("register", 5_000), ("cas", 5_000), ("string", 500)]
 )

@@ -21,6 +21,7 @@ EACH = pytest.mark.parametrize("name", OBJECTS)
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["general search-counter"])
 @EACH
 @pytest.mark.parametrize("small", [0, 400], ids=["general search", "textbook search"])
 def test_verdicts_are_those_of_the_definition(name, small, monkeypatch):

@@ -93,7 +93,7 @@ def random_cell(seed):
 
 @pytest.mark.parametrize(
     ("make", "seeds"),
-    [(random_machine, 600), (random_cell, 40), pytest.param(random_cell, 600, marks=pytest.mark.slow)],
+    [(random_machine, 600), (random_cell, 40), pytest.param(random_cell, 600, marks=pytest.mark.exhaustive)],
 )
 def test_each_search_agrees_with_brute_force(make, seeds):
     verdicts = Counter()
@@ -125,7 +125,7 @@ def test_a_legal_history_with_hundreds_of_unknown_outcomes_takes_few_steps(metho
     assert check_operations(counted(20_000), history) is CheckResult.OK
 
 
-@pytest.mark.parametrize("count", [100, pytest.param(600, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("count", [100, pytest.param(600, marks=pytest.mark.exhaustive)])
 @pytest.mark.parametrize("seen", ["never", "twice"])
 def test_a_wrong_read_after_many_unknown_writes_is_named(count, seen):
     history = history_of(1, ["read", "write", "write"], count, values=10**6, spread=2)

@@ -247,7 +247,7 @@ def reds(page: Any) -> int:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @IN_LIGHT_AND_DARK
 def test_a_browser_shows_an_illegal_history(show):
     info = checked(STALE)
@@ -267,6 +267,7 @@ def test_a_browser_shows_an_illegal_history(show):
     assert "✗ part of the contradiction" in page.locator("#tip").inner_text()
 
 
+@pytest.mark.slow
 @IN_LIGHT_AND_DARK
 def test_a_browser_shows_a_legal_history(show):
     page = show(checked([write(0, 1, 0, 10), read(1, 1, 5, 20), read(0, 1, 12, 30)]))
@@ -338,7 +339,7 @@ def test_a_tap_shows_an_operation_two_fingers_zoom_and_the_right_button_does_not
     assert page.evaluate(BETWEEN_DOTS) == pytest.approx(apart * 400 / 300, abs=1)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_clicking_an_operation_shows_the_longest_order_with_it(show):
     info = LinearizationInfo([STALE[:5]], [[[0, 1, 2, 3], [0, 1, 4]]], "why", (0, 4))
     page = show(info)

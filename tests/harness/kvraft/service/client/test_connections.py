@@ -41,6 +41,7 @@ def opened(monkeypatch) -> Iterator[list[weakref.ref[Any]]]:
     gc.enable()
 
 
+@pytest.mark.slow
 def test_a_node_that_does_not_lead_is_asked_again_over_the_same_connection(local, opened):
     cluster = local(3)
     cluster.stop(0, graceful=False)

@@ -189,6 +189,7 @@ def test_gets_that_are_no_columns_end_the_stream(local):
     assert ask(leader, gets([1], ["a"]), answers=1) == {1: ("NO_KEY", "", 0)}
 
 
+@pytest.mark.slow
 def test_a_listener_hears_of_each_get(local):
     cluster = local()
     heard: Counter[tuple[str, str]] = Counter()

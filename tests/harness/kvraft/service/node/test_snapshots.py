@@ -109,7 +109,7 @@ def one_without(cluster: LocalCluster, *, megabytes: int) -> int:
     return away
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_disk_that_has_no_room_for_a_snapshot_stops_its_node(local):
     """The snapshot has more pieces than the node buffers for the disk."""
     cluster = local(snapshot_bytes=20_000)

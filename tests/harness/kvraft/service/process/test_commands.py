@@ -78,6 +78,7 @@ def test_histories_are_linearizable_while_leaders_are_killed(processes):
     assert {each.output.err for each in answered} >= {"OK", "VERSION"}
 
 
+@pytest.mark.smoke("kvraft get", "kvraft put", "kvraft watch", "kvraft status", "kvraft transfer")
 def test_commands_and_their_exit_codes(local):
     cluster = local()
     nodes = ("--nodes", ",".join(cluster.peers))
@@ -191,6 +192,7 @@ def test_sigterm_ends_a_node_in_order(processes):
         assert client.put("a", "2", 1) is Err.OK
 
 
+@pytest.mark.smoke("kvraft cluster", "kvraft serve")
 @pytest.mark.skipif(os.name != "posix", reason="signals")
 def test_a_cluster_in_one_command(tmp_path):
     command = [sys.executable, "-m", "kvraft", "cluster", "--nodes", "3", "--data", str(tmp_path / "data")]
@@ -261,6 +263,7 @@ def test_help_lists_every_command_and_a_misspelt_one_is_refused():
     assert kvraft("sevre").returncode == 2
 
 
+@pytest.mark.slow
 def test_a_node_imports_nothing_that_only_other_commands_need():
     program = "import sys, kvraft.cli; kvraft.cli.make_app('serve'); print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, cwd=ROOT, check=True)

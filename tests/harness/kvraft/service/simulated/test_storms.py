@@ -22,6 +22,7 @@ from tests.harness.kvraft.service.simulated.service_mutants import MUTANTS, SEED
 from tests.harness.kvraft.service.simulated.service_storm import service_storm
 
 
+@pytest.mark.slow
 def test_storm(lab_run: Run) -> None:
     """For `--runs`, `tester hunt` and `tester shrink`."""
     service_storm(lab_run)
@@ -38,11 +39,12 @@ def hash_of(seed: int) -> str:
         run.discard()
 
 
+@pytest.mark.slow
 def test_a_seed_repeats_its_storm() -> None:
     assert hash_of(3) != hash_of(2) == hash_of.__wrapped__(2)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_storms_reach_every_part_of_the_node() -> None:
     seen: Counter[object] = Counter()
     wanted = {"Peers.install", "power loss", "lease", "index", ("log", "OK"), ("put", "OK"), "change", "recovery"}
@@ -70,6 +72,7 @@ def test_every_mutant_fits_the_code() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["appends-in-flight-count-as-acknowledged"])
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_storm_catches_the_mutant(name: str) -> None:
     """A change of the node or the simulator gives a seed another run. So other seeds are tried after the stored one."""

@@ -539,6 +539,7 @@ def in_a_process(hash_seed: int) -> Any:
     return json.loads(done.stdout)
 
 
+@pytest.mark.slow
 def test_hashes_and_orders_are_the_same_in_every_process() -> None:
     (hashes, orders, salted), (others, other_orders, other_salted) = in_a_process(1), in_a_process(2)
     assert salted != other_salted
@@ -560,6 +561,7 @@ def test_hashes_are_the_same_in_every_version(value: object, expected: int) -> N
     assert stable_hash(value) == expected
 
 
+@pytest.mark.slow
 @given(elements, elements)
 @settings(max_examples=300)
 def test_equal_values_have_equal_hashes(left: Any, right: Any) -> None:

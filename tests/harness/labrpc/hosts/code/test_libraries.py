@@ -128,6 +128,7 @@ def answers(tmp_path, monkeypatch):
     sys.modules.pop("writing", None)
 
 
+@pytest.mark.slow(but=["checks of an event loop"])
 @pytest.mark.filterwarnings("ignore:codecs.open")
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_each_host_gets_the_answer_of_plain_python(answers, tmp_path, name):

@@ -285,6 +285,7 @@ def test_what_is_done_at_import_is_stopped_and_named(lab, name, has_namespaces):
     assert sentence in str(error)
 
 
+@pytest.mark.slow
 def test_the_verdict_names_the_line(lab):
     error = hostile(lab, "real('posix').fork()")
     assert_breaks(Verdict.of(error), PROCESS_WORKS, 0)
@@ -477,14 +478,16 @@ def hash_outside(name: str) -> str:
         run.close()
 
 
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["*-test_basic_agree"])
 @pytest.mark.parametrize(
     "name",
     [
         "test_basic_agree",
-        pytest.param("test_snapshot_install_crash", marks=pytest.mark.slow),
-        pytest.param("test_unreliable_put", marks=pytest.mark.slow),
-        pytest.param("test_basic", marks=pytest.mark.slow),
-        pytest.param("test_snapshot_memory", marks=pytest.mark.slow),
+        "test_snapshot_install_crash",
+        "test_unreliable_put",
+        "test_basic",
+        "test_snapshot_memory",
     ],
 )
 def test_the_reference_passes_and_its_run_is_the_same_outside(name):
@@ -493,6 +496,7 @@ def test_the_reference_passes_and_its_run_is_the_same_outside(name):
     assert verdict.journal_hash == hash_outside(name)
 
 
+@pytest.mark.slow
 def test_an_untrusted_run_needs_a_whole_sandbox_or_leave_to_do_without(tmp_path, monkeypatch):
     fork_server = shared_fork_server(sandboxed=True)
     monkeypatch.setattr(fork_server, "missing", {"view": "bubblewrap is not installed: apt-get install bubblewrap"})

@@ -71,6 +71,7 @@ def faulted(cluster, kind):
 # ------------------------------------------------------------------ what it finds
 
 
+@pytest.mark.slow
 def test_correct_servers_pass_storms_in_which_every_fault_occurs(new_run):
     missing = {*FAULTS, "work"}
     for seed in SEEDS:
@@ -93,6 +94,7 @@ def test_a_mistake_is_found_and_its_run_replays(new_run, cls, fault):
     assert CounterStorm("Counter", failed.test.faults).attempt(new_run(seed)) is None
 
 
+@pytest.mark.slow
 def test_a_failure_shrinks_to_the_steps_that_it_needs(new_run):
     failed = CounterStorm("CounterThatSavesNothing", ("crash", "lag", "pause")).first_failure(new_run)
     shrunk = shrink_run(failed, budget=Budget(runs=300))
@@ -108,6 +110,7 @@ def test_a_failure_shrinks_to_the_steps_that_it_needs(new_run):
 # ------------------------------------------------------------------ the same seed, the same storm
 
 
+@pytest.mark.slow
 def test_the_seed_or_its_ledger_determines_a_storm(new_run):
     hashes = set()
     for seed in (1, 2, 3):

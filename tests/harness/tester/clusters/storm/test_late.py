@@ -63,12 +63,14 @@ def test_late_requests_come_after_the_storm(run):
         Storm(run).with_late_requests()
 
 
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["test_kv_storm-kvraft"])
 @pytest.mark.parametrize(
     ("test", "package"),
     [
         ("test_kv_storm", "kvraft"),
-        pytest.param("test_shard_storm", "shardkv", marks=pytest.mark.slow),
-        pytest.param("test_commit_storm", "txnkv", marks=pytest.mark.slow),
+        ("test_shard_storm", "shardkv"),
+        ("test_commit_storm", "txnkv"),
     ],
 )
 def test_no_key_after_a_retry_is_only_a_warning_though_the_put_takes_effect(new_run, tmp_path, test, package):
@@ -97,7 +99,7 @@ def test_only_a_doubted_put_that_is_ahead_of_its_key_may_take_effect_later(err, 
     assert check_operations(kv_model(), with_late_puts(history)) is verdict
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_failure_shrinks_to_one_late_request(new_run, tmp_path):
     mutant = mutants.find(reference_root() / mutants.FOLDER, "only-the-last-request-is-known")
     test, run = graded_test("test_service_storm"), new_run(3, solution=mutant.plant(reference_root(), tmp_path))

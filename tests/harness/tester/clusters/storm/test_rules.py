@@ -97,7 +97,7 @@ def test_a_leader_must_not_count_a_copy_that_its_slow_disk_lacks(raft, script, t
         play(plant_mutant("counts-a-copy-that-is-not-saved-yet", tmp_path))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("mutant", "test"),
     [("empties-its-saved-state-first", "test_persist_storm"), ("snapshot-and-log-saved-apart", "test_snapshot_storm")],
@@ -135,6 +135,7 @@ def test_the_calm_waits_until_a_follower_has_caught_up_and_only_then_gives_work(
     assert applied == [3]
 
 
+@pytest.mark.slow
 def test_a_follower_that_catches_up_only_with_a_new_command_fails(raft, script, tmp_path):
     storm, cluster = raft(plant_mutant("leaves-heartbeats-empty", tmp_path))
     away, leader = miss_a_command(storm, cluster, script)

@@ -144,6 +144,7 @@ def test_a_course_systems_class_is_no_doubtful_one(tmp_path):
     assert "plain.zip is graded as a class: jane, li, zoe" in doubtful(take_all([str(tmp_path / "plain.zip")]))[0]
 
 
+@pytest.mark.slow
 def test_one_student_of_a_download_has_the_same_name_as_in_the_class(tmp_path):
     moodle, canvas, github = (
         unpacked(files, tmp_path / name) for name, files in (("m", MOODLE), ("c", CANVAS), ("g", GITHUB))

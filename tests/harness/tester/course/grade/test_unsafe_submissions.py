@@ -219,6 +219,7 @@ def test_nothing_is_written(tmp_path, monkeypatch):
     assert sorted(path.name for path in tmp_path.rglob("*")) == ["here", "s.zip", "t.tar.gz"]
 
 
+@pytest.mark.slow
 def test_what_takes_too_long_or_too_much_costs_itself_only():
     assert apart(lambda: {"a": b"x"}) == {"a": b"x"}
     for endless in (lambda: bytearray(1 << 33), lambda: os.kill(os.getpid(), 9)):

@@ -69,6 +69,7 @@ def worker(tmp_path) -> Iterator[Worker]:
 # ------------------------------------------------------------------ what a worker says
 
 
+@pytest.mark.slow
 def test_a_job_is_the_run_that_the_student_has(worker):
     answer = worker.do(task(REFERENCE, seed=7))
     assert isinstance(answer, Result)

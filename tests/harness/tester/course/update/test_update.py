@@ -96,6 +96,7 @@ def update(tree: Path, *options: str) -> str:
     return done.output
 
 
+@pytest.mark.smoke("tester update")
 def test_a_tree_in_which_nothing_is_written_becomes_the_release(tree, newest):
     told = update(tree)
     after = contents(tree)

@@ -149,7 +149,7 @@ def test_a_term(tmp_path):
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_work_of_a_team_counts_for_each_member_in_a_term_with_work_alone():
     hand_in("2A", {"Bo Li": raft_in(ROOT), "Cid Cole": raft_in(ROOT)}, {"Bo Li": "1 day 1 hour"})
     grade("2A")

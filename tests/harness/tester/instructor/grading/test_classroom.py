@@ -84,7 +84,7 @@ def test_a_push_gets_its_points(step):
     assert (step / "summary").read_text().startswith(f"## {points:g} of 60 points\n")
 
 
-@pytest.mark.slow
+@pytest.mark.smoke("tester classroom50")
 def test_classroom50_gets_a_result_from_the_autograder(classroom50, monkeypatch):
     tree = students_tree(classroom50 / "lab")
     command("classroom50", tree, "--parts", "2A", "--runs", 1, "--out", "ds/autograders/lab2a")
@@ -124,6 +124,7 @@ def test_classroom50s_result_has_whole_points(classroom50, statuses, score, stat
     assert (classroom50 / "release-body.md").read_text().startswith(f"## {summary}\n")
 
 
+@pytest.mark.smoke("tester new", "tester github", "tester classroom")
 def test_a_new_lab_gets_a_workflow_which_only_force_replaces(tmp_path):
     tree = tmp_path / "lab"
     assert "is your lab" in command("new", tree).output
@@ -136,6 +137,7 @@ def test_a_new_lab_gets_a_workflow_which_only_force_replaces(tmp_path):
     assert f"{tree / WORKFLOW} also grades each push" in command("github", tree).stderr
 
 
+@pytest.mark.slow
 def test_a_tree_that_is_too_old_for_a_workflow_is_refused(tmp_path):
     tree = students_tree(tmp_path / "lab")
     (tree / "tester" / "course" / "grade" / "classroom50_result.py").unlink()

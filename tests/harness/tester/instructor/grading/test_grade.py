@@ -101,6 +101,7 @@ def test_a_class_gets_its_points_and_one_and_two_workers_find_the_same(folder, t
     assert len(set(seeds)) == len({fact[0] for fact in found("out")[2]}), "each run has a seed of its own"
 
 
+@pytest.mark.smoke("tester grade")
 def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
     (folder / "bad.zip").write_bytes(b"PK\3\4 nonsense")
     arguments = ("--parts", "2A", "--seeds", "seeds", "--out", "out", "-n", 1, "--all-runs")
@@ -117,6 +118,7 @@ def test_the_table_has_points_by_part_and_refusals_are_told(folder, students):
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["constructor raises"])
 @pytest.mark.parametrize(
     ("code", "runs", "why"),
     [
@@ -179,7 +181,7 @@ def test_the_courses_rules_count(folder, three_tests, students):
     assert said == json.loads((folder / "out" / "class.json").read_text())
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_who_is_late_and_what_is_due_later_is_added_to_what_was_graded(folder, students):
     (folder / "course.toml").write_text("runs = 1\n[late]\npercent_per_day = 10\n")
     (folder / "late.csv").write_text("name,days_late\nstudent-002,1\n")
@@ -259,6 +261,7 @@ def test_what_is_not_taken_is_named(folder, students):
     assert "ann: the last commit is graded, but raft/later.py in the folder differs from it" in result.stderr
 
 
+@pytest.mark.slow
 def test_what_the_instructor_wrote_is_used_or_named(folder):
     export = {"submission_metadata.yml": METADATA, "submission_11/kvraft/x.py": b"", "submission_12/kvraft/x.py": b""}
     unpacked(export, folder / "export")
@@ -360,7 +363,7 @@ def test_a_killed_grading_goes_on_where_it_was_and_repeats_nothing(folder, stude
     assert found("out") == found("whole")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_stopped_it_says_so_and_keeps_what_was_done(folder, students, number):
     with process(students[:1], runs=360) as running:
@@ -428,6 +431,7 @@ def test_without_a_sandbox_it_is_refused_unless_allowed(folder, students, monkey
     assert "not sandboxed: no seccomp" in allowed.stderr
 
 
+@pytest.mark.slow
 def test_the_help_teaches():
     text = " ".join(command_line("grade", "--help").output.split())
     assert "tester grade hand-ins/ --parts 2A,2B --runs 20 --hidden-seed-file secret --out grades" in text
@@ -438,6 +442,7 @@ def test_the_help_teaches():
 # ------------------------------------------------------------------ tester check
 
 
+@pytest.mark.smoke("tester check")
 def test_a_student_checks_the_tree_they_stand_in(folder, three_tests, students, monkeypatch):
     monkeypatch.chdir(students[0].path)
     result = command_line("check", "--parts", "2A", "--runs", 1, "-n", 1)
@@ -446,7 +451,7 @@ def test_a_student_checks_the_tree_they_stand_in(folder, three_tests, students, 
     assert "test_re_election: 1 of 1 runs passed, 10 of 10 points" in result.stdout
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_what_fails_can_be_had_again_with_the_command_that_is_printed(folder, students, monkeypatch):
     short_parts.choose(monkeypatch, ("test_many_elections",))
     tree = folder / "mine"
@@ -474,7 +479,7 @@ def test_what_fails_can_be_had_again_with_the_command_that_is_printed(folder, st
     assert lines[place - 1].strip() in again.stdout, "the same verdict, with servers as threads"
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_check_tells_part_by_part_and_stopped_what_it_knows(students):
     command = [sys.executable, "-u", "-c", short_parts.main(short_parts.ONE), "check", str(students[0].path)]
     command += ["--parts", "2A,2B", "--runs", "3", "-n", "1"]

@@ -70,6 +70,7 @@ def test_moodles_worksheet_gets_the_points_and_stays_as_it_was(tmp_path):
         assert old[:grade] + old[grade + 1 : -1] == new[:grade] + new[grade + 1 : -1], "the last is the comment"
 
 
+@pytest.mark.smoke("tester gradebook")
 @pytest.mark.parametrize("form", ["as exported", "saved again by Excel"])
 def test_canvas_gets_one_assignment_and_only_students_with_points(tmp_path, form):
     text = CANVAS if form == "as exported" else CANVAS.replace(", ", "§").replace(",", ";").replace("§", ", ")

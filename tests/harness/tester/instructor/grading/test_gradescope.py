@@ -138,6 +138,7 @@ def _run(root: Path, python: str = sys.executable) -> tuple[dict[str, Any], str]
 # ---------------------------------------------------------------------- the zip
 
 
+@pytest.mark.slow
 def test_the_same_inputs_give_the_same_bytes(inputs: tuple[Path, Path]) -> None:
     assert autograder_zip(*inputs, AutograderSettings()) == autograder_zip(*inputs, AutograderSettings())
     assert autograder_zip(*inputs, AutograderSettings()) != autograder_zip(*inputs, AutograderSettings(runs=2))
@@ -246,7 +247,7 @@ def test_a_submission_is_graded_and_has_results(autograder: Callable[..., Path])
     assert "replay: tester replay test_re_election --seed 71" in failing["output"]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_when_the_time_is_over_what_was_not_run_is_unresolved(autograder: Callable[..., Path]) -> None:
     root = autograder(STOPS, minutes=1.25)
 
@@ -262,6 +263,7 @@ def test_when_the_time_is_over_what_was_not_run_is_unresolved(autograder: Callab
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["is killed"])
 @pytest.mark.parametrize(
     ("grade", "what"),
     [
@@ -333,6 +335,7 @@ def test_without_metadata_a_submission_is_in_time(tmp_path: Path, capsys: pytest
 # ---------------------------------------------------------------------- the command
 
 
+@pytest.mark.slow
 def test_too_little_time_is_told_before_anything_is_uploaded(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
     fixed = ["gradescope", "--course", inputs[0], "--hidden-seed-file", inputs[1], "--out", tmp_path / "a.zip"]
     all_parts = CliRunner().invoke(app, [str(each) for each in fixed])
@@ -342,6 +345,7 @@ def test_too_little_time_is_told_before_anything_is_uploaded(tmp_path: Path, inp
     assert "minutes" not in one_part.stderr
 
 
+@pytest.mark.smoke("tester gradescope")
 def test_the_command_writes_a_zip_that_only_its_owner_reads(tmp_path: Path, inputs: tuple[Path, Path]) -> None:
     course, secret = inputs
     out = tmp_path / "autograder.zip"

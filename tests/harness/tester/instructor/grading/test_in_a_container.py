@@ -47,7 +47,7 @@ def grade(folder: Path, out: str, *before: str) -> str:
     return done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_class_gets_the_same_results_as_at_home(tmp_path: Path) -> None:
     make_class(tmp_path / "class", 2, names=["leader-silent-at-first"])
     grade(tmp_path, "home")

@@ -126,6 +126,7 @@ def test_a_test_whose_points_are_pending_has_no_score(tmp_path: Path) -> None:
     assert result["extra_data"]["raftlab"]["final"] is False
 
 
+@pytest.mark.slow
 def test_a_refused_submission_says_why_and_has_no_total(graded: Path) -> None:
     result, row = _results(graded, "zz-broken"), _rows(graded)["zz-broken"]
     page = (graded / "submissions" / "zz-broken" / "report.html").read_text(encoding="utf-8")
@@ -602,7 +603,7 @@ def test_a_report_is_shown_and_cut_when_it_is_endless(tmp_path: Path) -> None:
     assert len(page) < 100_000
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @IN_LIGHT_AND_DARK
 def test_pages_fit_the_screen_and_can_be_read(tmp_path: Path, open_in_browser: Callable[..., Any]) -> None:
     write(a_class(6, verdict=lambda place: "x" * 400), COURSE, tmp_path)

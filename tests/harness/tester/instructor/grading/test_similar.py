@@ -169,6 +169,7 @@ def test_a_courses_own_part_is_compared_with_its_reference(tmp_path):
     assert flagged(found) == [("ann", REFERENCE, True)]
 
 
+@pytest.mark.smoke("tester similar")
 def test_the_export_has_the_forms_of_the_three_programs_and_replaces_nothing(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     found = compared(tmp_path, {"ann": OWN, "bob": OWN}, ["2A", "2B"])

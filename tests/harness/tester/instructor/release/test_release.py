@@ -131,6 +131,7 @@ def leave(project: Path, *files: str) -> None:
         (project / file).write_text("")
 
 
+@pytest.mark.slow
 def test_what_editors_systems_and_tools_leave_is_no_part_of_the_project(project, manifest):
     leave(
         project,
@@ -162,6 +163,7 @@ def test_what_git_ignores_on_this_machine_is_no_part_of_the_project(project, man
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["0"])
 @pytest.mark.parametrize(
     ("before", "after", "complaint"),
     [
@@ -407,6 +409,7 @@ def command_line(*arguments: str | Path):
     return CliRunner().invoke(app, ["release", *map(str, arguments)])
 
 
+@pytest.mark.smoke("tester release")
 def test_the_command_says_what_it_made_and_what_to_do_next(tmp_path, manifest):
     done = command_line(tmp_path / "lab")
     assert done.exit_code == 0, done.output
@@ -420,7 +423,7 @@ def test_the_command_says_what_it_made_and_what_to_do_next(tmp_path, manifest):
     assert marker["files"].keys() == {path.relative_to(tmp_path / "lab").as_posix() for path in files} - {MARKER}
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_students_have_the_rules_of_their_course(tmp_path):
     course = tmp_path / "mine.toml"
     course.write_text('policy = "fractoin"\n')

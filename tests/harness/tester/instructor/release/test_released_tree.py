@@ -234,7 +234,7 @@ def test_the_command_has_the_students_commands_only(lab, helps):
     assert set(helps) == set(listed)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_every_graded_test_fails_with_the_sentence_that_helps(lab):
     found = results(lab, "--seed", "1")
     assert len(found) == sum(file.read_text().count("\ndef test_") for file in (ROOT / "tests" / "labs").glob("*.py"))
@@ -249,7 +249,7 @@ def test_every_graded_test_fails_with_the_sentence_that_helps(lab):
     assert {"2A", "2B", "3A", "4A"} <= parts
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("world", [("--servers", "processes"), ("--clock", "real")], ids=["processes", "real clock"])
 def test_the_sentence_is_the_same_in_other_worlds(lab, world):
     found = results(lab, "-k", "test_initial_election or test_lock_one_client", "--seed", "1", *world)
@@ -279,7 +279,7 @@ def with_election(lab: Path, bodies: dict[str, str] = ELECTION) -> Path:
     return lab
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_who_has_written_only_request_vote_can_check_it_in_dialogues(own):
     command = "-m", "tester", "dialogues", "--seed", "1", "--runs", "20"
     assert "begin with request_vote" in run(own, *command, check=False)
@@ -326,7 +326,7 @@ def test_a_corrected_release_updates_the_tree_of_who_has_written_2a(lab, own):
     assert (own / "raft" / "raft.py").read_text() == written
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_2a_alone_passes_300_virtual_seeds_of_what_it_runs_on_the_real_clock(own):
     """A run on the real clock cannot be replayed, so a rare bug in this Raft would look like a slow machine there."""
     with_election(own)
@@ -334,7 +334,7 @@ def test_2a_alone_passes_300_virtual_seeds_of_what_it_runs_on_the_real_clock(own
     assert {seed: error for seed, error in failures.items() if error} == {}
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("servers", ["threads", "processes"])
 def test_2a_alone_passes_on_the_real_clock_too(own, servers):
     with_election(own)
@@ -342,7 +342,7 @@ def test_2a_alone_passes_on_the_real_clock_too(own, servers):
     assert found == {"test_initial_election": ("", "")}
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_with_the_reference_back_in_its_place_tests_pass(own):
     for package in ("raft", "kvraft"):
         shutil.rmtree(own / package)
@@ -359,7 +359,7 @@ def test_with_the_reference_back_in_its_place_tests_pass(own):
 # ------------------------------------------------------------------ installing
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_it_installs_into_a_fresh_environment(own, tmp_path):
     """Offline: the packages that it needs are this environment's."""
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", str(tmp_path / "venv")], check=True)
@@ -388,6 +388,7 @@ def test_it_installs_into_a_fresh_environment(own, tmp_path):
 # ------------------------------------------------------------------ its README and its Makefile
 
 
+@pytest.mark.slow
 def test_the_first_failure_is_shown_as_it_is(lab):
     [(_, message)] = results(lab, "-k", "test_initial_election").values()
     assert f"\n{message}\n" in (lab / "README.md").read_text()
@@ -427,7 +428,7 @@ def test_no_page_tells_of_commands_that_students_do_not_have(lab, helps):
         assert told <= known, f"{page.relative_to(lab)}: {told - known}"
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_check_goes_by_the_rules_of_the_course(own):
     (own / "course.toml").write_text('parts = ["2A"]\nruns = 1\n[test.test_re_election]\npoints = 70\n')
     points = 70 + sum(test.points for test in graded_tests("2A") if test.name != "test_re_election")

@@ -163,7 +163,7 @@ def course(tmp_path_factory) -> Path:
     return folder
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_student_starts_from_the_wheel_and_is_told_of_secret_tests(course, tmp_path):
     [wheel] = (course / "dist").iterdir()
     with zipfile.ZipFile(wheel) as archive:
@@ -184,7 +184,7 @@ def test_a_student_starts_from_the_wheel_and_is_told_of_secret_tests(course, tmp
     assert "1 secret test counts too, for 8 more points" in checked
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_an_earlier_release_is_packed_as_it_is_unless_it_now_has_secrets(course, tmp_path):
     lab = shutil.copytree(course / "lab", tmp_path / "lab")
     (lab / "notes.txt").write_text("not of the release")

@@ -191,6 +191,7 @@ def test_colour_is_for_terminals_and_not_with_no_color(tester, monkeypatch):
     assert "\x1b" not in tester(DATA / "kv-stale-read.jsonl")[1]
 
 
+@pytest.mark.smoke("tester check-history")
 def test_the_command_runs_as_a_program():
     command = [sys.executable, "-m", "tester", "check-history", str(DATA / "kv.jsonl"), "--json"]
     run = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -185,6 +185,7 @@ def test_the_file_is_named():
         load_history(DATA / "kv.jsonl", model_name="register")
 
 
+@pytest.mark.slow
 def test_bytes_that_are_no_text_and_endless_lines_are_refused():
     with pytest.raises(UsageError, match=r"line 2: byte 3 is not UTF-8"):
         list(lines_of(io.BytesIO(b"x\nab\xff\n")))

@@ -24,6 +24,7 @@ def in_turn(*operations):
     return "".join(f"0 :invoke {each}\n0 :ok {each}\n" for each in operations)
 
 
+@pytest.mark.slow(but=["JSON Lines"])
 @pytest.mark.parametrize("form", FORMS)
 def test_the_form_does_not_change_the_verdict(form):
     seen = set()

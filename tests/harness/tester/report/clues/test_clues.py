@@ -121,6 +121,7 @@ def test_a_clue_tells_of_leaders_that_give_up_too_soon(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["actor-partial-test_lock_many_clients_unreliable"])
 @pytest.mark.parametrize("test", ["test_backup", "test_figure8_unreliable", "test_lock_many_clients_unreliable"])
 @pytest.mark.parametrize("design", ["actor-partial", "pre-vote", "store-that-polls"])
 def test_runs_of_correct_solutions_have_no_clue(design, test, tmp_path):

@@ -48,6 +48,7 @@ def functions(evidence):
     return {link.function for link in Report.of(evidence).causes.chain}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "function"),
     [
@@ -64,7 +65,7 @@ def test_a_report_ends_with_a_few_lines_and_the_faulty_function_is_among_them(fa
     assert 5 < len(section.splitlines()) < 45
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_stale_value_is_followed_back_through_the_freeze_to_its_put(failed, tmp_path):
     solution = tmp_path / "solution"
     for package in ("raft", "kvraft", "shardkv"):
@@ -76,6 +77,7 @@ def test_a_stale_value_is_followed_back_through_the_freeze_to_its_put(failed, tm
     assert {"_freeze", "_put"} <= functions(evidence), report_text(Report.of(evidence), place="")[-3000:]
 
 
+@pytest.mark.slow
 def test_a_verdict_about_logs_has_them_side_by_side(failed):
     evidence = failed("log-not-restored", "test_persist_basic")
     rows = report_text(Report.of(evidence), place="").partition("\nthe logs ")[2].splitlines()[1:5]
@@ -83,12 +85,14 @@ def test_a_verdict_about_logs_has_them_side_by_side(failed):
     assert ["server", evidence.verdict.hosts[0], "1"] in [row.split() for row in rows]
 
 
+@pytest.mark.slow
 def test_code_in_another_process_is_not_run_in_this_one(failed):
     evidence = failed("double-vote", "test_many_elections", [2], servers="processes")
     assert evidence.recorder is None
     assert "the code behind it" not in report_text(Report.of(evidence), place="")
 
 
+@pytest.mark.slow
 def test_a_narrow_terminal_gets_whole_words_and_a_command_that_still_works(failed):
     evidence = failed("log-not-restored", "test_persist_basic")
     head = report_text(Report.of(evidence), place="", columns=80).partition("\n\n")[0]
@@ -101,6 +105,7 @@ def test_a_narrow_terminal_gets_whole_words_and_a_command_that_still_works(faile
     assert folded(command, 80, indent=14, is_windows=True) == f"\n{command}"
 
 
+@pytest.mark.slow
 def test_watch_lists_the_changes_of_a_field_with_their_lines(failed, tmp_path):
     folder.keep(tmp_path, failed("double-vote", "test_many_elections", [2]), "")
     command = ["timeline", "--root", str(tmp_path), "--server", "2", "--watch"]
@@ -111,7 +116,7 @@ def test_watch_lists_the_changes_of_a_field_with_their_lines(failed, tmp_path):
         CliRunner().invoke(app, [*command, "vote"], catch_exceptions=False)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_path, open_in_browser):
     evidence = failed("log-not-restored", "test_persist_basic")
     write_run(tmp_path, evidence, Report.of(evidence))
@@ -139,6 +144,7 @@ def test_the_page_leads_from_a_value_and_from_a_save_to_their_lines(failed, tmp_
     assert page.locator("#chart").bounding_box()["y"] < 800 / 3
 
 
+@pytest.mark.slow
 def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(failed, tmp_path):
     shutil.copytree(ROOT / "tests/correct/async/raft", tmp_path / "raft")
     file = tmp_path / "raft" / "raft.py"
@@ -152,6 +158,7 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
     assert ("Raft.become_candidate", "Raft.watch_leader") in stacks
 
 
+@pytest.mark.slow
 def test_the_chain_of_a_double_vote_stays_on_the_voter_and_shows_its_first_vote(failed):
     evidence = failed("double-vote", "test_many_elections", [2])
     chain = Report.of(evidence).causes.chain
@@ -160,7 +167,7 @@ def test_the_chain_of_a_double_vote_stays_on_the_voter_and_shows_its_first_vote(
     assert any(line.outcome.startswith("voted_for = 1") for link in chain for line in link.lines)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("pause", "is_whole"), [(30, True), (0.5, False)], ids=["whole run", "only its end"])
 def test_a_report_claims_nothing_about_lines_before_its_recording_began(failed, tmp_path, pause, is_whole):
     solution = tmp_path / "solution"

@@ -44,19 +44,14 @@ def compared(solution, test):
         return compare(reading, VOTE_SAVED.broken("", 0), recorder), recorder.observations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "test", "named", "functions"),
     [
         ("vote-not-restored", "test_persist_basic", "Raft.voted_for", ["Raft._restore", "Raft._save_locked"]),
         ("applier-not-woken", "test_basic_agree", "index 1", ["Raft._next_to_apply"]),
         ("kill-wakes-nobody", "test_rsm_shutdown", "thread peer 1", ["Raft._next_request"]),
-        pytest.param(
-            "snapshot-misses-versions",
-            "test_snapshot_rpc",
-            "Store._entries[",
-            ["Store.snapshot", "Store.restore"],
-            marks=pytest.mark.slow,
-        ),
+        ("snapshot-misses-versions", "test_snapshot_rpc", "Store._entries[", ["Store.snapshot", "Store.restore"]),
     ],
 )
 def test_a_finding_leads_to_the_functions_that_omit_something(mutant, test, named, functions, tmp_path):
@@ -75,6 +70,7 @@ def test_a_wrongly_restored_field_leads_to_its_line_and_leaves_no_clue(tmp_path)
     assert not report.causes.clues
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("records", [True, False])
 def test_a_stuck_reader_is_shown_where_it_waits(tmp_path, records):
     line, wait = "        self.last_applied = index\n", "self.raft.get_state()[1] or threading.Event().wait()"
@@ -93,7 +89,7 @@ def test_replicas_differ_only_in_a_field_that_is_used(tmp_path, use, findings):
     assert ["index 1: Store.mark" in each.text for each in found] == [True] * findings
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("design", ["store-with-batches", "store-with-a-table-of-clients"])
 def test_correct_designs_show_no_difference(design, tmp_path):
     solution = next(each for each in correct_designs.load_all(ROOT) if each.name == design).plant(ROOT, tmp_path)

@@ -247,6 +247,7 @@ def test_a_run_is_written_beside_its_journal(tester, kept, name):
     assert path.read_bytes() == b"".join(lines(journal_of(SMALL), FAILURE))
 
 
+@pytest.mark.smoke("tester export")
 def test_a_trace_is_written_beside_its_journal(tester, kept):
     code, out, err = tester("--format", "perfetto")
     path = Path(".raftlab/failures/test_x-seed-7/run.perfetto.json")

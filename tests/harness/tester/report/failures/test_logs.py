@@ -168,6 +168,7 @@ def test_colours_are_stable_and_can_be_turned_off(show):
     assert re.sub(r"\x1b\[[0-9;]*m", "", side_by_side) == show(EVENTS, columns=True)[0]
 
 
+@pytest.mark.smoke("tester logs")
 def test_the_run_that_is_shown_is_named(tmp_path):
     folder = tmp_path / FOLDER / "test_x-seed-7"
     folder.mkdir(parents=True)
@@ -198,7 +199,7 @@ def test_control_characters_are_not_sent_to_the_terminal(show):
     assert out.splitlines()[1].endswith(f"red{unseen}    next{unseen} end{unseen}2J ⏎ more")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_command_streams_and_ends_when_its_reader_does(tmp_path):
     lines = (Printed(n, "0", "main", f"line {n} {'x' * 80}") for n in range(30_000))
     path = tmp_path / "long.journal"

@@ -164,7 +164,7 @@ def test_a_grading_says_it_of_servers_that_took_the_time(stopped):
     assert Evidence(found.run, CodeFault("a thread died"), "test_flood").verdict.text == "a thread died"
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_events_of_a_verdict_are_numbered_as_in_what_is_kept(stopped, monkeypatch):
     found, _ = stopped
     monkeypatch.setattr(evidence, "_MOST_BYTES", BYTES)

@@ -226,6 +226,7 @@ def test_long_ids_are_shortened_before_the_request_beside_them_is():
 # -------------------------------------------------------------- sizes
 
 
+@pytest.mark.slow
 def test_a_typical_run_is_a_small_page():
     run = Run(1)
     with ReplicatedKVCluster(run, 5) as cluster:

@@ -83,6 +83,7 @@ def picture(page: Any) -> bytes:
     return page.locator("#chart").screenshot()
 
 
+@pytest.mark.slow
 @IN_LIGHT_AND_DARK
 def test_a_browser_shows_the_verdict_and_opens_before_it(show):
     page = show(read(journal()), verdict=ASSERTION.broken("server 2 lost an entry"), facts={"seed": "7"})
@@ -96,7 +97,7 @@ def test_a_browser_shows_the_verdict_and_opens_before_it(show):
     assert "I lead" in page.locator("#printed").inner_text()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_pointing_at_a_message_shows_its_fields_and_its_reply(show):
     page = show(read(journal()))
     shown = hover(page, "2 → 0  append 1, term 1")
@@ -207,7 +208,7 @@ def test_search_finds_texts_fields_and_operations(show):
     assert page.locator("#hits").inner_text() == "2 of 2"
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_filters_and_lanes_hide(show):
     page = show(read(journal()))
     assert page.locator("#in-view").inner_text().endswith("8 messages in view")
@@ -229,7 +230,7 @@ def test_filters_and_lanes_hide(show):
     assert " 0 messages" in page.locator("#in-view").inner_text()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @IN_LIGHT_AND_DARK
 def test_intervals_are_bars_that_say_how_long_they_were(show):
     page = show(read(lasting()), "#t=0.25&from=0.19&to=0.25")
@@ -278,7 +279,7 @@ def test_the_page_opens_on_the_last_moments_that_can_be_read(show):
     assert page.locator("#in-view").inner_text().startswith("5.2 s")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_intervals_are_found_filtered_stepped_to_and_listed(show):
     page = show(read(lasting()), "#t=0.2&server=2")
     page.locator("#search").fill("INDEX 2")

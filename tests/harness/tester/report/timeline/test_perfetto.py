@@ -285,7 +285,7 @@ def joined(events: list[dict[str, Any]]) -> list[tuple[str, int, str, int]]:
     return found
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", ["small", "raft", "store"])
 def test_perfetto_reads_the_trace_as_it_is_meant(perfetto, name):
     reading = read(TRACED[name]())

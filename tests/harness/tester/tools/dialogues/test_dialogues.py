@@ -79,6 +79,7 @@ def test_a_correct_design_is_not_accused(name, tmp_path):
     assert search.habits.leads
 
 
+@pytest.mark.smoke("tester dialogues")
 def test_a_field_that_cannot_be_learned_is_named(tmp_path):
     code, printed = run_tester(
         "dialogues", "--runs=1", "--seed=1", f"--solution={RAFTS['actor'].plant(ROOT, tmp_path)}"
@@ -87,6 +88,7 @@ def test_a_field_that_cannot_be_learned_is_named(tmp_path):
     assert "is_next" in printed
 
 
+@pytest.mark.smoke("tester hunt")
 def test_a_hunt_begins_with_dialogues_and_their_report_replays(tmp_path, monkeypatch):
     grant = "granted = self._grant_vote_locked(args)"
     old_vote = f"old = self.voted_for; {grant} or (old, self.current_term) == (args.candidate_id, args.term)"
@@ -100,6 +102,7 @@ def test_a_hunt_begins_with_dialogues_and_their_report_replays(tmp_path, monkeyp
     assert report in again
 
 
+@pytest.mark.slow
 def test_a_hunt_can_do_without_dialogues():
     code, printed = run_tester("hunt", "2A", "--seed", "1", "--seconds", "0.01", "--no-dialogues")
     assert (code, "dialogue" in printed) == (0, False)

@@ -48,6 +48,7 @@ def repeated(pytester, label, printed):
     return run_in_process(pytester, *shlex.split(re.search(rf"{label} +pytest (.*)", printed)[1]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("variable", "more"), [("self.sold", "--shrink"), ("sold", "--no-shrink")])
 def test_stalls_at_the_racing_line_make_a_failure_that_replays(pytester, variable, more):
     pytester.makepyfile(tickets=TICKETS.format(variable=variable), test_tickets=TEST.format(least=2))
@@ -57,6 +58,7 @@ def test_stalls_at_the_racing_line_make_a_failure_that_replays(pytester, variabl
     assert re.search(r"hash \w{32}", printed)[0] in repeated(pytester, "replay", printed).stdout.str()
 
 
+@pytest.mark.slow
 def test_a_race_without_harm_is_listed_once_with_a_command(pytester):
     pytester.makepyfile(tickets=TICKETS.format(variable="self.sold"), test_tickets=TEST.format(least=1))
     code, printed = run_tester("hunt", "--seed", "1", "--seconds", "0.5")
@@ -76,6 +78,7 @@ def test_the_detector_gets_few_runs_but_the_one_with_a_rare_branch():
     assert 5 < len(checked) < 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("schedule", ["uniform", "pct"])
 def test_the_recorded_decisions_repeat_a_run_with_a_stalled_line(schedule):
     def made(plan):

@@ -17,8 +17,6 @@ from tests.harness.conftest import ROOT
 from tests.harness.pages import chart_texts, overlaps
 from tests.harness.solutions import plant_mutant
 
-pytestmark = pytest.mark.slow
-
 
 @contextlib.contextmanager
 def playing(folder, *arguments):
@@ -46,6 +44,7 @@ def run_pytest(folder, *arguments):
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.exhaustive
 def test_figure_8_is_played_by_clicks_and_saved_as_a_test(browser, tmp_path):
     solution = plant_mutant("older-term-committed", tmp_path / "planted")
     page, complaints, asked = browser.new_page(viewport={"width": 1400, "height": 900}), [], set()
@@ -119,6 +118,7 @@ def test_figure_8_is_played_by_clicks_and_saved_as_a_test(browser, tmp_path):
     assert (on_the_reference.returncode, "warning" in on_the_reference.stdout) == (0, False), on_the_reference.stdout
 
 
+@pytest.mark.slow
 def test_a_kept_failure_opens_and_what_is_done_there_is_saved(tmp_path):
     solution = f"--solution={plant_mutant('double-vote', tmp_path / 'planted')}"
     test = f"{ROOT}/tests/labs/test_2a_election.py::test_many_elections"
@@ -138,6 +138,7 @@ def test_a_kept_failure_opens_and_what_is_done_there_is_saved(tmp_path):
     assert run_pytest(tmp_path, "test_votes.py", f"--solution={ROOT}").returncode == 0
 
 
+@pytest.mark.smoke("tester play")
 def test_the_server_answers_only_its_own_page_and_outlives_bad_requests(tmp_path):
     with playing(tmp_path, "--solution", ROOT) as address:
         look, own = {"do": "look"}, f"http://{urlsplit(address).netloc}"

@@ -97,6 +97,7 @@ def test_a_wrong_step_is_refused_and_the_story_goes_on(play, wrong):
     assert [each.name for _, each in session.steps] == ["wait"]
 
 
+@pytest.mark.slow
 def test_going_back_and_running_on_repeats_the_run_and_a_step_begins_a_branch(play):
     session = play()
     for each in (step("elect", 2), step("submit", 2, "a"), step("wait", 0.0123), step("crash", 1)):
@@ -122,6 +123,7 @@ def test_a_store_takes_puts_and_gets(play):
     assert session.story.cluster.clerks.history[-1].output.value == "v"
 
 
+@pytest.mark.slow
 def test_after_an_edit_the_same_steps_are_taken_on_the_new_code(play, tmp_path):
     solution = plant_mutant("older-term-committed", tmp_path)
     session = play(solution)
@@ -146,10 +148,12 @@ HIGHER_TERMS = pytest.mark.xfail(
     raises=AssertionError,
     strict=True,
 )
-MARKS = {"reference": [], "lease": [pytest.mark.slow, HIGHER_TERMS]}
+MARKS = {"lease": [HIGHER_TERMS]}
 
 
-@pytest.mark.parametrize("design", [pytest.param(name, marks=MARKS.get(name, [pytest.mark.slow])) for name in RAFTS])
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["reference"])
+@pytest.mark.parametrize("design", [pytest.param(name, marks=MARKS.get(name, [])) for name in RAFTS])
 def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path, monkeypatch, design):
     """Recording the code takes most of the time. The two long scenes are recorded and drawn only on the reference."""
     session = play(plant(next(each for each in load_all(ROOT) if each.name == design), tmp_path / design))
@@ -167,6 +171,7 @@ def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path
     assert [note.host for note in snapshots] == ["2"]
 
 
+@pytest.mark.slow
 def test_a_test_goes_on_to_its_verdict_unless_a_step_takes_over(tmp_path):
     run, test = Run(2, Options(solution=plant_mutant("double-vote", tmp_path))), graded_test("test_many_elections")
     with contextlib.closing(

@@ -85,6 +85,7 @@ def hash_in(text: str) -> str:
 # ------------------------------------------------------------------ the whole run
 
 
+@pytest.mark.smoke("tester replay")
 def test_a_seed_that_passes_says_so_and_is_kept(replay, tmp_path):
     code, text = replay(SHORT, "--seed", "7")
     assert code == 0
@@ -96,7 +97,7 @@ def test_a_seed_that_passes_says_so_and_is_kept(replay, tmp_path):
     assert (folder / "timeline.html").exists()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_run_without_end_is_stopped_as_under_pytest(replay, tmp_path):
     (tmp_path / "pytest.ini").write_text("[pytest]\ntimeout = 2\n")
     code, text = replay("test_lab.py::test_endless", "--seed", "7", own_process=True)

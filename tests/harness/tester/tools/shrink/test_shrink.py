@@ -404,6 +404,7 @@ def planted(name: str, folder: Path) -> Path:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["append-not-saved"])
 @pytest.mark.parametrize(
     ("mutant", "test", "seed", "schedule", "most", "times"),
     [
@@ -479,6 +480,7 @@ def test_bad_options_are_refused_in_one_line(run_pytest, pytester, arguments, ex
     assert expected in result.stderr.str()
 
 
+@pytest.mark.slow
 def test_a_shrunk_run_says_that_its_test_has_changed(run_pytest, pytester):
     old, new = pytester.path / "old.json", pytester.path / "new.json"
     old.write_text(json.dumps({**GOOD, "test": "test_fast_backup", "decisions": []}))
@@ -494,6 +496,7 @@ def test_a_shrunk_run_is_of_one_test(run_pytest, pytester):
     assert "--shrunk GOOD is a run of t, not of test_re_election" in result.stdout.str()
 
 
+@pytest.mark.smoke("tester shrink")
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [

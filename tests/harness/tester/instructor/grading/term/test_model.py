@@ -44,6 +44,7 @@ def check_terms(
     check()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_all_outputs_equal_those_of_the_model(system: str) -> None:
     check_terms(system, TERMS // len(SYSTEMS), int(os.environ.get("TERMS_SEED", "1")))
@@ -86,6 +87,7 @@ def the_course_has_an_absolute_path(patch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive(but=["a_student_is_a_name-Canvas-1"])
 @pytest.mark.parametrize(
     ("put_back", "system", "first_seed"),
     [
