@@ -65,7 +65,8 @@ class _Candidacy(Struct, gc=False):
 class _Reset(Struct):
     """The earliest time at which a server's timer may have been reset, and the request that did it.
 
-    Since `steady` it has been reset so often that it cannot have expired.
+    A handler resets the timer at some time between the request's arrival and its reply. Since `steady` the timer has
+    been reset so often that it cannot have expired, even if those times lay as far apart as possible.
     """
 
     incarnation: int
@@ -90,7 +91,7 @@ class ElectionTimers(Check):
         """(leader, server) -> the last term in which the leader has sent something to the server."""
         self._outdated: dict[str, tuple[str, int]] = {}
         """server -> (the leader of an older term whose message it last refused, when)."""
-        self._has_pre_votes = self._has_warned = False
+        self._has_pre_votes = False
         self.judges = True
         """False once a storm has upset the timers: then an election may seem to start at any time."""
 
@@ -141,14 +142,14 @@ class ElectionTimers(Check):
             other, term = reset.request.message.source, reset.request.term
             leader = other if isinstance(reset.request, Append) else None
             why = f"heard server {other}, the leader of" if leader else f"voted for server {other} in"
-            hint = "does that reset its timer, and does it look at the deadline again once it has the lock?"
-            if now - reset.steady >= _RACE_NS:
-                check(TIMER_RESET, reset.at, AT_ONCE_NS, f"it {why} term {term}: {hint}", leader=leader)
-            elif now - reset.at < AT_ONCE_NS and self.judges and not self._has_warned:
-                self._has_warned = True
-                self._group.coordinator.warnings.append(
-                    f"server {name} started a needless election at {now / 1e9:.3f} s, right after it {why} term "
-                    f"{term}: {hint}"
+            # Where threads stall at every lock, one thread may be held up for any time. A missing reset repeats itself.
+            may_have_stalled = self._group.coordinator.disturbance.locks_between_stalls and not self._has_warned
+            if now - reset.steady >= _RACE_NS and not may_have_stalled:
+                check(TIMER_RESET, reset.at, AT_ONCE_NS, f"it {why} term {term}", leader=leader)
+            elif now - reset.at < AT_ONCE_NS and self.judges:
+                self.warn(
+                    f"server {name} started a needless election at {now / 1e9:.3f} s, right after it {why} term {term} "
+                    "(§5.2: that resets the timer, also if the timer's thread is already waiting for the lock)"
                 )
 
     def on_append_reply(self, append: Append, reply: Message) -> None:
@@ -166,8 +167,8 @@ class ElectionTimers(Check):
         last, incarnation = self._resets.get(server), self.servers[server].incarnation
         for at in request.message.arrivals[:1]:
             if last is None or last.incarnation != incarnation or at > last.at:
-                is_steady = last is not None and last.incarnation == incarnation and at - last.at < _RACE_NS
-                self._resets[server] = _Reset(incarnation, at, request, last.steady if last and is_steady else at)
+                is_steady = last is not None and last.incarnation == incarnation and self.now - last.at < _RACE_NS
+                self._resets[server] = _Reset(incarnation, at, request, last.steady if last and is_steady else self.now)
 
     def who_is_overdue(self, servers: Iterable[int], best: int | None = None) -> tuple[list[int], str]:
         """For a verdict: which of `servers` should have started an election long ago, and a sentence; ([], "") if none.
@@ -192,8 +193,7 @@ class ElectionTimers(Check):
             text += ", though it has the most up-to-date log"
         old = self._outdated.get(first)
         if old is not None and now - old[1] < _OVERDUE_NS:
-            resets = "does it reset its timer" if is_one else "do they reset their timers"
-            return list(found), f"{text}: {resets} for messages of server {old[0]}, the leader of an older term? (§5.2)"
+            text += f"; meanwhile server {first} has refused messages of server {old[0]}, the leader of an older term"
         return list(found), f"{text}; a server that hears no leader must start one (§5.2)"
 
     def who_is_not_told(self, servers: Iterable[int]) -> str:

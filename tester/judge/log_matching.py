@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from labrpc.base.verdict import Rule
-from tester.judge.raft_check import Check
+from tester.judge.raft_check import Check, RaftGroup
 from tester.judge.trace.raft_exchanges import Append
 
-__all__ = ["ONE_ENTRY", "SAME_PREFIX", "TERMS_RISE", "WHY_TERMS_RISE", "LogMatching"]
+__all__ = ["ONE_ENTRY", "SAME_PREFIX", "TERMS_RISE", "LogMatching"]
 
 TERMS_RISE = Rule(
     "terms-rise", "Terms never fall along a log.", "Fig. 2, AppendEntries receiver 3", kind="safety", part="2B"
@@ -18,20 +18,28 @@ SAME_PREFIX = Rule(
     "same-prefix", "Logs that agree at an entry agree on all entries before it.", "§5.3", kind="safety", part="2B"
 )
 
-WHY_TERMS_RISE = "terms never fall along a log (§5.3)"
-
 
 class LogMatching(Check):
     """Checks each entry against the first that was sent with its index and term."""
 
     reads_logs = True
 
+    def __init__(self, group: RaftGroup) -> None:
+        super().__init__(group)
+        self._sent: dict[tuple[int, int], tuple[int, int]] = {}
+        """(a leader's term, index) -> the term of the entry that it first sent there, and that event."""
+
     def on_append(self, append: Append) -> None:
         for index, term, command, before, server in self.logs.news:
+            first_term, event = self._sent.setdefault((append.term, index), (term, append.message.order))
             if term < before:
                 text = f"server {server} sent an entry of term {term} at index {index}, behind one of term {before}"
                 is_reached = any(each.said >= before for each in self.servers.values())
-                why = f"but {WHY_TERMS_RISE}" if is_reached else "though no server has reached that term"
+                why = (
+                    "but terms never fall along a log (§5.3)"
+                    if is_reached
+                    else "though no server has reached that term"
+                )
                 self.fail(TERMS_RISE, f"{text}, {why}", server, term=term, index=index)
             first = self.logs.entries[index, term]
             if first.command is not command and first.command != command:
@@ -49,3 +57,9 @@ class LogMatching(Check):
                     "before it)"
                 )
                 self.fail(SAME_PREFIX, text, server, first.sender, term=term, index=index)
+            if first_term != term:
+                text = (
+                    f"server {server}, the leader of term {append.term}, sent an entry of term {first_term} as index "
+                    f"{index}, and later one of term {term} (§5.3: a leader's log only grows, and it sends that log)"
+                )
+                self.fail(ONE_ENTRY, text, server, term=term, index=index, earlier=event)

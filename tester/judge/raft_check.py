@@ -8,6 +8,7 @@ from labrpc.base.verdict import Rule
 from labrpc.simulation.coordinator import Coordinator
 from tester.base.text import seconds
 from tester.judge.durability import DurabilityProbe
+from tester.judge.trace.raft_exchanges import Vote
 from tester.judge.trace.raft_trace import RaftTrace, TraceListener
 
 __all__ = ["Check", "RaftGroup"]
@@ -30,6 +31,7 @@ class Check(TraceListener):
         self._group = group
         self.trace, self.servers, self.logs = group.trace, group.trace.servers, group.trace.logs
         self.probe, self.size = group.probe, group.size
+        self._has_warned = False
 
     @property
     def now(self) -> int:
@@ -39,16 +41,33 @@ class Check(TraceListener):
     def fail(self, rule: Rule, text: str, *servers: str | int, earlier: int = 0, **fields: Any) -> None:
         """Reports `rule` as broken at the latest event. The other arguments are those of `Rule.broken`.
 
+        If the probe has accused a disk at this event, the fact `probe` describes its request and the answer.
+
         Args:
             earlier: the number of an earlier event that the verdict names, too.
         """
         group = self._group
         if group.name:
             text, fields["group"] = f"in group {group.name}, {text}", group.name
+        if evidence := self.probe.evidence():
+            fields["probe"] = evidence
         hosts = dict.fromkeys(f"{group.prefix}{server}" for server in servers)
         events = dict.fromkeys(filter(None, (earlier, len(group.coordinator.journal))))
         verdict = rule.broken(f"{text} at {seconds(self.now)}", *hosts, events=events, **fields)
         group.coordinator.rule_broken(verdict)
+
+    def warn(self, text: str) -> None:
+        """Warns of something that departs from the paper but cannot break safety. A check warns once in a run."""
+        if not self._has_warned:
+            self._has_warned, group = True, self._group
+            group.coordinator.warnings.append(f"{group.name and f'in group {group.name}, '}{text}")
+
+    def rival_of(self, vote: Vote, voter: str) -> int | None:
+        """A candidate that `voter` would vote for besides that of `vote` if it crashed now; None if there is none."""
+        leader = self.trace.leader_of(vote.term)
+        return self.probe.rival_that_wins(
+            int(voter), vote.candidate, vote.message.body, int(leader) if leader else None
+        )
 
     def holds(self, server: str, index: int, term: int) -> bool:
         """Whether the disk of `server` has the entry of `term` at `index`. If it cannot be asked, it is believed to."""
@@ -56,4 +75,4 @@ class Check(TraceListener):
         if self.logs.compacted[server] >= index or latest is None or not self.probe.are_disks_asked():
             return True
         newest = max(each.highest_term for each in self.servers.values())
-        return self.probe.has_entry(int(server), index, term, latest.message.body, newest) is not False
+        return not self.probe.lacks_entry(int(server), index, term, latest.message.body, newest)

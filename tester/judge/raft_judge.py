@@ -58,7 +58,13 @@ class RaftJudge:
         of_votes = TermsSaved(raft), self.elections, VotesSaved(raft), UpToDate(raft)
         self._entries_saved = EntriesSaved(raft)
         of_logs = LogMatching(raft), self.following, self._entries_saved, Commitment(raft)
-        self._checks = [*of_votes, *of_logs, *(() if group else (self.timers, Answers(raft))), self.applied]
+        self._checks = [
+            self._probe,
+            *of_votes,
+            *of_logs,
+            *(() if group else (self.timers, Answers(raft))),
+            self.applied,
+        ]
         self.convergence = Convergence(raft, self.applied)
         self.trace.listen(self._checks)
 

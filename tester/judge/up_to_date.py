@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from labrpc.base.verdict import Rule
-from tester.judge.log_matching import TERMS_RISE, WHY_TERMS_RISE
 from tester.judge.raft_check import Check
 from tester.judge.trace.known_logs import LogEnd
 from tester.judge.trace.raft_exchanges import Vote
@@ -29,12 +28,6 @@ class UpToDate(Check):
         end = self._better_log(server, vote)
         if end is None:
             return
-        if vote.last_index > end.last_index:
-            text = (
-                f"server {server} has an entry of term {vote.last_term} at index {vote.last_index}, behind one of term "
-                f"{end.last_term} at index {end.last_index}, but {WHY_TERMS_RISE}"
-            )
-            self.fail(TERMS_RISE, text, server, term=vote.last_term, index=vote.last_index)
         text = (
             f"server {server} asked for votes in term {vote.term} with index {vote.last_index} of term "
             f"{vote.last_term} as its last entry, though its log has index {end.last_index} of term {end.last_term} "

@@ -24,6 +24,11 @@ class ServerTrace:
     """The highest term that any incarnation has sent or received, even in a pre-vote. The judge's exemptions use it."""
     leaders_term: int = 0
     """The highest term of the appends and snapshots that have reached it. They may have cut its log."""
+    promised_term: int = 0
+    """The highest term in which any incarnation has voted, led, or acknowledged an entry of that term.
+
+    Safety depends on this term surviving a crash. A later one may be lost, as if its messages had never arrived.
+    """
     led: tuple[int, int] = (0, 0)
     """(the last term that it led, when it last sent something as the leader)."""
     booted_at: int = 0

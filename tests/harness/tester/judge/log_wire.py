@@ -38,9 +38,9 @@ class LogWire(RaftWire):
         self.compacted = compacted
         return self.has_disks and not self.saved
 
-    def has_entry(self, server: int, index: int, term: int, args: Record, newest_term: int) -> bool:
+    def lacks_entry(self, server: int, index: int, term: int, args: Record, newest_term: int) -> bool:
         self.asked_for = index, term
-        return server in self.holders
+        return server not in self.holders
 
     def are_disks_asked(self) -> bool:
         return self.has_disks

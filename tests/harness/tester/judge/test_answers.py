@@ -17,14 +17,23 @@ class Wire(RaftWire):
 
     def __init__(self, saved: int | None = 5) -> None:
         super().__init__()
-        self.saved = saved
+        self.saved, self.enters = saved, False
         self.judge(Answers)
 
     def lose_saves(self) -> None:
-        self.saved = 5
+        self.saved, self.enters = 5, False
 
     def saved_term(self, server: int, method: str, args: Record) -> int | None:
         return self.saved
+
+    def saved_term_below(self, term: int, server: int, method: str, args: Record) -> int | None:
+        return self.saved if self.saved is not None and self.saved < term else None
+
+    def enters_term(self, server: int, method: str, args: Record) -> bool:
+        return self.enters
+
+    def is_saving(self, server: str) -> bool:
+        return False
 
     def asked(self, candidate: int, voter: int, term: int, **more: int) -> int:
         """A vote request that has arrived."""
@@ -66,6 +75,11 @@ def answers_with_the_term_that_it_had(wire: Wire) -> None:
     wire.saved = 6
     for request_of in (append, vote_request, snapshot):
         request_of(wire)
+
+
+def saves_a_term_only_with_a_vote_or_an_entry(wire: Wire) -> None:
+    wire.enters = True
+    append(wire)
 
 
 def has_saved_nothing_yet(wire: Wire) -> None:
@@ -229,6 +243,7 @@ def sends_messages_of_another_shape(wire: Wire) -> None:
     "behaviour",
     [
         answers_with_the_term_that_it_had,
+        saves_a_term_only_with_a_vote_or_an_entry,
         has_saved_nothing_yet,
         sends_messages_of_another_shape,
     ],

@@ -45,7 +45,7 @@ def acknowledged(cluster) -> tuple[int, Any]:
 
 
 def probe(cluster: RaftCluster) -> DurabilityProbe:
-    return DurabilityProbe(cluster.machines, cluster.coordinator, 3)
+    return cluster.rules.probe
 
 
 def test_a_server_that_has_its_entries_forgets_none(cluster, acknowledged):

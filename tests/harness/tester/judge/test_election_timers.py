@@ -68,6 +68,34 @@ def test_a_timer_that_may_have_expired_before_its_reset_is_a_warning(reset):
     assert len(warnings) == before + 1
 
 
+def test_a_handler_that_stalls_may_reset_the_timer_as_late_as_its_reply():
+    wire = Wire()
+    for _ in range(2):
+        wire.hear(1, 0, 5)
+        wire.wait(100)
+    stalled = wire.deliver(wire.heartbeat(0, 1, 5))
+    wire.wait(55)
+    wire.answer_append(stalled, 1, 0, 5)
+    wire.hear(1, 0, 5)
+    wire.ask_vote(1, 2, 6)
+    golden(wire.warnings[-1])
+
+
+def test_where_threads_stall_at_locks_only_the_second_needless_election_is_named():
+    wire = Wire()
+    wire.disturbance.locks_between_stalls = 2
+
+    def stands_in_spite_of_heartbeats(term: int) -> None:
+        for pause in (100, 100, 3):
+            wire.hear(1, 0, term)
+            wire.wait(pause)
+        wire.ask_vote(1, 2, term + 1)
+
+    stands_in_spite_of_heartbeats(5)
+    with breaks(TIMER_RESET, 1, term=8):
+        stands_in_spite_of_heartbeats(7)
+
+
 def test_a_candidate_that_stands_again_at_once_is_named():
     wire = Wire()
     wire.ask_vote(1, 2, 6)
@@ -353,7 +381,7 @@ def test_of_silent_servers_the_one_with_the_best_log_is_named():
 
 
 @pytest.mark.parametrize("servers", [[1], [1, 2]], ids=["one", "two"])
-def test_who_is_kept_quiet_by_an_old_leader_is_asked_why(servers):
+def test_who_is_kept_quiet_by_an_old_leader_is_named_with_that_leader(servers):
     wire = Wire()
     wire.wait(3_000)
     for server in servers:

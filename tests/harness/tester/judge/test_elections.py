@@ -9,8 +9,9 @@ import pytest
 
 from labrpc.base.verdict import Verdict
 from labrpc.errors import InvariantViolation
+from labrpc.storage.persister import Contents
 from labrpc.wire.codec import Record
-from labrpc.wire.journal import Dropped, Sent
+from labrpc.wire.journal import Booted, Dropped, Sent
 from tester.clusters.raft_cluster import RaftCluster
 from tester.clusters.run import Options, Run
 from tester.judge.elections import MAJORITY, NEW_INDEX, ONE_LEADER, ONE_VOTE, TRUE_ROLE, Elections
@@ -20,7 +21,7 @@ from tester.judge.throwaway_server import ThrowawayServer
 from tests.harness.solutions import attempt, changed_reference, plant_mutant
 from tests.harness.tester.judge.twins import nearly_breaks
 from tests.harness.tester.judge.wire import RaftWire
-from tests.harness.verdicts import breaks
+from tests.harness.verdicts import breaks, golden
 
 
 class Wire(RaftWire):
@@ -33,8 +34,19 @@ class Wire(RaftWire):
         if not paper_only:  # most tests have leaders without the votes that they need
             self.send(0, 1, "vote_in_another_way", term=1)
 
-    def rival_that_wins(self, voter: int, candidate: int, args: Record) -> int | None:
-        return None if self.saved else next(n for n in range(5) if n not in (voter, candidate))
+    def rival_that_wins(self, voter: int, candidate: int, args: Record, leader: int | None) -> int | None:
+        return None if self.saved else next(n for n in range(5) if n not in (voter, candidate, leader))
+
+    def restart(self, server: int, term_on_disk: int | None) -> None:
+        """Begins the server's second incarnation. With None, the probe cannot find out its term."""
+        self.term_on_disk = term_on_disk
+        self.observe(Booted(self.now, str(server), 2, 1, 0))
+
+    def disk(self, server: int) -> Contents:
+        return Contents(b"state", b"")
+
+    def saved_term(self, server: int, method: str, args: Record, disk: Contents) -> int | None:
+        return self.term_on_disk
 
 
 def test_two_votes_in_one_term_are_named_with_time_and_section():
@@ -71,8 +83,41 @@ def test_two_leaders_of_one_term_are_named():
 def test_a_restarted_server_below_a_term_it_had_sent_is_named():
     wire = Wire()
     wire.heartbeat(1, 0, 5, incarnation=1)
+    wire.restart(1, term_on_disk=3)
     with breaks(TERM_SAVED, 1, term=5):
         wire.heartbeat(1, 0, 4, incarnation=2)
+
+
+@pytest.mark.parametrize("term_on_disk", [5, None])
+def test_a_reply_whose_term_is_unset_does_not_blame_the_disk(term_on_disk):
+    wire = Wire()
+    wire.heartbeat(1, 0, 5)
+    wire.restart(1, term_on_disk)
+    wire.answer_append(wire.heartbeat(2, 1, 6), 1, 2, 0, success=False, incarnation=2)
+
+
+def test_the_loss_of_a_term_without_a_vote_or_an_entry_is_a_warning():
+    wire = Wire()
+    wire.answer_vote(wire.ask_vote(0, 1, 5), 1, 0, 5)
+    wire.answer_vote(wire.ask_vote(2, 1, 7), 1, 2, 7, granted=False)
+    wire.restart(1, term_on_disk=5)
+    wire.ask_vote(1, 0, 6, incarnation=2)
+    golden("\n".join(wire.warnings))
+
+
+@pytest.mark.parametrize("has_heard_it", [True, False])
+def test_a_second_vote_is_harmless_only_for_a_leader_that_the_voter_has_heard(has_heard_it):
+    wire = Wire()
+    late = wire.ask_vote(4, 2, 7)
+    wire.answer_vote(wire.ask_vote(0, 2, 7), 2, 0, 7)
+    heartbeat = wire.heartbeat(4, 2, 7)
+    if has_heard_it:
+        wire.deliver(heartbeat)
+        wire.answer_vote(late, 2, 4, 7)
+        golden(wire.warnings[-1])
+    else:
+        with breaks(ONE_VOTE, 2, term=7):
+            wire.answer_vote(late, 2, 4, 7)
 
 
 def test_a_vote_that_is_not_durable_when_answered_is_named():
@@ -218,13 +263,15 @@ def late_messages_of_an_old_leader(wire: Wire) -> None:
 
 def terms_of_one_incarnation_out_of_order(wire: Wire) -> None:
     wire.heartbeat(0, 1, 5)
+    wire.restart(0, term_on_disk=0)
     wire.heartbeat(0, 2, 3)  # a thread that was stalled with an older message in hand
 
 
 def a_restart_in_the_same_term(wire: Wire) -> None:
     wire.heartbeat(0, 1, 5)
     wire.ask_vote(0, 1, 6)
-    wire.send(0, 1, "request_vote", 99, incarnation=2, term=6, vote_granted=False)
+    wire.restart(0, term_on_disk=None)
+    wire.ask_vote(0, 1, 5, incarnation=2)
 
 
 def messages_of_another_shape(wire: Wire) -> None:
@@ -400,7 +447,8 @@ def test_a_candidacy_that_a_crash_took_back_leaves_the_server_in_its_old_term():
     wire = Wire()
     wire.heartbeat(2, 1, 6)
     wire.ask_vote(2, 1, 7)
-    wire.heartbeat(2, 1, 6, incarnation=2)
+    wire.restart(2, term_on_disk=None)
+    wire.ask_vote(2, 1, 6, incarnation=2)
 
 
 def test_a_leader_that_comes_back_and_votes_for_another_in_its_term_has_voted_twice():
@@ -424,6 +472,7 @@ def test_a_server_that_asks_for_votes_in_a_term_below_the_one_it_answered_in_has
     wire = Wire()
     request = wire.ask_vote(0, 2, 7)
     wire.answer_vote(request, 2, 0, 7)
+    wire.restart(2, term_on_disk=None)
     with breaks(TERM_SAVED, 2, term=7):
         wire.ask_vote(2, 1, 6, incarnation=2)
 

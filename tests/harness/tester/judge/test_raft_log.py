@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from typing import Any
 
 import pytest
@@ -79,7 +80,25 @@ def test_a_follower_may_reject_what_begins_below_its_commit_index(previous):
     wire.accept(wire.deliver(wire.send(0, 1, "append_entries", **fields)), 1, 3)
     wire.refuse(wire.append(0, 3, previous, target=1), 1, 3)
     with breaks(KEEPS_ACKNOWLEDGED, 1, term=3, index=3):
-        wire.refuse(wire.append(0, 3, (3, 3), target=1), 1, 3)
+        wire.refuse(wire.append(0, 3, (3, 3), (3, 3), (3, 4), target=1), 1, 3)
+
+
+@pytest.mark.parametrize("is_on_disk", [True, False])
+def test_the_refusal_of_an_overtaken_request_convicts_only_if_the_disk_lacks_the_entry(is_on_disk):
+    wire = Wire()
+    wire.holders = {1} if is_on_disk else set()
+    wire.replicate(0, 3, (0, 0), (3, "a"), to=[1])
+    late = wire.append(0, 3, (1, 3), (3, "b"), target=1)
+    wire.replicate(0, 3, (1, 3), (3, "b"), to=[1])
+    with contextlib.nullcontext() if is_on_disk else breaks(KEEPS_ACKNOWLEDGED, 1, term=3, index=1):
+        wire.refuse(late, 1, 3)
+
+
+def test_a_leader_that_sends_two_entries_as_one_index_is_named_and_not_its_follower():
+    wire = Wire()
+    wire.replicate(0, 3, (0, 0), (1, "a"), (3, "b"), to=[1])
+    with breaks(ONE_ENTRY, 0, term=3, index=1):
+        wire.append(0, 3, (0, 0), (3, "b"), target=1)
 
 
 @nearly_breaks(KEEPS_ACKNOWLEDGED)

@@ -8,6 +8,7 @@ from labrpc.simulation.coordinator import Coordinator
 from labrpc.wire.codec import Record, encode
 from labrpc.wire.journal import Applied, Delivered, Journal, Sent
 from tester.judge.raft_check import RaftGroup
+from tests.harness.conftest import FixedDisturbance
 
 __all__ = ["MS", "OTHER_FIELDS", "RaftWire"]
 
@@ -31,11 +32,14 @@ class RaftWire:
         self.count = 0
         self.warnings: list[str] = []
         self.waiver, self.waived = lambda _: "", {}
-        self.journal = Journal()
+        self.journal, self.disturbance = Journal(), FixedDisturbance()
         self.group = RaftGroup(self, self, servers, group)  # type: ignore[arg-type]
 
     def observe(self, event: Any) -> None:
         self.journal.append(event)
+
+    def evidence(self) -> str:
+        return ""
 
     def lose_saves(self) -> None:
         """From now on the disks answer that they lack what they are asked for."""

@@ -35,6 +35,7 @@ from msgspec.structs import replace
 from labrpc import encode
 from labrpc.base.verdict import Rule
 from labrpc.simulation.coordinator import Coordinator
+from labrpc.storage.persister import Contents
 from labrpc.wire.codec import Record
 from labrpc.wire.journal import Applied, Sent
 from tester.judge.answers import Answers
@@ -98,6 +99,17 @@ class NoProbe:
 
     def saved_term(self, *question: object) -> None:
         return None
+
+    saved_term_below = saved_term
+
+    def disk(self, server: int) -> Contents:
+        return Contents(b"files", b"")
+
+    def is_saving(self, server: str) -> bool:
+        return False
+
+    def evidence(self) -> str:
+        return ""
 
 
 class UncountedElections(Elections):
