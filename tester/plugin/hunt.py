@@ -120,6 +120,8 @@ class HuntUnderPytest:
         elif not hunt.targets:
             remedy = "" if most is None else "; --exhaustive needs a test with a Storm"
             raise pytest.UsageError(f"no test is left to hunt in{remedy}")
+        elif not hunt.passed:
+            raise pytest.UsageError("nothing was checked: no run came to its end in time; give the hunt more --seconds")
         else:
             self._tell_that_nothing_is_found(hunt)
         self._list_suspects(hunt)

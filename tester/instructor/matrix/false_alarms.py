@@ -86,7 +86,8 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
     """Runs the graded tests on correct solutions; returns the exit code: 0 if none has failed, else 1.
 
     Raises:
-        UsageError: a design, part or schedule does not exist, the record is invalid, or --carry-over has no record.
+        UsageError: a design, part or schedule does not exist, no test applies, the record is invalid, or --carry-over
+            has no record.
         HarnessError: a run ended in an error that is not a verdict.
     """
     names, parts, schedule, record_file = request.names or [], request.part or [], request.schedule, request.record
@@ -102,6 +103,8 @@ def false_alarms(out: Console, err: Console, request: FalseAlarmsRequest) -> int
     measurement = Measurement.here(root, command_words("false-alarms", names, parts, request.runs, schedule))
     keys = {(name, schedule): key_of(variant, root) for name, variant in designs.items()}
     plans = list(_plans(chosen, parts or list(PARTS), request.runs, schedule))
+    if not plans:
+        raise UsageError(f"nothing to check: no test of part {', '.join(parts)} applies to {', '.join(names)}")
     again = {plan.subject for plan in plans} if request.fresh else ()
     results = Results(Path.cwd() / _KEPT / "runs.jsonl", keys, tests=keys_of_tests(), fresh=again)
     if record_file is not None:

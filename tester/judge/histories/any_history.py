@@ -71,6 +71,6 @@ def _read(lines: Iterator[str], model_name: str | None, file_format: str) -> His
     else:
         events = list((edn_events if _EDN.match(beginning) else log_events)(lines))
     if not any(event.type != "info" for event in events):
-        raise UsageError("it contains no client's operation; is this a history of Jepsen's?")
+        raise UsageError("it contains no client's operation in the lab's format or in Jepsen's")
     refuse_list_append(events)
     return events

@@ -162,6 +162,8 @@ def _lines(
 ) -> Iterator[tuple[str, str]]:
     """(text, style) of each line that is printed."""
     unknown = f"UNKNOWN: no verdict within {timeout:g} s; give it longer with --timeout, or 0 for no limit"
+    if verdict.is_vacuous:
+        unknown = "UNKNOWN: nothing was checked"
     yield _HEADLINES.get(verdict.result, unknown).format(verdict.model.property), _STYLES[verdict.result]
     if evidence.contradiction is not None:
         yield evidence.contradiction.headline, ""

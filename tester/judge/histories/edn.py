@@ -142,7 +142,7 @@ def read_forms(lines: Iterable[str], *, first_line: int = 1, unwrap: bool = True
                 items.append(value)
     if outer:
         token, number, _ = outer[-1]
-        raise EdnError(f"line {number}: the {token} that opens here is never closed; is the file cut off?")
+        raise EdnError(f"line {number}: the {token} that opens here is never closed")
 
 
 def _tokens(lines: Iterable[str], first_line: int) -> Iterator[tuple[int, list[str]]]:
@@ -171,7 +171,7 @@ def _rest_of_string(beginning: str, first: int, numbered: Iterator[tuple[int, st
         pieces.append(line)
         if _STRING_END.match(line):
             return number, "".join(pieces)
-    raise EdnError(f"line {first}: the string that opens here is never closed; is the file cut off?")
+    raise EdnError(f"line {first}: the string that opens here is never closed")
 
 
 def _closed(outer: list[Any], items: list[Any] | None, bracket: str, line: int) -> tuple[Any, list[Any] | None]:

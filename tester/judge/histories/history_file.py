@@ -168,7 +168,7 @@ def lines_of(file: IO[bytes], *, strict: bool = True) -> Iterator[str]:
             text = line.decode("utf-8-sig" if number == 1 else "utf-8")
         except UnicodeDecodeError as error:
             if strict or (number, error.start) == (1, 0):
-                raise UsageError(f"line {number}: byte {error.start + 1} is not UTF-8; is this a text file?") from error
+                raise UsageError(f"line {number}: byte {error.start + 1} is not UTF-8") from error
             text = line.decode("utf-8", "surrogateescape")
         yield text
 
@@ -214,7 +214,7 @@ def _operation(known: KnownModel | None, fields: dict[str, Any]) -> Operation:
     _check_times(called, returned)
     if (answer is None) != (returned is None):
         wrong = "it returned, but its output is null; {} is no result" if answer is None else "it has an output"
-        raise ValueError(wrong if answer is None else f"{wrong}, but its return is null; when did it come back?")
+        raise ValueError(wrong if answer is None else f"{wrong}, but its return is null; give the time of its return")
     if known is not None:
         asked = known.input_of(asked)
         answer = None if answer is None else known.output_of(asked, answer)

@@ -208,10 +208,7 @@ def _calls(events: Sequence[JepsenEvent]) -> list[_Call]:
             )
         elif before is None:
             if event.type != "info":  # that is a remark, such as a fault's
-                raise UsageError(
-                    f"line {event.line}: :{event.type} of process {process}, which has nothing pending; "
-                    "is the beginning of the history missing?"
-                )
+                raise UsageError(f"line {event.line}: :{event.type} of process {process}, which has nothing pending")
         elif event.function != before[0].function:
             raise UsageError(
                 f"line {event.line}: :{event.type} of :{event.function}, but process {process} called "

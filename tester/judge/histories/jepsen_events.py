@@ -127,7 +127,7 @@ def log_events(lines: Iterable[str]) -> Iterator[JepsenEvent]:
         has_events = True
         process, kind, function, rest = match.groups()
         if not function or (not rest and kind == "ok" and function in ("read", "get", "dequeue")):
-            raise UsageError(f"line {number}: it lacks {'a value' if function else 'an operation'}; is it cut off?")
+            raise UsageError(f"line {number}: it lacks {'a value' if function else 'an operation'}")
         if len(known) > _MOST_TEXTS:
             known.clear()
         try:

@@ -61,4 +61,4 @@ def _values_in(text: str, line: int, is_array: bool) -> Iterator[tuple[int, Any]
             raise UsageError(f"line {line}: {error}") from error
         yield line, value
     if is_array:
-        raise UsageError(f"line {first}: the [ that opens here is never closed; is the file cut off?")
+        raise UsageError(f"line {first}: the [ that opens here is never closed")

@@ -47,6 +47,11 @@ class CheckedHistory:
     seconds: float = 0.0
     notes: list[str] = field(default_factory=list)
 
+    @property
+    def is_vacuous(self) -> bool:
+        """Whether no operation has returned. Any store could have such a history."""
+        return all(operation.return_time is None for operation in self.history.operations)
+
 
 def judge(
     recorded: History | Sequence[JepsenEvent],
@@ -74,6 +79,9 @@ def judge(
         verdict = _from_zero(verdict, known, limit)
     verdict.seconds = time.perf_counter() - began
     verdict.notes += understood.notes
+    if verdict.result is CheckResult.OK and verdict.is_vacuous:
+        verdict.result = CheckResult.UNKNOWN
+        verdict.notes.append("No operation succeeded, so the history proves nothing.")
     if verdict.result is CheckResult.OK and understood.unused:
         verdict.notes.append(understood.unused)
     if verdict.result is CheckResult.ILLEGAL:
@@ -103,10 +111,7 @@ def _understood(
         raise UsageError(f"Jepsen's histories name no model; name one with --model {fitting}, or see --model list")
     if name not in NOTATIONS:
         raise UsageError(f"model {name} is for the lab's own format; for Jepsen's transactions use multi-register")
-    understood = understand(recorded, name, reading)
-    if all(each.return_time is None for each in understood.operations):
-        understood.notes.append("No operation succeeded, so the history proves nothing.")
-    return KNOWN_MODELS[name], understood
+    return KNOWN_MODELS[name], understand(recorded, name, reading)
 
 
 def _beginning(known: KnownModel, text: str, *, is_json: bool) -> Any:

@@ -23,7 +23,7 @@ RUNS = 200
 
 def register(app: typer.Typer) -> None:
     """Adds the command to `app`."""
-    epilog = "Exit codes: 0 nothing found, 1 a finding, 2 a usage error, 3 a harness error."
+    epilog = "Exit codes: 0 nothing found, 1 a finding, 2 nothing checked or a usage error, 3 a harness error."
     app.command("dialogues", epilog=epilog)(dialogues)
 
 
@@ -51,8 +51,5 @@ def dialogues(
     first = secrets.randbits(32) if seed is None else parse_seed(seed)
     search = Search(Options(solution=solution or nearest_code(Path(), ())), part.upper())
     finding = search.find(first, runs)
-    if finding is None and search.is_pointless:
-        reasons = "".join(f"\n  {each}" for each in search.habits.left_out)
-        raise UsageError(f"the server takes no request yet; begin with request_vote{reasons}")
     typer.echo(report(search, finding, shrinks=shrink))
-    raise typer.Exit(finding is not None)
+    raise typer.Exit(1 if finding else 0 if search.exchanges else 2)

@@ -49,6 +49,11 @@ class Transcript:
         """How many requests and replies the server was sent."""
         return sum(line.kind == "gets" for line in self.lines)
 
+    @property
+    def exchanges(self) -> int:
+        """How many requests got a reply, from the server or from a peer."""
+        return len(self.answered) + sum(line.kind == "replies" for line in self.lines)
+
 
 class Call(NamedTuple):
     """A request of the server that waits for its reply. `request` is None for a pre-vote."""

@@ -125,7 +125,7 @@ class Model:
         """Checks its reply to `request`, but not whether it may refuse a vote."""
         term, flag = request.term, AGREES.get(request.method)
         if type(reply.get("term")) is not int or (flag and flag not in reply):
-            self.fail(REPLY_FIELDS, "returns no reply with the paper's fields: is a return missing?")
+            self.fail(REPLY_FIELDS, "returns no reply with the paper's fields")
         agrees = bool(reply[flag]) if flag else reply["term"] <= term
         before, self.term = self.term, max(self.term, reply["term"])
         self.highest_term = max(self.highest_term, term)

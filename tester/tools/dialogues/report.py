@@ -24,7 +24,10 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True) -> 
     effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server, and {search.cpu_s:.1f} CPU seconds"
     lines = [f"dialogues leave out {each}" for each in search.habits.left_out]
     if finding is None:
-        return "\n".join([*lines, "no dialogue is possible" if search.is_pointless else f"no rule broken in {effort}"])
+        result = f"no rule broken in {effort}"
+        if not search.exchanges:
+            result = "nothing was checked: the dialogues could exchange no request and reply with the server"
+        return "\n".join([*lines, result])
     finding = search.explain(search.shrink(finding) if shrinks else finding)
     script, rule, solution = finding.script, RULES[finding.verdict.rule], search.options.solution
     replay = ["tester", "dialogues", search.part, "--seed", str(finding.seed), "--runs", "1"]

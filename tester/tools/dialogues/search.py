@@ -54,6 +54,8 @@ class Search:
         self.runs = 0
         self.messages = 0
         """How many messages the server has been sent in all dialogues."""
+        self.exchanges = 0
+        """How many requests got a reply in all dialogues. With none, the search has checked nothing."""
 
     @property
     def cpu_s(self) -> float:
@@ -84,6 +86,7 @@ class Search:
             lambda run: Dialogue(run, script, self.habits, transcript).play(), self.options, seed, plan
         ) as made:
             self.messages += transcript.messages
+            self.exchanges += transcript.exchanges
             if made.error is None:
                 return None
             verdict = Verdict.of(made.error)

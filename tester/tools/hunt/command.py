@@ -40,7 +40,9 @@ class HuntRequest(msgspec.Struct):
 
 def register(app: typer.Typer) -> None:
     """Adds the command to `app`."""
-    app.command("hunt", epilog="Exit codes: 0 nothing found, 1 a finding, 2 a usage error, 3 a harness error.")(hunt)
+    app.command(
+        "hunt", epilog="Exit codes: 0 nothing found, 1 a finding, 2 no run ended or a usage error, 3 a harness error."
+    )(hunt)
 
 
 def hunt(

@@ -127,5 +127,7 @@ def _play_failure(
         "-qq", "--capture=no", "--no-header", "--no-summary",
     ])  # fmt: skip
     if code:
-        raise UsageError("the failure cannot be opened; what pytest says is above. Is this the folder that it ran in?")
+        raise UsageError(
+            "the failure cannot be opened; what pytest says is above. Run this in the folder that it ran in"
+        )
     return 0

@@ -71,7 +71,7 @@ def shrink(
         console.print(Text(f"the shrunk run is in {file}; the command after `replay` above repeats it"), soft_wrap=True)
         return
     if code == 0:
-        raise UsageError(f"{name} passes under seed {number}: there is nothing to shrink")
+        raise UsageError(f"{name} does not fail under seed {number}: there is nothing to shrink")
     if code in _NOT_FOUND:
         raise UsageError(f"there is no test {test}; what pytest says is above")
     if code != 1:

@@ -121,7 +121,7 @@ def test_status_and_hash_are_the_same_everywhere(course, pytester, case):
     assert [each.failure.journal_hash for each in kept(here)] == [digest] * (status in ("failed", "harness"))
 
     code, printed = run_tester("replay", test.node_id, "--seed", "1")
-    assert code == {"passed": 0, "failed": 1, "skipped": 0, "harness": 3}[status], printed
+    assert code == {"passed": 0, "failed": 1, "skipped": 2, "harness": 3}[status], printed
     assert (" is skipped" if status == "skipped" else f"hash {digest}") in printed
 
     code, printed = run_tester("hunt", "7A", "--seed", "1", "--seconds", "0.001", "--no-shrink")

@@ -292,6 +292,7 @@ def test_a_run_counts_until_its_design_changes(tmp_path):
     [
         (["no-such"], "there is no design no-such; there are reference, a-thread-a-call, actor, "),
         (["--part", "2E"], "there is no part 2E; there are 1A, 2A, 2B"),
+        (["batching", "--part", "1A"], "no test of part 1A applies to batching"),
         (["--out", "no/such/page.md"], "no/such is not a folder"),
         (["--record", "no/such/passed.json"], "no/such is not a folder"),
         (["--record", f"{ROOT}/README.md"], "it is not a record of passed runs: remove it"),

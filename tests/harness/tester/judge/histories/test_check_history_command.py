@@ -114,18 +114,11 @@ def test_no_verdict_in_time_ends_with_2_and_says_so(tester):
     assert out.startswith("UNKNOWN: no verdict within 0.05 s; give it longer with --timeout, or 0 for no limit\n")
 
 
-def test_a_history_of_nothing_is_linearizable(tester):
-    head = b'{"format": "raftlab-history", "version": 1, "model": "register"}'
-    code, out, _ = tester("-", stdin=head)
-    assert code == 0
-    assert "0 operations of 0 clients, checked as register" in out
-
-
 MISTAKES = {
     "no file": (["nowhere.jsonl"], b"", "cannot read nowhere.jsonl: No such file or directory"),
     "a folder": (["."], b"", "cannot read .: Is a directory"),
     "an empty file": (["-"], b"\n\n", "stdin: it is empty"),
-    "no text": (["-"], b"\x89PNG\xff", "stdin: line 1: byte 1 is not UTF-8; is this a text file?"),
+    "no text": (["-"], b"\x89PNG\xff", "stdin: line 1: byte 1 is not UTF-8"),
     "a malformed line": (
         ["-", "--model", "register"],
         b'{"format": "raftlab-history", "version": 1}\n{"client": 0}',
@@ -136,7 +129,7 @@ MISTAKES = {
     "a log without clients": (
         ["-", "--model", "kv"],
         b"INFO  jepsen.core - hello",
-        "stdin: it contains no client's operation; is this a history of Jepsen's?",
+        "stdin: it contains no client's operation in the lab's format or in Jepsen's",
     ),
     "no model, JSON": (
         ["-"],
@@ -197,3 +190,18 @@ def test_the_command_runs_as_a_program():
     run = subprocess.run(command, capture_output=True, text=True, check=False)
     assert run.returncode == 0
     assert json.loads(run.stdout)["verdict"] == "ok"
+
+
+@pytest.mark.parametrize(
+    "history",
+    [
+        b'{"format": "raftlab-history", "version": 1, "model": "register"}',
+        b"{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :fail :f :write :value 1}",
+        b"{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :info :f :write :value 1}",
+    ],
+    ids=["empty", "all failed", "none returned"],
+)
+def test_a_history_without_a_result_has_no_verdict(tester, history):
+    code, out, _ = tester("-", "--model", "register", stdin=history)
+    assert code == 2
+    golden(out.splitlines()[0])

@@ -55,7 +55,7 @@ def test_the_form_does_not_change_the_verdict(form):
         ("kv-array.json", "ok", 6, 2),
         ("log-0.1-and-0.2.log", "illegal", 2, 0),
         ("register-begins-at-0.edn", "ok", 2, 0),
-        ("string-over-lines.edn", "ok", 1, 0),
+        ("string-over-lines.edn", "unknown", 1, 0),
     ],
 )
 def test_files_as_people_have_them(tester, name, verdict, operations, keys):

@@ -111,3 +111,15 @@ def test_a_hunt_can_do_without_dialogues():
 @pytest.mark.parametrize("arguments", ["3A", "--runs 0", "--seed x", "--solution nowhere"])
 def test_a_bad_argument_is_a_usage_error(arguments):
     assert run_tester("dialogues", *arguments.split())[0] == 2
+
+
+@pytest.mark.slow
+def test_dialogues_without_any_exchange_do_not_pass(tmp_path):
+    """Its candidate is readable, but the test knows no reply, since no handler has the paper's name."""
+    solution = changed_reference(tmp_path, "def request_vote(", "def on_request_vote(")
+    file = solution / "raft" / "raft.py"
+    file.write_text(file.read_text().replace("def append_entries(", "def on_append("))
+    assert not Search(Options(solution=solution), "2A").is_pointless
+    code, printed = run_tester("dialogues", "2A", "--runs=3", "--seed=1", f"--solution={solution}")
+    assert code == 2
+    golden(printed.splitlines()[-1])

@@ -500,7 +500,10 @@ def test_a_shrunk_run_is_of_one_test(run_pytest, pytester):
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
-        (["test_initial_election", "--seed", "1"], "test_initial_election passes under seed 1: there is nothing to"),
+        (
+            ["test_initial_election", "--seed", "1"],
+            "test_initial_election does not fail under seed 1: there is nothing to",
+        ),
         (["test_nothing", "--seed", "1"], "there is no graded test test_nothing"),
         (["nowhere.py::test_x", "--seed", "1"], "nowhere.py is no file"),
         (["test_re_election", "--seed", "x"], "--seed x is not a number"),
