@@ -44,8 +44,7 @@ def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
         if first == len(done) or done[first].order >= reply.order:
             yield Clue(
                 f"server {reply.source} answered {request.source}'s {exchange.asked} with {exchange.error} at "
-                f"{seconds(reply.sent)}, though it had done no command since the request came: an answer needs the "
-                "agreement of a majority",
+                f"{seconds(reply.sent)}, though it had done no command since the request came",
                 (request.arrival_orders[0], reply.order),
             )
 
@@ -62,9 +61,9 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
         if earlier and call.end is not None:
             how = "answered WRONG_LEADER" if earlier[0].error else "not answered"
             yield Clue(
-                f"clerk {call.host[1:]}'s {attempts[0].asked} returned VERSION at {seconds(call.end)}, though its "
-                f"attempt at server {earlier[0].request.target} was {how} and may have taken effect "
-                "(the result must be MAYBE)",
+                f"clerk {call.host[1:]}'s {attempts[0].asked} returned VERSION at {seconds(call.end)}, after its "
+                f"attempt at server {earlier[0].request.target} was {how} (a put ends in MAYBE if an earlier attempt "
+                "may have taken effect)",
                 (earlier[0].request.order, call.end_order),
             )
 
@@ -88,8 +87,7 @@ def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
             ):
                 yield Clue(
                     f"server {server} answered {exchange.asked} with WRONG_LEADER at {seconds(reply.sent)}, though it "
-                    f"led term {term} all the time and had just done index {done[-1].value}: is the result there "
-                    "before the submit is woken?",
+                    f"led term {term} all the time, and applied index {done[-1].value} while it had the request",
                     (done[-1].order, reply.order),
                 )
 
@@ -123,8 +121,7 @@ def done_at_the_same_time(run: JudgedRun) -> Iterator[Clue]:
         if is_both and other.request.source != exchange.request.source:
             yield Clue(
                 f"server {place[0]} accepted {other.request.source}'s and {exchange.request.source}'s "
-                f"{_put(exchange)}, which it had at the same time: the look at the version and the change are one "
-                "step under a lock",
+                f"{_put(exchange)}; both had reached it before it answered either",
                 (other.answer_order, exchange.answer_order),
             )
 

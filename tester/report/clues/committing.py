@@ -21,18 +21,17 @@ _OFTEN = 5
 
 @about(ON_A_MAJORITY)
 def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
-    """What a leader may have relied on when it committed an entry that no majority has."""
+    """What a leader had sent and heard when it committed an entry that no majority has."""
     if "acknowledged" not in run.facts:
         return
     server, index = run.host, run.index
     term = max((term for name, term in run.appends_by_leader if name == server), default=0)
     appends = run.appends_by_leader.get((server, term), [])
-    candidacies = [vote for vote in run.votes_asked_by(server) if vote.term > term]
-    if any(vote.granted for vote in candidacies):
+    granted = [vote for vote in run.votes_asked_by(server) if vote.term > term and vote.granted]
+    if granted:
         yield Clue(
-            f"server {server} had just been elected for term {candidacies[-1].term}, in which nobody has acknowledged "
-            "an entry yet: votes are no copies",
-            (candidacies[-1].message.order,),
+            f"server {server} was granted a vote for term {granted[-1].term}, and has sent no entries in that term",
+            (granted[-1].message.order,),
         )
         return
     incarnation = run.incarnation_at(server, run.reading.events)
@@ -43,22 +42,20 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
     answered = [each for each in appends if each.accepted and each.reply is not None and each.reply.arrivals]
     if not any(each.first <= index <= each.last for each in appends):
         yield Clue(
-            f"server {server} had sent index {index} to nobody yet: an answer confirms what its own request held, and "
-            "no more",
+            f"server {server} had sent index {index} to nobody in term {term}",
             (appends[-1].message.order,),
         )
     elif not answered:
         yield Clue(
-            f"server {server} leads term {term} since {seconds(appends[0].message.sent)}, and nobody has acknowledged "
-            "anything to it in that term: votes are no copies",
+            f"server {server} leads term {term} since {seconds(appends[0].message.sent)}, and no acknowledgement "
+            "has reached it in that term",
             (appends[0].message.order,),
         )
     else:
         owners = sorted({each.message.target for each in answered if each.last >= index})
         who = f"only server {owners[0]} has" if len(owners) == 1 else f"{len(owners) or 'no'} servers have"
         yield Clue(
-            f"of the {len(run.servers) - 1} others, {who} acknowledged index {index} to server {server} in term "
-            f"{term}: each server counts once, and only for what it has acknowledged"
+            f"of the {len(run.servers) - 1} others, {who} acknowledged index {index} to server {server} in term {term}"
         )
 
 
@@ -87,7 +84,7 @@ def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
                     yield Clue(
                         f"leader {leader} of term {term} has had the acknowledgement of index {held} by server "
                         f"{owners} since {seconds(at)}, with its own copy {run.majority} of {len(run.servers)}, and "
-                        "does not commit it",
+                        "has neither applied it nor sent it as leader_commit",
                         (order,),
                     )
 
@@ -103,7 +100,7 @@ def never_sent(run: JudgedRun) -> Iterator[Clue]:
         if len({each.message.target for each in later}) >= len(run.servers) // 2 and len(later) >= _OFTEN:
             yield Clue(
                 f"start returned index {index} on leader {call.host} at {seconds(call.start)}, and it has sent nobody "
-                f"that entry, though {len(later)} later messages were answered",
+                f"that entry in term {term}, though {len(later)} later messages were accepted",
                 (call.order,),
             )
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import seconds
-from tester.judge.trace.raft_exchanges import INSTALL, term_of
+from tester.judge.trace.raft_exchanges import INSTALL, METHODS, term_of
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import RAFT
 from tester.report.clues.clue import Clue, JudgedRun, about
@@ -27,28 +27,26 @@ def before_the_death(run: JudgedRun) -> Iterator[Clue]:
     if thread == "lab apply" and applied:
         yield Clue(
             f"the service calls snapshot as soon as it has taken a command out of apply_ch, here index "
-            f"{applied[-1].value} at {seconds(applied[-1].at)}: has last_applied moved by then?",
+            f"{applied[-1].value} at {seconds(applied[-1].at)}",
             (applied[-1].order,),
         )
         return
-    yield from _unusual_message(run, server)
+    yield from _unusual_message(run, server, thread)
     if run.verdict.place.startswith("raft/"):
         yield from _snapshot(run, server, thread)
     incarnation = run.incarnation_at(server, run.reading.events)
     if incarnation is not None and incarnation.number > 1 and run.reading.end - incarnation.start < _JUST_NS:
-        yield Clue(
-            f"server {server} had restarted at {seconds(incarnation.start)}: do all fields fit what it read back from "
-            "its disk?",
-            (incarnation.order,),
-        )
+        yield Clue(f"server {server} had restarted at {seconds(incarnation.start)}", (incarnation.order,))
 
 
-def _unusual_message(run: RaftRun, server: str) -> Iterator[Clue]:
+def _unusual_message(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
     arrived = [each for each in run.arrivals_at(server) if each.message.service == RAFT]
     if not arrived:
         return
     order, at, last = arrived[-1]
     if run.reading.end - at > _JUST_NS:
+        return
+    if thread != last.method and (thread in METHODS or not last.reply_to):  # another thread got that message
         return
     request = run.reading.messages.get(last.reply_to, last)
     term, now, name = term_of(request), last.receiver_term, request.method.partition(".")[2]
@@ -73,8 +71,7 @@ def _snapshot(run: RaftRun, server: str, thread: str) -> Iterator[Clue]:
         if append.is_snapshot and message.arrivals:
             if run.reading.end - message.arrivals[0] < _JUST_NS:
                 yield Clue(
-                    f"a snapshot of index {append.last} had reached server {server} at "
-                    f"{seconds(message.arrivals[0])}: what the thread had read before that is old",
+                    f"a snapshot of index {append.last} had reached server {server} at {seconds(message.arrivals[0])}",
                     (message.arrival_orders[0],),
                 )
             return

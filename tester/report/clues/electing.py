@@ -90,12 +90,9 @@ def not_asked(run: JudgedRun) -> Iterator[Clue]:
         waiting = run.unanswered(server, peer, last.message.order)
         if 2 * max(few) < len(run.servers):
             others = f"{max(few)} of the {len(run.servers) - 1} others"
-            text = f"server {server} started {len(votes_without)} elections and asked only {others}"
-            why += ": is every sending thread woken?"
+            text = f"server {server} started {len(votes_without)} elections and asked at most {others}"
         elif waiting is not None and last.message.sent - waiting > _LATE_NS:
-            why += (
-                f"; its request of {seconds(waiting)} to {peer} is still unanswered: does that hold up the next ones?"
-            )
+            why += f"; its request of {seconds(waiting)} to {peer} had no answer by then"
         yield Clue(text + why, (last.message.order,))
 
 
@@ -107,10 +104,9 @@ def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
         saves = [note for note in run.notes(server, "save") if last is None or note.order > last.order]
         heard = any(last is None or each.order > last.order for each in run.arrivals_at(server))
         if len(saves) >= _OFTEN and not heard:
-            since = f"since {seconds(last.sent)}" if last else "ever"
+            since = f"since {seconds(last.sent)}" if last else "at all"
             yield Clue(
-                f"server {server} has sent no request {since}, but saved {len(saves)} times: it does start "
-                "elections, but asks nobody: do calls without an answer hold up the next ones?",
+                f"server {server} has sent no request {since}, but saved {len(saves)} times",
                 (saves[0].order,),
             )
 
@@ -125,7 +121,7 @@ def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
     if recent and all(sent[each.message.number].is_snapshot for each in recent):
         yield Clue(
             f"in the last {_LATE_NS // 1_000_000} ms server {server} had heard of leader {leader} through snapshots "
-            "alone: does InstallSnapshot reset the election timer, as AppendEntries does?",
+            "alone",
             (recent[-1].order,),
         )
 
@@ -154,8 +150,8 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
         last = f"; its latest vote was for {earlier[-1].message.source} in term {earlier[-1].term}" if earlier else ""
         yield Clue(
             f"server {reply.source} refused server {vote.message.source} its vote in term {vote.term} at "
-            f"{seconds(reply.sent)}, though it gave its vote to nobody in that term, and its log is no better than "
-            f"that of {vote.message.source}{last}",
+            f"{seconds(reply.sent)}, though no message shows that it had voted in that term, or that its log was "
+            f"more up to date{last}",
             (reply.order,),
         )
 
@@ -194,8 +190,8 @@ def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
         term, servers, first = together[-1]
         yield Clue(
             f"in {len(together)} of {len(began)} terms several servers started an election within "
-            f"{_TOGETHER_NS // 1_000_000} ms of each other, at last servers {listed(servers)} in term {term}: "
-            "does each draw a new random timeout? (§5.2)",
+            f"{_TOGETHER_NS // 1_000_000} ms of each other, at last servers {listed(servers)} in term {term} "
+            "(§5.2: election timeouts are random)",
             (first.message.order,),
         )
 
@@ -225,7 +221,7 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
         times = f"{len(ended)} times a leader" if len(ended) > 1 else "a leader"
         yield Clue(
             f"{times} stopped sending, though a majority answered and it had heard of no newer term: server {server} "
-            f"led term {term} from {seconds(first.sent)} to {seconds(last.sent)}",
+            f"sent as the leader of term {term} from {seconds(first.sent)} to {seconds(last.sent)}",
             (last.order,),
         )
 
@@ -245,13 +241,13 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
             yield Clue(
                 f"server {incarnation.server} restarted at {seconds(incarnation.start)} and started an election at "
                 f"{seconds(candidacy.sent)}; leader {before[-1].source} had written to it last at "
-                f"{seconds(before[-1].sent)}: heartbeats go on at the same pace, whether they are answered or not",
+                f"{seconds(before[-1].sent)}",
                 (before[-1].order, candidacy.order),
             )
 
 
 def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
-    """A follower that started an election because its leader was silent towards it, in a run without faults."""
+    """A follower that started an election after its leader had been silent towards it, in a run without faults."""
     if not run.verdict.breaks(STEADY_TERM) and not run.facts.get("nothing_failed"):
         return
     for vote in run.votes:
@@ -267,11 +263,10 @@ def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
         }
         if at - max(sent, default=appends[0].message.sent) < _LATE_NS:
             continue
-        since = f"its last message to it was sent at {seconds(max(sent))}" if sent else "it had sent it nothing"
-        rest = (
-            f", but it wrote to server {min(others)}: has each follower a heartbeat timer of its own?" if others else ""
-        )
+        since = f"since {seconds(max(sent))}" if sent else "in its term"
+        rest = f", but had written to server {min(others)}" if others else ""
         yield Clue(
-            f"server {server} started an election at {seconds(at)} because leader {leader} was silent: {since}{rest}",
+            f"server {server} started an election at {seconds(at)}; leader {leader} had sent it no heartbeat or "
+            f"entries {since}{rest}",
             (vote.message.order,),
         )

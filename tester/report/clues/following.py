@@ -14,7 +14,7 @@ __all__ = ["command_moved", "snapshot_out_of_order"]
 
 @about(IN_ORDER)
 def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a command came out of order because of a leader's snapshot."""
+    """Whether a command came out of order after a leader's snapshot."""
     server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
     notes = run.applied.get(server, [])
     before = next((note for note in reversed(notes) if note.value != index), None)
@@ -34,11 +34,6 @@ def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
                 f"{seconds(append.message.arrivals[0])}, and its service has not got it through apply_ch",
                 (append.message.arrival_orders[0],),
             )
-    if index == expected + 1 or (before is not None and before.value == expected - 1):
-        yield Clue(
-            f"server {server} had the commands up to index {expected - 1} taken before: was index {expected} left out, "
-            "or do two threads put commands into apply_ch at the same time?"
-        )
 
 
 @about(SAME_COMMAND)
@@ -53,7 +48,6 @@ def command_moved(run: JudgedRun) -> Iterator[Clue]:
         place, message = next(iter(places.items()))
         yield Clue(
             f"server {server} applied {command} at index {index}, but server {message.source} had sent it that "
-            f"command as index {place}, at {seconds(message.sent)}: are the entries of a message put in their own "
-            "places?",
+            f"command as index {place}, at {seconds(message.sent)}",
             (message.order,),
         )

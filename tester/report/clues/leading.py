@@ -9,7 +9,7 @@ from tester.base.text import seconds
 from tester.judge.applied_commands import SNAPSHOT_STATE
 from tester.judge.graded_rules import FEW_RPCS
 from tester.judge.linearizability import LINEARIZABLE
-from tester.judge.trace.raft_exchanges import METHODS, Append
+from tester.judge.trace.raft_exchanges import Append
 from tester.report.clues.clue import Clue, JudgedRun, about, not_about
 
 __all__ = [
@@ -17,7 +17,7 @@ __all__ = [
     "empty_snapshot",
     "never_sent_to",
     "other_snapshot_than_saved",
-    "own_log_overwritten",
+    "own_term_at_an_old_index",
     "snapshot_not_sent_again",
     "snapshot_sent_again",
     "two_terms_for_an_index",
@@ -33,15 +33,15 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
     for incarnation in run.incarnations:
         if incarnation.end - incarnation.start < _LONG_NS:
             continue
-        requests = [each for each in run.sent_by(incarnation.server) if not each.reply_to and each.method in METHODS]
+        requests = [each for each in run.sent_by(incarnation.server) if not each.reply_to]
         sent = Counter(each.target for each in requests if incarnation.order <= each.order <= incarnation.end_order)
         most = max(sent.values(), default=0)
         for peer in run.servers:
             if peer != incarnation.server and not sent[peer] and most >= 10:
-                others = ", ".join(f"{count} messages to server {name}" for name, count in sorted(sent.items()))
+                others = ", ".join(f"{count} to server {name}" for name, count in sorted(sent.items()))
                 yield Clue(
-                    f"since its start at {seconds(incarnation.start)} server {incarnation.server} has sent nothing to "
-                    f"server {peer}, but {others}"
+                    f"from {seconds(incarnation.start)} to {seconds(incarnation.end)} server {incarnation.server} sent "
+                    f"no request to server {peer}, but {others}"
                 )
 
 
@@ -55,9 +55,10 @@ def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
     saves = [note for note in run.notes(leader, "save") if note.snapshot_size >= 0 and note.order < order]
     size = saves[-1].snapshot_size if saves else 0
     if size != sent[-1].size:
+        saved = f"the last one that it had saved has {size} bytes" if saves else "it had saved none"
         yield Clue(
-            f"leader {leader} sent that snapshot, with {sent[-1].size} bytes, at {seconds(sent[-1].message.sent)}; "
-            f"the last one that it had saved has {size} bytes",
+            f"leader {leader} sent the snapshot of index {sent[-1].last}, with {sent[-1].size} bytes, at "
+            f"{seconds(sent[-1].message.sent)}; {saved}",
             (order,),
         )
 
@@ -96,8 +97,8 @@ def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
                     )
 
 
-def own_log_overwritten(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that puts new entries where its log had others when it was a candidate."""
+def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
+    """A leader that sends an entry of its term under an index that its log had when it was a candidate."""
     last_indices = {(vote.message.source, vote.term): vote.last_index for vote in run.votes}
     for (leader, term), appends in run.appends_by_leader.items():
         own = [(each.own_from, each.message) for each in appends if each.own_from]
@@ -105,8 +106,8 @@ def own_log_overwritten(run: JudgedRun) -> Iterator[Clue]:
         if own and min(index for index, _ in own) <= had:
             index, message = min(own, key=lambda each: (each[0], each[1].order))
             yield Clue(
-                f"server {leader} started the election for term {term} with a log up to index {had}, and then sent a "
-                f"new entry at index {index}: a leader never overwrites or deletes entries in its log (§5.3)",
+                f"server {leader} started the election for term {term} with a log up to index {had}, and at "
+                f"{seconds(message.sent)} sent an entry of term {term} as index {index}",
                 (message.order,),
             )
 
@@ -141,10 +142,10 @@ def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
 
 
 def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
-    """A leader whose snapshot was lost, and that goes on with the entries after it."""
+    """A leader whose snapshot was not answered, and that goes on with the entries after it."""
     for (leader, peer, term), appends in run.conversations.items():
         for place, append in enumerate(appends):
-            if not append.is_snapshot or append.accepted:
+            if not append.is_snapshot or append.reply is not None:
                 continue
             later = appends[place + 1 :]
             if any(each.is_snapshot for each in later):
@@ -156,9 +157,9 @@ def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
             ]
             if len(refused) >= 3:
                 yield Clue(
-                    f"leader {leader} of term {term} sent server {peer} its snapshot of index {append.last} once, at "
-                    f"{seconds(append.message.sent)}, and got no answer; since then it has sent only what follows, and "
-                    f"was refused {len(refused)} times: a lost snapshot must be sent again",
+                    f"leader {leader} of term {term} sent server {peer} its snapshot of index {append.last} at "
+                    f"{seconds(append.message.sent)}, and got no answer; since then it has sent it no snapshot, and "
+                    f"later entries were refused {len(refused)} times",
                     (append.message.order,),
                 )
 
@@ -172,9 +173,9 @@ def empty_snapshot(run: JudgedRun) -> Iterator[Clue]:
         incarnation = run.incarnation_at(leader, append.message.order)
         since = ""
         if not run.has_snapshot(leader, append.message.order):
-            since = ": its service has never given it one, so what has it cut its log for?"
+            since = "; it had saved none"
         elif incarnation is not None and incarnation.number > 1:
-            since = f"; it restarted at {seconds(incarnation.start)}: what does it read back then?"
+            since = f"; it had restarted at {seconds(incarnation.start)}"
         yield Clue(
             f"leader {leader} sent server {append.message.target} the snapshot of index {append.last} with 0 bytes at "
             f"{seconds(append.message.sent)}{since}",

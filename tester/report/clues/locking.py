@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from labrpc.base.code_rules import THREADS_SURVIVE
 from tester.base.text import seconds
 from tester.judge.trace.clerk_run import ClerkRequest, ClerkRun
 from tester.judge.trace.run_elements import Call
-from tester.report.clues.clue import Clue, JudgedRun, about
+from tester.report.clues.clue import Clue, JudgedRun
 
-__all__ = ["freed_at_another_version", "lock_taken_wrongly", "mark_of_the_clerk", "same_name_in_two_clerks"]
+__all__ = ["freed_at_another_version", "lock_taken_wrongly", "same_name_in_two_clerks"]
 
 
 def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
     """An `acquire` that returned though the clerk's last answer did not say that it has the lock."""
+    marks = _marks(run.clerks)
     for call in _calls(run.clerks, "acquire"):
         if call.end is None:
             continue
@@ -32,56 +32,56 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
                 (last.answer_order, call.end_order),
             )
         if not last.is_put and last.value not in puts:
-            held = "that the lock is free" if not last.value else f"{last.value!r}, which it had not written"
             yield Clue(
-                f"{name}, though the last answer that it had got was {held}", (last.answer_order, call.end_order)
+                f"{name}, though the last answer that it had got was {last.value!r}, which that call had not put",
+                (last.answer_order, call.end_order),
             )
         seen = [each for each in answered[:-1] if not each.is_put and each.key == last.key]
-        if last.is_put and seen and seen[-1].value and seen[-1].value not in puts:
+        if last.is_put and seen and (last.key, seen[-1].value) in marks and seen[-1].value not in puts:
             yield Clue(
-                f"{name} by {last.asked}, though it had just been told that the lock holds {seen[-1].value!r}, the "
-                "mark of somebody else",
+                f"{name} by {last.asked}, though it had just been told that the lock holds {seen[-1].value!r}, "
+                "with which another acquire had taken it",
                 (seen[-1].answer_order, call.end_order),
             )
-
-
-@about(THREADS_SURVIVE)
-def mark_of_the_clerk(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a second Lock object of a clerk took the lock for its own."""
-    if run.facts.get("thread") == "test calls acquire_with_another":
-        yield Clue(
-            "the Lock object that fails has not acquired this lock: another object of the same clerk has, so the mark "
-            "in the lock must tell objects apart, not clerks"
-        )
 
 
 def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
     """A `release` that repeats a refused put with another version."""
     for call in _calls(run.clerks, "release"):
         puts = [each for each in run.clerks.during(call) if each.is_put]
-        versions = sorted({each.version for each in puts})
-        if len(versions) > 1:
+        other = next((each for each in puts if each.version != puts[0].version), None)
+        if other is not None:
             yield Clue(
                 f"clerk {call.host[1:]}'s release, called at {seconds(call.start)}, put {puts[0].value!r} at version "
-                f"{versions[0]}, and then at version {versions[1]}: somebody else may have the lock by then",
+                f"{puts[0].version}, and then {other.value!r} at version {other.version}",
                 tuple(each.request.order for each in puts),
             )
 
 
 def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
     """Two clerks that write the same mark into a lock."""
-    marks: dict[tuple[str, str], ClerkRequest] = {}
+    marks = _marks(run.clerks)
+    first: dict[tuple[str, str], ClerkRequest] = {}
     for call in _calls(run.clerks, "acquire"):
         for each in run.clerks.during(call):
-            if not each.is_put or not each.value:
+            if not each.is_put or (each.key, each.value) not in marks:
                 continue
-            other = marks.setdefault((each.key, each.value), each)
+            other = first.setdefault((each.key, each.value), each)
             if other.request.source != each.request.source:
                 yield Clue(
                     f"clerks {other.request.source[1:]} and {each.request.source[1:]} both write {each.value!r} into "
-                    "the lock: how does each know its own mark?",
+                    "the lock to acquire it",
                     (other.request.order, each.request.order),
                 )
+
+
+def _marks(run: ClerkRun) -> set[tuple[str, str]]:
+    """Returns each (key, value) that a finished `acquire` put last and no `release` put."""
+    taken: set[tuple[str, str]] = set()
+    for call in _calls(run, "acquire"):
+        if call.end is not None:
+            taken.update([(put.key, put.value) for put in run.during(call) if put.is_put][-1:])
+    return taken - {(put.key, put.value) for call in _calls(run, "release") for put in run.during(call) if put.is_put}
 
 
 def _calls(run: ClerkRun, name: str) -> Iterator[Call]:

@@ -34,17 +34,16 @@ def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
             if any(each.sender_term > append.term for each in run.sent_by(reply.source) if each.order < reply.order):
                 continue
             yield Clue(
-                f"server {reply.source} accepted what follows index {before.first - 1} at "
+                f"server {reply.source} accepted a heartbeat after index {before.first - 1} at "
                 f"{seconds(before.reply.sent)}, and refused what follows index {append.first - 1} at "
-                f"{seconds(reply.sent)}, in the same term: a heartbeat needs the same check as entries do (Fig. 2, "
-                "AppendEntries receiver 2)",
+                f"{seconds(reply.sent)}, in the same term (Fig. 2, AppendEntries receiver 2)",
                 (before.reply.order, reply.order),
             )
 
 
 @about(APPLIED_IN_TIME)
 def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
-    """Why a leader may send the same again and again to a follower that refuses it."""
+    """What a follower that refuses the same request again and again had acknowledged before."""
     leader, follower, index = run.facts.get("leader"), run.facts.get("follower"), run.facts.get("refused_after")
     if not isinstance(leader, str) or not isinstance(index, int):
         return
@@ -56,8 +55,7 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     if snapshot is not None and snapshot.reply is not None:
         yield Clue(
             f"server {follower} answered the snapshot of index {index} at {seconds(snapshot.reply.sent)}, and since "
-            f"then refuses what follows index {index}: does it save the snapshot, keep its term, and drop a log that "
-            "has another entry there?",
+            f"then refuses what follows index {index} (Fig. 13)",
             (snapshot.reply.order,),
         )
         return
@@ -66,12 +64,12 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
     if before and not in_this_term:
         yield Clue(
             f"server {follower} had acknowledged index {before[-1][1]} to leader {leader} in term {before[-1][0]}, and "
-            f"nothing in term {term}: does a new leader begin with a match_index of 0?"
+            f"no entries in term {term}"
         )
     elif not in_this_term and appends and appends[0].commit == index < appends[0].first - 1:  # it did go back so far
         yield Clue(
             f"index {index} is the commit index with which server {leader} began to lead term {term}, and server "
-            f"{follower} has acknowledged nothing in that term: what is committed need not be on every server"
+            f"{follower} has acknowledged no entries in that term"
         )
 
 
@@ -96,7 +94,7 @@ def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
                 yield Clue(
                     f"leader {leader} of term {term} sent server {peer} what follows index {jump.first - 1} at "
                     f"{seconds(jump.message.sent)}, though it had sent it nothing after index {before} in that "
-                    f"term{last}: an answer confirms what its own request held, and no more",
+                    f"term{last}",
                     (jump.message.order,),
                 )
 
@@ -111,15 +109,14 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
             continue
         if run.has_snapshot(server, reply.order) and append.first <= run.highest_applied(server, reply.order):
             yield Clue(
-                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, of "
-                "which its snapshot may cover the first ones: does it take the entries after those?",
+                f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, when it had saved a snapshot "
+                f"and applied index {run.highest_applied(server, reply.order)}",
                 (reply.order,),
             )
         if run.replaced_by(append):
             yield Clue(
                 f"server {server} acknowledged {append.span} at {seconds(reply.sent)}, where "
-                "it had an entry of another term: entries conflict if their terms differ, and then the old one is "
-                "deleted with all that follow",
+                "it had an entry of another term (Fig. 2, AppendEntries receiver 3)",
                 (reply.order,),
             )
 
@@ -132,11 +129,10 @@ def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
     if not led:
         return
     last = led[-1]
-    since = [each for each in run.appends_to(server) if each.accepted and each.message.order > last.message.order]
-    if not any(each.first <= index <= max(each.last, each.first) for each in since):
+    since = [each for each in run.appends_to(server) if each.reply and each.reply.order > last.message.order]
+    if not any(each.accepted and each.first <= min(index, each.last) for each in since):
         yield Clue(
             f"server {server} had index {index} when it led term {last.term}, until {seconds(last.message.sent)}, and "
-            "no message has replaced it since: does a leader that steps down keep its log, and does a refused "
-            "message leave it as it is?",
+            "has accepted no entry at or before that index since",
             (last.message.order,),
         )

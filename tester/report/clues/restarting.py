@@ -13,8 +13,6 @@ from tester.report.clues.clue import Clue, JudgedRun, about
 
 __all__ = ["applied_too_early", "first_command_after_restart", "forgot_what_it_had_applied", "save_before_the_crash"]
 
-_AT_ONCE_NS = 5_000_000
-
 
 def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
     """A server that votes, asks for votes or refuses as if its log ended before what it has applied."""
@@ -25,7 +23,7 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
             yield Clue(
                 f"server {server} started an election at {seconds(vote.message.sent)} with a log that ends with "
                 f"index {vote.last_index}, though it had applied index "
-                f"{had}{_restart(run, server, order, vote.message.sent)}",
+                f"{had}{_restart(run, server, order)}",
                 (order,),
             )
         if not vote.granted or vote.reply is None:
@@ -36,7 +34,7 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
             yield Clue(
                 f"server {voter} voted at {seconds(vote.reply.sent)} for server {vote.message.source}, whose log ends "
                 f"with index {vote.last_index}, though it had applied index {had} itself"
-                f"{_restart(run, voter, order, vote.reply.sent)}",
+                f"{_restart(run, voter, order)}",
                 (order,),
             )
     for append in run.appends:
@@ -45,9 +43,9 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
             continue
         had = run.highest_applied(reply.source, reply.order)
         if 0 < append.first <= had:
-            why = _restart(run, reply.source, reply.order, reply.sent)
+            why = _restart(run, reply.source, reply.order)
             if run.has_snapshot(reply.source, reply.order):
-                why = ": does it refuse what begins in the part of the log that its snapshot has replaced?"
+                why = " and saved a snapshot"
             yield Clue(
                 f"server {reply.source} refused at {seconds(reply.sent)} what follows index {append.first - 1}, though "
                 f"it had applied index {had}{why}",
@@ -55,29 +53,24 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
             )
 
 
-def _restart(run: RaftRun, server: str, order: int, at: int) -> str:
-    """Why `server` may lack at event `order`, at `at` ns, what it had before; "" if it has never restarted."""
+def _restart(run: RaftRun, server: str, order: int) -> str:
+    """Describes the restart of `server` between its highest applied index and event `order`; "" if there is none."""
     incarnation = run.incarnation_at(server, order)
-    if incarnation is None or incarnation.number == 1:
+    if incarnation is None or run.highest_applied(server, incarnation.order) < run.highest_applied(server, order):
         return ""
-    text = f" before its restart at {seconds(incarnation.start)}"
-    if at - incarnation.start < _AT_ONCE_NS:
-        return f"{text}: had it read its saved state by then?"
-    return f"{text}: {_lost(run, server, incarnation)}"
+    saves = _last_saves(run, server, incarnation)
+    return f" before its restart at {seconds(incarnation.start)}{saves and f'; {saves}'}"
 
 
-def _lost(run: RaftRun, server: str, incarnation: Incarnation) -> str:
-    """Why the disk may not have held all that `server` had when `incarnation` began."""
+def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> str:
+    """Describes what is unusual about the saves of `server` before `incarnation` began; "" if nothing is."""
     saves, ended = run.saves_before(incarnation)
     durable = [note for note in saves if note.value in ended]
     short = _short_under_way(saves, ended)
     if short:
         return short
     if saves and saves[-1].value not in ended:
-        return (
-            f"its save of {seconds(saves[-1].at)} was still under way when it crashed, so it had sent or counted what "
-            "was not durable yet"
-        )
+        return f"its save of {seconds(saves[-1].at)} was still under way when it crashed"
     sizes = [note.state_size for note in durable]
     if sizes and 2 * sizes[-1] < max(sizes) and durable[-1].snapshot_size < 0:
         return f"the last state that it had saved has {sizes[-1]} bytes, an earlier one {max(sizes)}"
@@ -86,14 +79,12 @@ def _lost(run: RaftRun, server: str, incarnation: Incarnation) -> str:
         call, index = starts[-1]
         after = [note for note in saves if note.order > call.order]
         before = [note for note in saves if note.order < call.order]
+        started = f"the start of index {index} at {seconds(call.start)}"
         if not after:
-            return f"it saved nothing after start had returned index {index} at {seconds(call.start)}"
+            return f"it saved nothing after {started}"
         if before and after[-1].state_size <= before[-1].state_size:
-            return (
-                f"what it saved after start had returned index {index} at {seconds(call.start)} is no longer than "
-                "before: was the entry in the log by then?"
-            )
-    return "what does it save, and what does it read back?"
+            return f"its last save after {started} is no longer than the one before that"
+    return ""
 
 
 def _short_under_way(saves: list[Note], ended: set[int]) -> str:
@@ -111,7 +102,7 @@ def _short_under_way(saves: list[Note], ended: set[int]) -> str:
 @about(TERM_SAVED)
 def save_before_the_crash(run: JudgedRun) -> Iterator[Clue]:
     """The last durable save of a server that came back in an older term."""
-    server, incarnation = run.host, run.incarnation_at(run.host, run.reading.events)
+    incarnation = run.incarnation_at(run.host, run.reading.events)
     if incarnation is None:
         return
     begun, ended = run.saves_before(incarnation)
@@ -123,13 +114,11 @@ def save_before_the_crash(run: JudgedRun) -> Iterator[Clue]:
     if not saves:
         return
     last, largest = saves[-1], max(note.state_size for note in saves)
-    taken = [note for note in run.notes(server, "snapshot") if abs(note.at - last.at) < _AT_ONCE_NS]
     text = f"its last durable save before the crash, at {seconds(last.at)}, has {last.state_size} bytes of Raft state"
     if 2 * last.state_size < largest and last.snapshot_size < 0:
         text += f", an earlier one {largest}"
     if last.snapshot_size >= 0:
-        whose = "the leader's snapshot" if taken else "a snapshot"
-        text += f" and came with {whose}: does that state have term and vote, too?"
+        text += " and came with a snapshot"
     yield Clue(text, (last.order,))
 
 
@@ -151,21 +140,13 @@ def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
     lost = [note for note in run.applied.get(server, []) if note.kind == "snapshot" and note.value == first - 1]
     shrunk = run.shrunk_without_snapshot(server)
     if lost and lost[0].order < incarnation.order and expected < first:
-        began += (
-            f"the leader's snapshot of index {first - 1}, which it had taken at {seconds(lost[0].at)}, is not there "
-            "any more: is it saved?"
-        )
+        began += f"before that it had taken a snapshot of index {first - 1}, at {seconds(lost[0].at)}"
     elif expected > 1:
-        began += (
-            f"the snapshot on its disk ends with index {expected - 1}, but the log beside it does not begin there: one "
-            "save must hold both the snapshot and the log that was cut for it"
-        )
+        began += f"its service has a snapshot of index {expected - 1}"
     elif shrunk is not None:
-        began += (
-            f"at {seconds(shrunk.at)} it saved a shorter log without a snapshot, so nothing holds what it had removed"
-        )
+        began += f"at {seconds(shrunk.at)} it saved less than half as much Raft state as before, without a snapshot"
     else:
-        began += "its disk has no snapshot, so the service needs all commands again, from index 1 on"
+        began += "its service has no snapshot, so it needs all commands again, from index 1 on"
     yield Clue(began, (incarnation.order,))
 
 
@@ -186,8 +167,7 @@ def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
         if incarnation is not None and incarnation.number > 1 and len(run.servers) > 1 and not has_led:
             yield Clue(
                 f"server {server} applied index {index} at {seconds(at)}, after its restart at "
-                f"{seconds(incarnation.start)} and before any leader had told it that this index is committed: "
-                "where does its commit index come from?",
+                f"{seconds(incarnation.start)} and before any AppendEntries had told it that this index is committed",
                 (incarnation.order, order),
             )
         known[server] = max(known.get(server, 0), index)

@@ -67,27 +67,22 @@ def mixed_get(run: JudgedRun) -> Iterator[Clue]:
             continue
         restored = [note for note in run.notes(reply.source, "snapshot") if note.order < reply.order]
         text = f"server {reply.source} answered a get of {key!r} at {seconds(reply.sent)} with {value!r} and version "
-        text += f"{version}, but that is the value of version {other}: "
+        text += f"{version}, but that is the value of version {other}"
         if restored:
-            text += f"it had restored a snapshot at {seconds(restored[-1].at)}; does that hold the versions, too?"
-        else:
-            text += "are value and version read at the same moment?"
+            text += f"; it had restored a snapshot at {seconds(restored[-1].at)}"
         yield Clue(text, (reply.order,))
 
 
 @about(RIGHT_COUNT, DISTINCT_RESULTS)
 def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
-    """A request that is in the log more than once."""
+    """Equal commands at two indices."""
     places: dict[str, list[int]] = defaultdict(list)
     for index, command in run.commands.items():
         places[repr(command)].append(index)
     twice = [indices for indices in places.values() if len(indices) > 1]
     if twice and 4 * len(twice) < len(places):
         first, second, *_ = twice[0]
-        yield Clue(
-            f"index {first} and index {second} of the log are the same request, {words(run.commands[first])}: who "
-            "started it again?"
-        )
+        yield Clue(f"index {first} and index {second} were sent with equal commands, {words(run.commands[first])}")
 
 
 @about(FAST_PUTS)
@@ -109,6 +104,6 @@ def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
     if len(stages) >= 10:
         first, second, third = (median(each) / 1e6 for each in zip(*stages, strict=True))
         yield Clue(
-            f"of a put's time the leader needs {first:.1f} ms until it sends the entry, {second:.1f} ms until it has "
-            f"applied it, and {third:.1f} ms until it answers"
+            f"in the median, the leader sends entries {first:.1f} ms after a put has come, applies one {second:.1f} ms "
+            f"later, and answers {third:.1f} ms after that"
         )

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.base.host_names import group_of, host_title, is_clerk
+from tester.base.text import listed
 from tester.judge.trace.message_text import request_text
 from tester.judge.trace.payload_decoding import err_of
 from tester.report.clues.clue import Clue, JudgedRun, about
@@ -25,10 +26,11 @@ def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
     recent = [each for each in reading.messages.values() if each.sent >= reading.end - _LAST_NS]
     sent = {each.number: (group_of(each.target), request_text(each)) for each in recent if each.source == host}
     for (group, text), times in Counter(each for each in sent.values() if each[0]).most_common(1):
-        answers = [each for each in recent if sent.get(each.reply_to) == (group, text)]
+        answers = [each for each in recent if each.arrivals and sent.get(each.reply_to) == (group, text)]
         leaders = [each for each in answers if err_of(each.body) != "WRONG_LEADER"][-1:]
-        heard = f"was told {err_of(leaders[0].body)}" if leaders else f"no {'leader' if answers else 'server'} answered"
-        reads = "" if any(not each[0] for each in sent.values()) else "; it did not read the configuration again"
+        errors = Counter(err_of(answer.body) for answer in answers)
+        heard = f"got {listed(f'{count} {err}' for err, count in errors.most_common()) or 'no answer'}"
+        reads = "" if any(not each[0] for each in sent.values()) else "; it did not read the configuration in that time"
         yield Clue(
             f"in the last 5 s {host_title(host)} sent {text} to group {group} {times} times, and {heard}"
             f"{reads if host.startswith('c') else ''}",

@@ -29,7 +29,7 @@ def misused_files(run: JudgedRun) -> Iterator[Clue]:
                 written[new], renamed[old] = written.pop(old), request
             case "Storage.rename", (str(old), _) if old in renamed and renamed[old].source != request.source:
                 other = host_title(renamed[old].source)
-                yield Clue(f"{who} could not rename {old!r} {when}: {other} had used the same name", (answer.order,))
+                yield Clue(f"{who} could not rename {old!r} {when}: {other} had renamed that file", (answer.order,))
             case "Storage.read", str(name) if name in written and written[name][1] not in ended:
                 writer = host_title(written[name][0].source)
                 yield Clue(f"{who} read {name!r} {when}, when {writer} had written half of it", (answer.order,))

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from tester.base.text import seconds
 from tester.judge.election_timers import NEW_TIMEOUT
 from tester.judge.elections import MAJORITY, ONE_VOTE, TRUE_ROLE
-from tester.judge.trace.raft_exchanges import Vote
+from tester.judge.trace.raft_exchanges import Vote, term_of
 from tester.judge.trace.raft_run import RaftRun
 from tester.judge.trace.run_elements import Message
 from tester.report.clues.clue import Clue, JudgedRun, about
@@ -40,19 +40,9 @@ def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
             )
             heard = min((at for at, other in _terms_heard(run, server, order) if other == term), default=None)
             if incarnation.number > 1:
-                text += f" since its restart at {seconds(incarnation.start)}: a server starts as a follower (§5.2)"
-            elif heard is None:
-                text = (
-                    f"server {server} began term {term} itself and led it at {at}, before it had asked anybody for a "
-                    "vote: does an election begin without the votes of earlier ones?"
-                )
-            elif append.message.sent - heard > _RACE_NS:
-                text = (
-                    f"server {server} heard of term {term} at {seconds(heard)}, and at {at} it still leads, now in "
-                    f"term {term}: a leader that sees a newer term becomes a follower"
-                )
-            else:
-                text += ": did it still lead when it made the message?"
+                text += f" since its restart at {seconds(incarnation.start)} (§5.2: a server starts as a follower)"
+            elif heard is not None:
+                text += f"; the first message of that term had reached it at {seconds(heard)}"
             yield Clue(text, (order,))
 
 
@@ -65,35 +55,31 @@ def _terms_heard(run: RaftRun, server: str, order: int) -> list[tuple[int, int]]
 def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
     """What happened to a server between its two votes of one term."""
     server, term = run.host, run.term
-    given = [
-        (vote.reply.order, vote.reply.sent, vote.message.source)
-        for vote in run.votes
-        if vote.term == term and vote.granted and vote.reply is not None and vote.reply.source == server
-    ]
+    votes = [vote for vote in run.votes if vote.term == term and vote.granted and vote.message.target == server]
+    given = [(vote.reply.order, vote.message) for vote in votes if vote.reply is not None]
     if candidacy := run.candidacy(server, term):
-        given.append((candidacy.order, candidacy.sent, server))
+        given.append((candidacy.order, candidacy))
     if len(given) < 2:
         return
-    (first, _, _), *_, (last, _, candidate) = sorted(given)
+    (first, _), *_, (last, request) = sorted(given, key=lambda vote: vote[0])
     incarnation = run.incarnation_at(server, last)
-    newer = min(((at, other) for at, other in _terms_heard(run, server, last) if other > term), default=None)
+    # The term of a pre-vote is one that its sender has not entered.
+    newer = next((sent for sent in run.sent_by(server) if min(term_of(sent), sent.sender_term) > term), None)
     if incarnation is not None and first < incarnation.order:
         yield Clue(
-            f"server {server} restarted at {seconds(incarnation.start)}, between its two votes: does it save its "
-            "vote, and read it back?",
-            (incarnation.order,),
+            f"server {server} restarted at {seconds(incarnation.start)}, between its two votes", (incarnation.order,)
         )
-    elif newer is not None and candidate != server:
+    elif newer is not None and request.source != server and newer.order < request.arrival_orders[0]:
         yield Clue(
-            f"server {server} had heard of term {newer[1]} at {seconds(newer[0])}, before it voted for {candidate} "
-            f"in term {term}: a request of an older term is refused (Fig. 2, RequestVote receiver 1)",
+            f"server {server} had sent a message of term {term_of(newer)} at {seconds(newer.sent)}, before the request "
+            f"of {request.source} for term {term} reached it (Fig. 2, RequestVote receiver 1)",
             (last,),
         )
 
 
 @about(MAJORITY, TRUE_ROLE)
 def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
-    """The answers that a leader without a majority may have wrongly counted as votes."""
+    """The answers that reached a leader without a majority: old votes, repeated votes, or refusals."""
     server, term = run.host, run.term
     if "votes" not in run.facts:
         return
@@ -108,7 +94,7 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
             before, message = led[-1]
             yield Clue(
                 f"server {server} has started no election for term {term}; it led term {before}, until "
-                f"{seconds(message.sent)}: is what get_state looks at reset when it stops leading?",
+                f"{seconds(message.sent)}",
                 (message.order,),
             )
         return
@@ -118,14 +104,13 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
         at = seconds(reply.arrivals[0])
         if vote.term < term and vote.granted:
             yield Clue(
-                f"the vote of server {reply.source} for term {vote.term} reached server {server} at {at}, when that "
-                f"was a candidate in term {term}: a vote counts in its own term alone",
+                f"the vote of server {reply.source} for term {vote.term} reached server {server} at {at}, after it "
+                f"had asked for votes in term {term} (§5.2: a candidate needs a majority for one term)",
                 (reply.arrival_orders[0],),
             )
         if vote.term == term and vote.granted and reply.source in voters:
             yield Clue(
-                f"server {reply.source} answered server {server} a second time at {at}: its vote for term {term} "
-                "counts once",
+                f"a second vote of server {reply.source} for term {term} reached server {server} at {at}",
                 (reply.arrival_orders[0],),
             )
         if vote.granted:
@@ -134,8 +119,7 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
             refusals.append(reply)
     if refusals:
         yield Clue(
-            f"{len(refusals)} of the answers that had reached server {server} in term {term} are refusals: is "
-            "vote_granted looked at?",
+            f"{len(refusals)} of the answers that had reached server {server} in term {term} are refusals",
             (refusals[-1].arrival_orders[0],),
         )
 
@@ -161,7 +145,6 @@ def election_after_a_refusal(run: JudgedRun) -> Iterator[Clue]:
     if reply is not None and candidacy.sent - reply.arrivals[0] < _RACE_NS:
         yield Clue(
             f"server {server} started an election {(candidacy.sent - reply.arrivals[0]) / 1e6:.1f} ms after the "
-            f"refusal of server {reply.source} had reached it: a refusal starts no election, "
-            "only the next timeout does",
+            f"refusal of server {reply.source} had reached it (§5.2: a candidate waits for its timeout)",
             (reply.arrival_orders[0],),
         )

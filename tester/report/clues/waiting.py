@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import pairwise
 
 from labrpc.base.code_rules import CALLS_RETURN
 from labrpc.wire.codec import Record
 from tester.base.text import seconds
 from tester.judge.graded_rules import DISTINCT_RESULTS, OWN_RESULT
-from tester.judge.trace.clerk_run import ClerkRequest
 from tester.judge.trace.message_text import words
 from tester.judge.trace.run_elements import Call
 from tester.report.clues.clue import Clue, JudgedRun, about
 
-__all__ = ["equal_results", "start_that_waits", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
+__all__ = ["equal_results", "what_a_clerk_hears", "what_a_submit_waits_for", "whose_result"]
 
 _LATEST = 40
 _LONG_NS = 1_000_000_000
@@ -39,25 +38,13 @@ def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
         kinds[f"{asked} to server {each.request.target}, {answer}"] += 1
     text = "; ".join(f"{f'{count} times' if count > 1 else 'once'} {kind}" for kind, count in kinds.most_common(3))
     since = seconds(exchanges[0].request.sent)
-    text += _contradiction(exchanges)
-    last, wanted = exchanges[-1], run.clerks.calls[run.host][-1]
+    last = exchanges[-1]
     if not last.answer_order and run.reading.end - last.request.sent > _LONG_NS:
-        text += f"; it has waited for that answer since {seconds(last.request.sent)}"
-    elif wanted.name == "acquire" and wanted.args and not any(str(wanted.args[0]) in each.key for each in exchanges):
-        text += f": it wants lock {str(wanted.args[0])!r}, and asks for another key"
+        text += f"; the last one, {last.asked} at {seconds(last.request.sent)}, has no answer"
     yield Clue(
         f"the latest requests of clerk {exchanges[0].request.source[1:]}, since {since}: {text}",
         (exchanges[-1].request.order,),
     )
-
-
-def _contradiction(exchanges: Sequence[ClerkRequest]) -> str:
-    """Whether a server says that there is no such key, and refuses to create it."""
-    missing = {(each.key, each.request.target) for each in exchanges if not each.is_put and each.error == "NO_KEY"}
-    for each in exchanges:
-        if each.is_put and each.version == 0 and each.error == "VERSION" and (each.key, each.request.target) in missing:
-            return f": server {each.request.target} says that there is no {each.key!r}, and that its version is not 0"
-    return ""
 
 
 @about(CALLS_RETURN)
@@ -75,26 +62,19 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
     ]
     _, last, term = max(led, default=(0, 0, 0))
     began = f"the oldest submit that waits began at {seconds(call.start)}"
-    if last < call.start:
-        yield Clue(
-            f"{began}, when server {server} did not lead{' any more' if term else ''}: what did start return?",
-            (call.order,),
-        )
+    if not term:
+        yield Clue(f"{began}, before server {server} had sent anything as a leader", (call.order,))
         return
-    if run.reading.end - last > _LONG_NS:
-        returned = [each for each in submits if each.end is not None and each.start <= last <= each.end]
-        some = (
-            f"; {len(returned)} of {len(returned) + len(open_calls)} that waited then have returned" if returned else ""
-        )
-        yield Clue(
-            f"{began}; server {server} led term {term} only until {seconds(last)}: a submit returns when its server "
-            f"stops leading in that term{some}",
-            (call.order,),
-        )
+    if last < call.start or run.reading.end - last > _LONG_NS:
+        text = f"{began}; server {server} last sent a message as the leader of term {term} at {seconds(last)}"
+        waited = [submit for submit in submits if submit.start <= last and (submit.end is None or last <= submit.end)]
+        if returned := sum(submit.end is not None for submit in waited):
+            text += f"; {returned} of {len(waited)} submits that waited then have returned"
+        yield Clue(text, (call.order,))
         return
     commit = max((each.commit for each in run.appends if each.message.source == server), default=0)
     last_index = run.highest_applied(server, run.reading.events)
-    done = f"has put all commands up to index {last_index} into apply_ch: who takes them out, and tells the submit?"
+    done = f"has put the commands up to index {last_index} into apply_ch"
     if last_index < commit:
         done = (
             f"has put nothing after index {last_index} into apply_ch, though it says that index {commit} is committed"
@@ -104,14 +84,14 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
 
 @about(OWN_RESULT)
 def whose_result(run: JudgedRun) -> Iterator[Clue]:
-    """Why a submit may have got a result that is not its own: a snapshot, or marks that are not unique."""
+    """A snapshot at the moment when a submit returned, or two commands whose first fields are equal."""
     server = run.host
     ends = [call.end for call in run.clerks.calls[server] if call.name == "submit" and call.end is not None]
     taken = [note for note in run.notes(server, "snapshot") if any(abs(note.at - end) < _RACE_NS for end in ends)]
     if taken and not run.facts.get("has_value"):
         yield Clue(
             f"submits at server {server} returned just as it took the leader's snapshot of index {taken[-1].value}, at "
-            f"{seconds(taken[-1].at)}: what a snapshot covers need not be the request that waited there",
+            f"{seconds(taken[-1].at)}",
             (taken[-1].order,),
         )
         return
@@ -122,22 +102,12 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
         name, mark = next(iter(command.fields.items()))
         first, text = marks.setdefault(repr(mark), (index, words(command)))
         if first != index:
-            yield Clue(
-                f"index {first} and index {index} of the log have the same {name}: {text} and {words(command)}; by "
-                "what does a submit know its own entry?"
-            )
-
-
-@about(CALLS_RETURN)
-def start_that_waits(run: JudgedRun) -> Iterator[Clue]:
-    """For a call of `start` that does not return."""
-    if run.facts.get("call") == "start":
-        yield Clue("start returns at once: who called it learns of the agreement through apply_ch, or never")
+            yield Clue(f"index {first} and index {index} have the same {name}: {text} and {words(command)}")
 
 
 @about(DISTINCT_RESULTS)
 def equal_results(run: JudgedRun) -> Iterator[Clue]:
-    """Submits that returned the same value at the same moment."""
+    """Submits at one server that returned the same value."""
     results: dict[str, list[Call]] = defaultdict(list)
     for call in run.reading.calls:
         if call.name == "submit" and call.end is not None:
@@ -146,7 +116,6 @@ def equal_results(run: JudgedRun) -> Iterator[Clue]:
         for one, other in pairwise(calls):
             if one.host == other.host and one.end is not None and other.end is not None:
                 yield Clue(
-                    f"two submits at server {one.host} returned {text}, at {seconds(one.end)} and "
-                    f"{seconds(other.end)}: where does the result of one wait until its submit takes it?",
+                    f"two submits at server {one.host} returned {text}, at {seconds(one.end)} and {seconds(other.end)}",
                     (one.end_order, other.end_order),
                 )

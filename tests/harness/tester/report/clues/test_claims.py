@@ -1,0 +1,186 @@
+"""Reports claim only what the run shows. Each run here fits a mistake's pattern, but has another explanation."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from labrpc.base.code_rules import CALLS_RETURN, THREADS_SURVIVE
+from labrpc.base.verdict import Verdict
+from labrpc.simulation.rpcs import replies_during
+from labrpc.wire.codec import Record, encode
+from labrpc.wire.journal import Applied, Booted, Controlled, Delivered, Returned, Stopped
+from tester.judge.commitment import ON_A_MAJORITY
+from tester.judge.elections import ONE_VOTE
+from tester.judge.following import KEEPS_ITS_LOG
+from tester.judge.trace.journal_reader import read
+from tester.report.clues import committing, dying, leading, locking, refusing, restarting, voting, waiting
+from tester.report.clues.clue import Finder, JudgedRun
+from tests.harness.conftest import ROOT
+from tests.harness.journals import MS, journal_of, sent
+from tests.harness.verdicts import golden
+
+
+class Story:
+    """A made-up run of three servers and two clerks. Each event takes a millisecond."""
+
+    def __init__(self) -> None:
+        self.events: list[Any] = [Booted(0, host, 1, 0, 0) for host in ("0", "1", "2", "c0", "c1")]
+        self.now_ms = 0
+
+    def add(self, kind: Any, *fields: Any) -> int:
+        self.now_ms += 1
+        self.events.append(kind(self.now_ms * MS, *fields))
+        return self.now_ms
+
+    def send(self, source: str, target: str, method: str, reply_to: int = 0, **fields: Any) -> int:
+        """Sends and delivers a message, and returns its number."""
+        self.now_ms += 1
+        number = self.now_ms
+        self.events.append(sent(self.now_ms, number, source, target, method, reply_to, **fields))
+        self.add(Delivered, number)
+        return number
+
+    def rpc(self, source: str, target: str, method: str, request: dict[str, Any], **reply: Any) -> None:
+        self.send(target, source, method, self.send(source, target, method, **request), **reply)
+
+    def begin(self, clerk: str, name: str) -> int:
+        return self.add(Controlled, clerk, self.now_ms + 1, name, encode(("lock",)))
+
+    def lock_call(self, clerk: str, name: str, *steps: str) -> None:
+        """A call whose steps are `get VALUE`, with the answer, and `put VALUE`."""
+        number = self.begin(clerk, name)
+        for version, (op, value) in enumerate(map(str.split, steps)):
+            if op == "get":
+                self.rpc(clerk, "0", "KV.get", {"key": "lock"}, value=value, version=version, err="OK")
+            else:
+                self.rpc(clerk, "0", "KV.put", {"key": "lock", "value": value, "version": version}, err="OK")
+        self.add(Returned, clerk, number, encode(None))
+
+    def clues(self, finder: Finder, verdict: Verdict | None = None) -> list[str]:
+        return [clue.text for clue in finder(JudgedRun(read(self.events), verdict or CALLS_RETURN.broken("", "c0")))]
+
+
+VOTE, APPEND = "Raft.request_vote", "Raft.append_entries"
+
+
+def vote(term: int, last_index: int = 0) -> dict[str, Any]:
+    return {"term": term, "candidate_id": 0, "last_log_index": last_index, "last_log_term": min(last_index, 1)}
+
+
+def append(term: int, previous: int, *terms: int) -> dict[str, Any]:
+    entries = [Record("Entry", {"term": entry_term, "command": "x"}) for entry_term in terms]
+    return {"term": term, "prev_log_index": previous, "prev_log_term": 0, "entries": entries, "leader_commit": 0}
+
+
+def test_the_request_without_an_answer_is_named():
+    story = Story()
+    story.begin("c0", "get")
+    story.rpc("c0", "0", "KV.get", {"key": "a"}, value="13", version=1, err="OK")
+    story.send("c0", "0", "KV.get", key="b")
+    story.now_ms += 2000
+    story.send("0", "1", APPEND, **append(1, 0))
+    golden("\n".join(story.clues(waiting.what_a_clerk_hears)))
+
+
+@pytest.mark.parametrize(("seen", "clues"), [("free", 0), ("first", 1)])
+def test_the_mark_of_a_free_lock_is_not_a_holders(seen, clues):
+    story = Story()
+    story.lock_call("c0", "acquire", "put first")
+    story.lock_call("c0", "release", "put free")
+    story.lock_call("c1", "acquire", f"get {seen}", "put second")
+    assert len(story.clues(locking.lock_taken_wrongly)) == clues
+
+
+@pytest.mark.parametrize(("mark", "clues"), [("second", 0), ("first", 1)])
+def test_two_clerks_that_create_a_free_lock_have_no_common_mark(mark, clues):
+    story = Story()
+    story.lock_call("c0", "acquire", "put free", "put first")
+    story.lock_call("c1", "acquire", "put free", f"put {mark}")
+    assert len(story.clues(locking.same_name_in_two_clerks)) == clues
+
+
+@pytest.mark.parametrize(("thread", "clues"), [("applier", 0), (VOTE, 0), (APPEND, 1)])
+def test_a_request_is_named_only_for_the_death_of_its_kind_of_handler(thread, clues):
+    story = Story()
+    story.rpc("2", "0", APPEND, append(2, 0), term=2, success=True)
+    story.send("1", "0", APPEND, **append(1, 0))
+    assert len(story.clues(dying.before_the_death, THREADS_SURVIVE.broken("", "0", thread=thread))) == clues
+
+
+@pytest.mark.parametrize("is_handled", [False, True], ids=["it waits for the lock", "it is answered"])
+def test_a_newer_term_counts_once_the_voter_has_used_it(is_handled):
+    story = Story()
+    story.rpc("1", "0", VOTE, vote(1), term=1, vote_granted=True)
+    newer = story.send("1", "0", VOTE, **vote(2))
+    if is_handled:
+        story.send("0", "1", VOTE, newer, term=2, vote_granted=True)
+    story.rpc("2", "0", VOTE, vote(1), term=1, vote_granted=True)
+    assert len(story.clues(voting.between_two_votes, ONE_VOTE.broken("", "0", term=1))) == is_handled
+
+
+def test_an_entry_sent_under_an_old_index_is_not_called_overwritten():
+    story = Story()
+    story.rpc("0", "1", VOTE, vote(2, last_index=5), term=2, vote_granted=True)
+    story.send("0", "1", APPEND, **append(2, 2, 2))
+    golden("\n".join(story.clues(leading.own_term_at_an_old_index)))
+
+
+def test_one_vote_is_not_called_an_election():
+    story = Story()
+    story.rpc("0", "1", VOTE, vote(2), term=2, vote_granted=True)
+    verdict = ON_A_MAJORITY.broken("", "0", index=1, acknowledged=0)
+    golden("\n".join(story.clues(committing.committed_too_early, verdict)))
+
+
+@pytest.mark.parametrize(("terms", "clues"), [((2,), 0), ((), 1)], ids=["a conflict before it", "a heartbeat"])
+def test_an_entry_may_be_deleted_by_a_message_that_ends_before_it(terms, clues):
+    story = Story()
+    story.send("0", "1", APPEND, **append(1, 0, 1, 1, 1))
+    story.rpc("2", "0", APPEND, append(2, 0, *terms), term=2, success=True)
+    assert len(story.clues(refusing.lost_own_entries, KEEPS_ITS_LOG.broken("", "0", index=3))) == clues
+
+
+@pytest.mark.parametrize("applies", ["before", "after"])
+def test_a_restart_is_named_only_if_it_follows_what_was_applied(applies):
+    story = Story()
+    applied = Applied, "0", encode(Record("ApplyMsg", {"command_valid": True, "command": "x", "command_index": 1}))
+    if applies == "before":
+        story.add(*applied)
+    story.add(Stopped, "0", 1, "crash")
+    story.add(Booted, "0", 2, 0, 0)
+    if applies == "after":
+        story.add(*applied)
+    story.send("0", "1", VOTE, **vote(2))
+    golden("\n".join(story.clues(restarting.forgot_what_it_had_applied)))
+
+
+def test_the_replies_to_a_clerk_are_counted_from_its_call_on():
+    story = Story()
+    story.rpc("c0", "0", "KV.get", {"key": "a"}, err="OK")
+    call = story.begin("c0", "get")
+    for clerk in ("c0", "c1", "c0"):
+        story.rpc(clerk, "0", "KV.get", {"key": "a"}, err="WRONG_GROUP")
+    story.events.pop()  # the last reply is lost
+    assert replies_during(journal_of(story.events), call) == 1
+
+
+def questions_in(source: str) -> Iterator[str]:
+    """Yields the strings that ask a question, other than docstrings."""
+    nodes = list(ast.walk(ast.parse(source)))
+    docstrings = {id(node.value) for node in nodes if isinstance(node, ast.Expr)}
+    for node in nodes:
+        is_text = isinstance(node, ast.Constant) and isinstance(node.value, str) and id(node) not in docstrings
+        if is_text and re.search(r"\w \w+\)?\?(\)| |$)", node.value):
+            yield node.value
+
+
+@pytest.mark.parametrize("folder", ["tester/report/clues", "tester/report/causes/comparisons", "tester/clusters"])
+def test_no_guess_is_put_as_a_question(folder):
+    assert list(questions_in('text = f"{why}: does it go back? (§5.3)"'))
+    sources = (file.read_text(encoding="utf-8") for file in (ROOT / folder).glob("*.py"))
+    assert [text for source in sources for text in questions_in(source)] == []
