@@ -159,7 +159,7 @@ class HostBase:
         handler = self._handlers[item.method]  # type: ignore[index]
         if handler.reply_type is not None and not isinstance(reply, handler.reply_type):
             code = undecorated(function).__code__
-            returned = "nothing (is a return missing?)" if reply is None else type(reply).__name__
+            returned = "None" if reply is None else type(reply).__name__
             self.report(
                 "misuse",
                 f"handler {item.method} returned {returned}, its annotation says {handler.reply_type.__name__}",

@@ -256,7 +256,10 @@ class Clerks:
             return broken
         found = refutation_of(model, checked)
         if found is None:
-            text = f"a retried put returned NO_KEY and took effect later (the result should be MAYBE): {broken.why}"
+            text = (
+                "the history is linearizable only if a retried put took effect after it had returned NO_KEY "
+                f"(the result should be MAYBE): {broken.why}"
+            )
             self.coordinator.rule_broken(CERTAIN_NO_KEY.broken(text, call="put", is_refused=False))
         return found
 
@@ -331,7 +334,7 @@ class Clerks:
             story = self.story()
             more, servers, index = self._accounts(found.named, story)
             if (put := self._refused_writer(found.culprit)) is not None:
-                more += f"; {host_title(host_of(put))}'s {_ending(put)}, though it has written that value"
+                more += f"; {host_title(host_of(put))}'s {_ending(put)}, though the get returned its value"
             is_refused = any(_ended_in(each, "VERSION") for each in found.named)
             call = None if found.culprit is None else found.culprit.input.op
             if put is not None and put not in found.named:

@@ -112,12 +112,10 @@ class MapReduceCluster(ClassCluster):
         """
         deadline = self.now + PATIENCE
         while not self.wait_until(lambda: worker in self.began[function], within=1):
-            if self.is_done() or self.now >= deadline:
-                raise TASKS_GO_ON.failed(
-                    f"{host_title(worker)} has not called {function} within {PATIENCE:g} s, though no other worker can"
-                    f"{self._who_is_gone()}",
-                    worker,
-                )
+            if (is_done := self.is_done()) or self.now >= deadline:
+                when = "before done() was True" if is_done else f"within {PATIENCE:g} s"
+                text = f"{host_title(worker)} has not called {function} {when}, though no other worker can"
+                raise TASKS_GO_ON.failed(text + self._who_is_gone(), worker)
 
     def wait_for_job(self) -> None:
         """Waits until the coordinator says that the job is done.
@@ -161,4 +159,4 @@ class MapReduceCluster(ClassCluster):
 
     def _who_is_gone(self) -> str:
         gone = [host_title(worker) for worker in self._runs if not self.coordinator.is_up(worker)]
-        return f"; {', '.join(gone)} crashed: is a task handed out again after {TASK_TIMEOUT:g} s?" if gone else ""
+        return f"; {', '.join(gone)} crashed" if gone else ""

@@ -223,7 +223,7 @@ class ShardCluster(WithClerks, Cluster):
         if not self.controller.change_to(new):
             raise CHANGE_SUCCEEDS.failed(
                 f"{host_title(self.controller.name)}'s change_to returned False for configuration {new.number}, which "
-                "follows the current one, though no other controller is at work (did a put end in MAYBE?)",
+                "follows the current one, though no other controller is at work",
                 self.controller.name,
             )
         self.demand_current([new], "after change_to has returned True")
@@ -241,8 +241,8 @@ class ShardCluster(WithClerks, Cluster):
             )
         for move in self.rules.left_frozen():
             raise NOT_LEFT_FROZEN.failed(
-                f"{when}, group {move.group} still keeps shard {move.shard}, which it froze under number {move.number} "
-                "(a shard is deleted at its old group before the configuration is published)",
+                f"{when}, no answer shows that group {move.group} has deleted shard {move.shard}, which it froze under "
+                f"number {move.number} (a shard is deleted at its old group before the configuration is published)",
                 shard=move.shard,
             )
         self.configuration = found

@@ -140,7 +140,7 @@ class ClerkRules:
         if kind is Reported:
             lock = self.releasing.get(event.host)
             if event.kind == "died" and lock is not None and (told := self.who_wrote_over(event.host, lock)):
-                verdict = self.lock_taken(f"{told}, so its release failed: {event.text}", event.host, lock)
+                verdict = self.lock_taken(f"{told}, and its release failed: {event.text}", event.host, lock)
                 self._coordinator.rule_broken(verdict)
             return
         if kind is Sent:

@@ -111,7 +111,7 @@ class OperationStory:
         if not pairs:
             return "", ""
         server, answer = sent[0].request.target, sent[0].error
-        return f"its clerk sent it again because server {server} had answered {answer}", answer
+        return f"its clerk sent it again after server {server} had answered {answer}", answer
 
     def what_it_did(self, clerk: str, since: int, until: int) -> str:
         """What `clerk` sent between two moments, or for how long it sent nothing."""

@@ -196,7 +196,7 @@ class ShardRules:
         if move.kind != DELETE and group != move.group:
             text = (
                 f"{sent}, which {host_title(first)} had sent to group {group} "
-                "(two configurations have one number, or a controller has skipped one)"
+                "(under one number, a shard is frozen at one group and installed at one)"
             )
             self._violation(ONE_OWNER, event, move.shard, text)
         if move.kind == INSTALL:
@@ -278,7 +278,7 @@ class ShardRules:
             between = f"; in between, group {group} last answered {since[-1]}" if since else ""
             text = (
                 f"{answered} {f'version {version}' if version else err}, though group {known.group} had answered "
-                f"with version {known.version} at {seconds(known.at)} (a put is lost)"
+                f"with version {known.version} at {seconds(known.at)} (a key's version never goes back)"
             )
             self._violation(NO_LOST_PUT, event, shard, text, between)
         shown = _Version(version + (name == "put"), group, event.at)

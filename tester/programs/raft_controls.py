@@ -24,8 +24,7 @@ def parts_of(parts: str, method: Callable[..., Any], *arguments: Any) -> tuple[A
         return value
     code = method.__func__.__code__  # type: ignore[attr-defined]
     place = f"{'/'.join(code.co_filename.split('/')[-2:])}:{code.co_firstlineno}"
-    hint = " (is a return missing?)" if value is None else ""
-    raise UsageError(f"{code.co_qualname} returned {value!r}, not ({parts}){hint}, at {place}")
+    raise UsageError(f"{code.co_qualname} returned {value!r}, not ({parts}), at {place}")
 
 
 class RaftControls:

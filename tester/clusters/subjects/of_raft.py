@@ -55,7 +55,7 @@ def _has_heartbeats(cluster: RaftCluster) -> bool:
 def _await_heartbeats(cluster: RaftCluster) -> None:
     leader = cluster.one_leader()
     if not cluster.wait_until(lambda: _has_heartbeats(cluster), within=10 * ELECTION_TIMEOUT, every=0.5):
-        text = "no leader has repeated a heartbeat, so none could keep its place (Fig. 2, Leaders)"
+        text = "no leader has repeated a heartbeat (Fig. 2, Leaders)"
         raise SUBJECT_OCCURS.failed(text, leader)
 
 
@@ -78,7 +78,7 @@ def _await_a_steady_leader(cluster: RaftCluster) -> None:
         cluster.sleep(ELECTION_TIMEOUT)
         if cluster.leader_and_term() == before:
             return
-    raise STEADY_TERM.failed("no leader keeps its place, though nothing fails: do its heartbeats prevent elections?")
+    raise STEADY_TERM.failed("no leader keeps its place, though nothing fails")
 
 
 def _has_refused_old_heartbeats(cluster: RaftCluster) -> bool:
@@ -138,12 +138,15 @@ def _has_a_snapshot(cluster: RaftCluster) -> bool:
 
 def _force_a_snapshot(cluster: RaftCluster) -> None:
     work = _work_for(cluster)
-    for number in range(_MOST_COMMANDS if isinstance(cluster, RSMCluster) else _MOST_COMMANDS // 4):
+    commands = _MOST_COMMANDS if isinstance(cluster, RSMCluster) else _MOST_COMMANDS // 4
+    for number in range(commands):
         if _has_a_snapshot(cluster):
             return
         work()
         cluster.sleep(min(0.001 * number, 0.02))  # a server may take its snapshots by a timer
-    raise SUBJECT_OCCURS.failed("this test is about snapshots, but no server has saved one, however long its log (§7)")
+    raise SUBJECT_OCCURS.failed(
+        f"this test is about snapshots, but no server has saved one in {commands} commands (§7)"
+    )
 
 
 def _restart_from_snapshots(cluster: RaftCluster) -> None:

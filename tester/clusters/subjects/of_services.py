@@ -127,8 +127,8 @@ def _delete_a_shard(cluster: ShardCluster) -> None:
     _move_a_shard(cluster)
     number = cluster.configuration.number
     if cluster.controller.send(source, FREEZE, _SHARD, number)[0] == "OK":
-        text = f"group {source} has not deleted shard {_SHARD}, though configuration {number} has moved it away"
-        raise SUBJECT_OCCURS.failed(f"{text}: it answers the same freeze with OK again", shard=_SHARD)
+        text = f"configuration {number} has moved shard {_SHARD}, but group {source} answers its freeze with OK again"
+        raise SUBJECT_OCCURS.failed(f"{text} (the freeze of a deleted shard gets WRONG_GROUP)", shard=_SHARD)
 
 
 def _read_in_commits(cluster: TxnCluster) -> None:

@@ -88,8 +88,8 @@ def _describe(
         events += (refusal.order,)
     methods, names = {"snapshot": before.origin, "restore": after.origin}, (attribute_of(field), *_INDIRECT)
     if blind := [name for name, it in methods.items() if source.distance(it.stack[0], names) is None]:
-        leave = "leaves" if len(blind) == 1 else "leave"
-        text += f"; do_op changes {field if refusal else 'it'}, but {listed(blind)} {leave} it out"
+        verb = "does" if len(blind) == 1 else "do"
+        text += f"; do_op changes {field if refusal else 'it'}, but {listed(blind)} {verb} not name it"
     elif refusal is not None:
         text += f"; the restore did not bring back {field}[{short_repr(key)}]"
     return Finding(text, tuple(methods.values()), events, _is_about_the_service(verdict))
@@ -109,7 +109,7 @@ def diverged_replicas(
                 "after its restart" if one.origin.host == other.origin.host else f"on {host_title(other.origin.host)}"
             )
             text = (
-                f"replicas first differ at index {one.log_index}: {found.path} is {found.one} on "
+                f"replicas differ at index {one.log_index}: {found.path} is {found.one} on "
                 f"{host_title(one.origin.host)}, and {found.other} {second}"
             )
             origins = tuple(_last_change(changes, field, each.origin) for each in (other, one))

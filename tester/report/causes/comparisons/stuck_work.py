@@ -7,6 +7,7 @@ The journal shows the step. A thread is known by what its code can do, such as m
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 
@@ -15,13 +16,15 @@ from labrpc.base.code_rules import CALLS_RETURN, ENDS_AFTER_KILL, HANDLERS_RETUR
 from labrpc.base.host_names import group_of, host_title
 from labrpc.base.verdict import RULES, Verdict
 from labrpc.virtual.scheduler import CALL
-from tester.base.text import seconds
+from labrpc.wire.codec import Record
+from tester.base.text import listed, seconds
 from tester.judge import graded_rules
 from tester.judge.convergence import CONVERGES
 from tester.judge.progress import APPLIED_IN_TIME, LEADER_IN_TIME, SAME_TERM
 from tester.judge.trace.message_text import words
+from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.raft_run import RaftRun
-from tester.judge.trace.run_elements import RAFT, Reading
+from tester.judge.trace.run_elements import RAFT, Message, Reading
 from tester.report.causes.chain import Finding
 from tester.report.causes.comparisons.source_facts import SourceFacts
 
@@ -152,7 +155,7 @@ class _EndOfRun:
         asked, granted = {it.message.target for it in own}, {it.message.target for it in own if it.granted}
         text = (
             f"{host_title(request.source)} was the last to ask for votes, in term {term} at "
-            f"{seconds(own[0].message.sent)}, and got {len(granted)} of {len(asked)}"
+            f"{seconds(own[0].message.sent)}, and {len(granted)} of {len(asked)} granted it"
         )
         yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
 
@@ -166,9 +169,10 @@ class _EndOfRun:
             title = host_title(host)
             requests = [it for it in self._run.sent_by(host) if not it.reply_to and it.service != RAFT]
             answers = [pair for pair in self._run.answers if pair[0].source == host and pair[0].service != RAFT]
+            answers = [(request, reply) for request, reply in answers if reply.arrivals]
             if answers and (answers[-1][0] is requests[-1] or not self._is_old(answers[-1][1].sent)):
                 request, reply = answers[-1]
-                text = f"{title} last got {words(reply.body, 50)} from {host_title(reply.source)}"
+                text = f"{title} {self._answers_in_call(host, answers)}"
                 yield self._finding(text, wait, (request.order, reply.order))
             for request in requests[-1:]:
                 handlers = (it for it in self._waits.get(request.target, ()) if it.origin.thread == request.method)
@@ -183,6 +187,18 @@ class _EndOfRun:
                     f"{title} {role}, and has applied index {own.applied_index} of {own.last_index}", wait
                 )
             yield self._finding(f"{title} has sent no request", wait)
+
+    def _answers_in_call(self, host: str, answers: Sequence[tuple[Message, Message]]) -> str:
+        """Counts the errors that `host` has got since its latest call began. Without any, describes its last reply."""
+        began = max((call.order for call in self._reading.calls if call.host == host), default=0)
+        replies = (reply for request, reply in answers if request.order > began and isinstance(reply.body, Record))
+        errors = Counter((err_of(reply.body), reply.source) for reply in replies if "err" in reply.body.fields)
+        if errors:
+            counts = [f"{count} {err} from {host_title(source)}" for (err, source), count in errors.most_common(3)]
+            more = [f"{others} other answers"] if (others := sum(sorted(errors.values())[:-3])) else []
+            return f"has got {listed([*counts, *more])} in this call"
+        reply = answers[-1][1]
+        return f"last got {words(reply.body, 50)} from {host_title(reply.source)}"
 
     def longest_wait(self) -> Iterator[Finding]:
         """The thread at the verdict's place, or else the one of its host that has not run for the longest time."""

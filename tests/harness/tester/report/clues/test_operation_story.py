@@ -118,7 +118,7 @@ def test_a_put_that_was_sent_again_after_a_refusal():
     run.ask(10, "2", args, PutReply(Err.WRONG_LEADER), 20)
     assert run.story.why_sent_again(PUT)[0] == ""
     run.ask(30, "2", args, PutReply(Err.VERSION), 40)
-    assert run.story.why_sent_again(PUT)[0] == "its clerk sent it again because server 2 had answered WRONG_LEADER"
+    assert run.story.why_sent_again(PUT)[0] == "its clerk sent it again after server 2 had answered WRONG_LEADER"
 
 
 def test_a_silent_clerk():

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 
 import pytest
@@ -19,6 +20,7 @@ from tester.report.failures.report import Report
 from tester.report.failures.second_run import second_run
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import changed_reference, plant_mutant
+from tests.harness.verdicts import golden
 
 DO_OP = "    def do_op(self, req: object) -> GetReply | PutReply:\n"
 
@@ -104,3 +106,10 @@ def test_two_long_values_are_shown_where_they_differ():
             one, other = contrasted(*("x" * before + middle + "y" * after for middle in "AB"))
             assert ("A" in one, "B" in other) == (True, True)
             assert max(len(one), len(other)) <= 40
+
+
+@pytest.mark.slow
+def test_a_clerk_that_is_refused_all_the_time_is_not_said_to_lack_replies(tmp_path):
+    report = report_of(plant_mutant("clerk-keeps-its-configuration", tmp_path), "test_group_joins")
+    texts = [report.verdict.text, *(found.text for found in (*report.causes.findings, *report.causes.clues))]
+    golden(re.sub(r"\b\d{2,}\b", "N", "\n".join(texts)))
