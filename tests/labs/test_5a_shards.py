@@ -95,7 +95,7 @@ def test_moved_shards_are_freed(shard_cluster):
     old, new = (max(len(cluster.snapshot(name)) for name in cluster.group(group)) for group in (1, 2))
     assert old + new <= MOST_GROWTH * before, (
         f"group 1 had a snapshot of {before} bytes; after half of its keys have moved it has {old}, and group 2 has "
-        f"{new}: together at most {MOST_GROWTH} times as much is allowed (does delete drop the keys?)"
+        f"{new}: together at most {MOST_GROWTH} times as much is allowed"
     )
     for key, value in values.items():
         clerk.demand(clerk.get(key) == (value, 1, "OK"), "but another value was put")
