@@ -21,7 +21,7 @@ def log_place(operation: Operation, applied: AppliedLogs) -> str:
     """At which index `operation`, a get or put with times in ns, took effect, as a clause; "" if that is not known."""
     indices = _indices(operation, applied)
     if indices:
-        return f"took effect at index {indices[0]}" if len(indices) == 1 else ""
+        return f"was applied at index {indices[0]}" if len(indices) == 1 else ""
     return "" if indices is None else "is no entry of the log"
 
 

@@ -104,10 +104,10 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
         if since in record.restores:
             replica = record.restores[since]
             more = record.done_before(since) > records[peer].done_before(since)
-            had, question = ("fewer", "hold the effects of later") if more else ("more", "lack the effects of earlier")
+            had = "fewer" if more else "more"
             text = (
                 f"server {replica} restored a snapshot and went on with index {since}, but server {peer} "
-                f"had done {had} inc and dec before that index: does the snapshot {question} commands?"
+                f"had done {had} inc and dec before that index"
             )
             return RIGHT_COUNT.broken(text, replica, peer, index=since)
 

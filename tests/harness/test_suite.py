@@ -49,9 +49,10 @@ def test_an_exception_that_names_no_case_is_refused(pytester):
 
 
 def test_quick_tests_that_take_too_long_are_named_and_still_pass(pytester, monkeypatch):
-    monkeypatch.setattr(tiers, "MOST_QUICK_CPU_S", -1)
     pytester.makepyfile(TESTS)
-    result = run(pytester)
+    with monkeypatch.context() as patch:
+        patch.setattr(tiers, "MOST_QUICK_CPU_S", -1)
+        result = run(pytester)
     named = re.findall(r" s  \S+::test_(\S+)", result.stdout.str())
     assert (result.ret, sorted(named)) == (pytest.ExitCode.OK, ["cases[a]", "plain"])
 

@@ -148,13 +148,15 @@ class _EndOfRun:
             return
         votes = [each for each in self._run.votes if each.message.source in servers]
         if not votes:
-            yield self._finding(f"{host_title(servers[0])} has asked for no vote", self._thread(servers[0], _ELECTS))
+            if len(self._servers()) > 1:  # a single server has nobody to ask
+                text = f"{host_title(servers[0])} has asked for no vote"
+                yield self._finding(text, self._thread(servers[0], _ELECTS))
             return
         request, term = votes[-1].message, votes[-1].term
         own = [each for each in votes if (each.message.source, each.term) == (request.source, term)]
         asked, granted = {it.message.target for it in own}, {it.message.target for it in own if it.granted}
         text = (
-            f"{host_title(request.source)} was the last to ask for votes, in term {term} at "
+            f"{host_title(request.source)} last asked for votes in term {term} at "
             f"{seconds(own[0].message.sent)}, and {len(granted)} of {len(asked)} granted it"
         )
         yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
@@ -204,9 +206,8 @@ class _EndOfRun:
         """The thread at the verdict's place, or else the one of its host that has not run for the longest time."""
         waits = [it for host in self._verdict.hosts[:1] for it in self._waits.get(host, ()) if not it.has_ended]
         for wait in sorted(waits, key=lambda each: (each.origin.stack[0] != self._verdict.place, each.origin.at)):
-            yield self._finding(
-                f"{host_title(wait.origin.host)} has been waiting since {seconds(wait.origin.at)}", wait
-            )
+            text = f"a thread of {host_title(wait.origin.host)} has been waiting since {seconds(wait.origin.at)}"
+            yield self._finding(text, wait)
 
     # -------------------------------------------------------------- hosts and threads
 

@@ -38,7 +38,7 @@ class Applies(RaftWire):
 @pytest.mark.parametrize(("operation", "request_"), [(PUT, PutArgs("x", "b", 1)), (GET, GetArgs("x"))])
 def test_the_entry_of_an_operation_is_found_however_a_service_wraps_it(operation, request_, wrap):
     applies = Applies((10, wrap(PutArgs("y", "b", 1))), (25, wrap(request_)))
-    assert log_place(operation, applies.logs) == "took effect at index 2"
+    assert log_place(operation, applies.logs) == "was applied at index 2"
 
 
 def test_an_operation_that_no_entry_is_has_answered_without_the_log():
@@ -48,7 +48,7 @@ def test_an_operation_that_no_entry_is_has_answered_without_the_log():
 
 def test_an_operation_that_has_not_returned_may_take_effect_at_any_time():
     applies = Applies((5, PutArgs("x", "b", 1)), (99, PutArgs("x", "b", 1)))
-    assert log_place(Operation("c0", PUT.input, 20), applies.logs) == "took effect at index 2"
+    assert log_place(Operation("c0", PUT.input, 20), applies.logs) == "was applied at index 2"
 
 
 @pytest.mark.parametrize(

@@ -179,7 +179,9 @@ def questions_in(source: str) -> Iterator[str]:
             yield node.value
 
 
-@pytest.mark.parametrize("folder", ["tester/report/clues", "tester/report/causes/comparisons", "tester/clusters"])
+@pytest.mark.parametrize(
+    "folder", ["tester/report/clues", "tester/report/causes/comparisons", "tester/clusters", "tester/judge"]
+)
 def test_no_guess_is_put_as_a_question(folder):
     assert list(questions_in('text = f"{why}: does it go back? (§5.3)"'))
     sources = (file.read_text(encoding="utf-8") for file in (ROOT / folder).glob("*.py"))
