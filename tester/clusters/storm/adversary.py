@@ -41,12 +41,17 @@ class Storm:
     """The storm of one run. Make it before the cluster, whose size the test draws with `random`.
 
     On the real clock the test is skipped.
+
+    Args:
+        name: storms of different names take different steps under one seed. Without names, two tests with similar
+            clusters and work may make the same run.
     """
 
-    def __init__(self, run: Run) -> None:
+    def __init__(self, run: Run, *, name: str = "") -> None:
         if run.options.is_real:
             pytest.skip("a storm needs the virtual clock")
         run.is_stormy = True
+        self._name = name
         self._is_small = is_small(run)
         draws = SmallDraws if self._is_small else Draws
         self.random = draws(Streams(run.seed).sub(f"storm-{len(run.clusters)}").stream("test"))
@@ -202,6 +207,9 @@ class Storm:
 
     def _take_steps(self, cluster: Cluster, until: Callable[[], object], themes: Sequence[str]) -> None:
         course = self._streams.sub("storm")
+        # This is an event, so a shrunk run that was stored before its storm had a name keeps its steps.
+        if self._name and self._happens("name/work", 0, f"the test begins the {self._name} storm"):
+            course = course.sub(f"name {self._name}")
         mix = self._draw_mix(course)
         FollowUp(cluster.coordinator, self._borne(), list(self._work), self._pace, self._take).listen()
         cluster.sleep(mix.first_gap)

@@ -42,7 +42,7 @@ def raft_storm(
     build: Callable[..., RaftCluster], run: Run, *, commands: bool = True, crashes: bool = True, snapshots: bool = False
 ) -> None:
     """Parts 2A to 2D. The flags say what the Raft can do already."""
-    storm = Storm(run)
+    storm = Storm(run, name="snapshot" if snapshots else "" if crashes else "log" if commands else "election")
     size = storm.random.choice(*_SIZES)
     intervals = {server: storm.random.choice(2, 3, 5, 10) for server in range(size) if snapshots}
     cluster = build(servers=size, config={"snapshot_intervals": intervals}, time_limit=TIME_LIMIT)
@@ -279,7 +279,7 @@ def kv_storm(build: Callable[..., KVCluster], run: Run) -> None:
 
 def service_storm(build: Callable[..., ReplicatedKVCluster], run: Run, *, snapshots: bool = False) -> None:
     """Parts 4A and 4B."""
-    storm = Storm(run)
+    storm = Storm(run, name="service snapshot" if snapshots else "")
     limit = storm.random.choice(300, 1000) if snapshots else -1
     cluster = build(servers=storm.random.choice(*_SIZES), max_raft_state=limit, time_limit=TIME_LIMIT)
     keys = KeyWork(cluster, "abc"[: storm.random.choice(1, 1, 3)], storm.random.choice(2, 2, 3, 4))

@@ -80,7 +80,7 @@ class Changes:
 
 def shard_storm(build: Callable[..., ShardCluster], run: Run, *, controllers: int = 1, they_fail: bool = False) -> None:
     """Runs it with so many controllers at once. If they fail, they crash, and a successor recovers."""
-    storm = Storm(run)
+    storm = Storm(run, name="controllers" if controllers > 1 else "recovery" if they_fail else "")
     groups = storm.random.choice(2, 2, 2, 3)
     cluster = build(groups=groups, max_raft_state=storm.random.choice(-1, 500, 2000))
     cluster.start_group(*range(2, groups + 1))

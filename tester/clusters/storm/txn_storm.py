@@ -30,7 +30,7 @@ __tracebackhide__ = True
 
 def txn_storm(build: Callable[..., TxnCluster], run: Run, *, is_harsh: bool = False) -> None:
     """Runs it. In a harsh one, clerks also crash, and a controller moves the accounts' shards."""
-    storm = Storm(run)
+    storm = Storm(run, name="transaction" if is_harsh else "")
     cluster = build(max_raft_state=storm.random.choice(-1, 1000, 3000))
     shards = storm.random.shuffled(range(SHARDS))[: storm.random.choice(2, 3, 4)]
     cluster.start_group(2)
