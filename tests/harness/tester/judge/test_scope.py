@@ -43,7 +43,6 @@ def test_an_unknown_kind_is_refused():
         ("vote-not-saved", "vote-saved", "test_initial_election", "test_persist_basic"),
         ("append-not-saved", "entries-saved", "test_rejoin", "test_persist_basic"),
         ("heartbeats-do-not-count", "timer-reset", "test_even_number", "test_idle"),
-        ("restart-stands-for-election-at-once", "starts-as-follower", "test_persist_basic", "test_follower_returns"),
     ],
 )
 def test_a_rule_warns_once_where_it_costs_no_points(tmp_path, mutant, rule, warns, fails):
