@@ -74,5 +74,4 @@ class Check(TraceListener):
         latest = self.logs.latest
         if self.logs.compacted[server] >= index or latest is None or not self.probe.are_disks_asked():
             return True
-        newest = max(each.highest_term for each in self.servers.values())
-        return not self.probe.lacks_entry(int(server), index, term, latest.message.body, newest)
+        return not self.probe.lacks_entry(int(server), index, term, latest.message.body, self.trace.newest_term)

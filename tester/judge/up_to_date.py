@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from labrpc.base.verdict import Rule
+from tester.judge.log_matching import TERMS_RISE
 from tester.judge.raft_check import Check
 from tester.judge.trace.known_logs import LogEnd
 from tester.judge.trace.raft_exchanges import Vote
@@ -28,6 +29,12 @@ class UpToDate(Check):
         end = self._better_log(server, vote)
         if end is None:
             return
+        if vote.last_index > end.last_index and self._is_on_disk(server, vote.last_index, vote.last_term):
+            text = (
+                f"server {server} has an entry of term {vote.last_term} at index {vote.last_index}, behind one of term "
+                f"{end.last_term} at index {end.last_index}, but terms never fall along a log (§5.3)"
+            )
+            self.fail(TERMS_RISE, text, server, term=vote.last_term, index=vote.last_index)
         text = (
             f"server {server} asked for votes in term {vote.term} with index {vote.last_index} of term "
             f"{vote.last_term} as its last entry, though its log has index {end.last_index} of term {end.last_term} "
@@ -44,6 +51,13 @@ class UpToDate(Check):
                 f"{end.last_term} (§5.4.1: a vote is for a log at least as up to date as the voter's)"
             )
             self.fail(UP_TO_DATE, text, reply.source, term=vote.term, index=end.last_index)
+
+    def _is_on_disk(self, server: str, index: int, term: int) -> bool:
+        """A request that names an entry does not prove that the log has it, and to offer too little is safe."""
+        latest, newest = self.logs.latest, self.trace.newest_term
+        if latest is None or not self.probe.are_disks_asked():
+            return False
+        return self.probe.has_entry(int(server), index, term, latest.message.body, newest)
 
     def _better_log(self, name: str, vote: Vote) -> LogEnd | None:
         """The end of a server's log, if it is surely more up to date than what `vote` offers."""

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from labrpc.base.verdict import Verdict
 from labrpc.errors import UsageError
 from labrpc.wire.journal import Sent
 from tester.clusters.raft_cluster import RaftCluster
@@ -16,6 +17,7 @@ from tester.clusters.run import Options, Run
 from tester.engine.graded import graded_tests
 from tester.instructor import correct_designs
 from tester.instructor.planted_changes import CORRECT
+from tester.judge.graded_rules import FAST_PUTS, FEW_RPCS
 from tester.judge.trace.payload_decoding import message_body
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT, FixedDisturbance
@@ -68,8 +70,7 @@ def test_a_correct_solution_of_another_design_passes(planted, name, test):
 )
 def test_what_a_variant_lacks_is_demanded(planted, name, test):
     error = attempt(test, 1, solution=planted(name))
-    assert isinstance(error, AssertionError)
-    assert "does next_index go back by one entry a rejection?" in str(error)
+    assert Verdict.of(error).breaks(FEW_RPCS, FAST_PUTS)
 
 
 @pytest.mark.slow

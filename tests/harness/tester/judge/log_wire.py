@@ -42,6 +42,9 @@ class LogWire(RaftWire):
         self.asked_for = index, term
         return server not in self.holders
 
+    def has_entry(self, server: int, *entry: Any) -> bool:
+        return server in self.holders
+
     def are_disks_asked(self) -> bool:
         return self.has_disks
 

@@ -65,8 +65,17 @@ def test_a_candidate_that_offers_less_than_it_has_is_named(last):
         stands(wire, 1, 4, last)
 
 
+def test_a_candidate_that_kept_old_entries_behind_newer_ones_is_named():
+    """It replaced the entry that conflicted, and kept those behind it."""
+    wire = Wire()
+    wire.holders = {1}
+    wire.replicate(0, 3, (3, 2), (3, "a"), to=[1])
+    with breaks(TERMS_RISE, 1, term=2, index=9):
+        stands(wire, 1, 4, (9, 2))
+
+
 def test_a_candidate_that_offers_an_older_term_at_a_later_index_only_breaks_advice():
-    """Its log may have old entries behind newer ones. But the request may also just name a wrong term."""
+    """Its disk has no such entry, so the request just names a wrong term."""
     wire = Wire()
     wire.replicate(0, 3, (3, 2), (3, "a"), to=[1])
     with breaks(OFFERS_ITS_LOG, 1, term=4, index=4):

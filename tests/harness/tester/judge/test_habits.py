@@ -1,0 +1,107 @@
+"""Habits of real solutions cost no points, and neither does what a handout allows. Real mistakes still do."""
+
+import pytest
+
+from labrpc.base.verdict import Verdict
+from tester.clusters.run import Options
+from tester.engine.attempt import execute
+from tester.engine.run_spec import RunSpec
+from tester.instructor import correct_designs
+from tester.instructor.planted_changes import ChangedSolution, Replacement
+from tester.judge.saved_first import ENTRIES_SAVED, VOTE_SAVED
+from tests.harness.conftest import ROOT
+from tests.harness.solutions import NOT_OF_THE_LAB, plant, plant_mutant
+from tests.harness.verdicts import golden
+
+pytestmark = pytest.mark.slow
+
+DESIGNS = {design.name: design for design in correct_designs.load_all(ROOT)}
+
+# (design, a test, a seed, words of the warning that shows that the habit has occurred)
+HABITS = [
+    ("entries-with-indices", "test_persist_storm", 1, ""),
+    ("unset-terms", "test_persist_more", 1, ""),
+    ("unset-terms", "test_persist_storm", 1, ""),
+    ("term-saved-late", "test_persist_storm", 11, "its loss did no harm"),
+    ("vote-for-the-leader", "test_busy_servers", 4, "the second vote did no harm"),
+    ("refuses-outdated", "test_unreliable_agree", 1, ""),
+    ("habits-from-go", "test_snapshot_storm", 1, ""),
+    ("saves-its-commit-index", "test_snapshot_storm", 1, ""),
+]
+
+# (handout, its words, design, test, words of the warning); all under seed 1
+PROMISES = [
+    ("2a", "Messages and fields of your own are welcome", "actor-own-ack", "test_persist_storm", ""),
+    ("2a", "You may leave out the timeout", "habits-from-go", "test_long_outage", ""),
+    ("2a", "One thread that owns the state", "one-thread", "test_many_elections", ""),
+    ("2a", "The old one may step down by itself", "pre-vote", "test_deaf_leader", ""),
+    ("2a", "one needless election, you get only a warning", "timer-with-a-lock", "test_busy_servers", "needless"),
+    ("2b", "of which the tests read only `False`", "habits-from-go", "test_rejoin", ""),
+    ("2b", "An entry may have more fields", "entries-with-indices", "test_log_storm", ""),
+    ("2b", "waits for its next heartbeat passes here", "waits-for-the-heartbeat", "test_rpc_count", ""),
+    ("2b", "one entry for each refusal is slow, but passes", "plain-repair", "test_backup", ""),
+    ("2b", "If not, two servers must", "a-thread-a-call", "test_alone", ""),
+    ("2c", "You may hold the lock across `save`", "a-thread-a-call", "test_persist_storm", ""),
+    ("2c", "a warning, and only real crashes count", "checked-requests", "test_persist_storm", "could not check"),
+    ("2c", "Otherwise you get a warning", "term-saved-late", "test_figure8", ""),
+    ("3a", "it gets a warning (`certain-no-key`)", "store-sure-of-no-key", "test_put_answers", "certain-no-key"),
+    ("4a", "so a lease can be correct", "lease", "test_service_storm", ""),
+    ("threads", "Several locks work too", "many-locks", "test_busy_servers", ""),
+    ("asyncio", "without `await` | a warning", "async-that-blocks", "test_initial_election", "blocks the event loop"),
+]
+
+
+def outcome(solution, test, seed=1):
+    """Returns the run's error and its warnings."""
+    with execute(RunSpec(test, seed, Options(solution=solution))) as made:
+        return made.error, "\n".join(made.run.warnings)
+
+
+@pytest.mark.parametrize(("design", "test", "seed", "warning"), HABITS)
+def test_a_harmless_habit_passes(tmp_path, design, test, seed, warning):
+    error, warnings = outcome(plant(DESIGNS[design], tmp_path), test, seed)
+    assert (error, warning in warnings) == (None, True), warnings
+
+
+@pytest.mark.parametrize(("page", "words", "design", "test", "warning"), PROMISES, ids=[row[1] for row in PROMISES])
+def test_what_a_handout_allows_passes(tmp_path, page, words, design, test, warning):
+    assert words in " ".join((ROOT / "docs" / "handouts" / f"{page}.md").read_text(encoding="utf-8").split())
+    error, warnings = outcome(plant(DESIGNS[design], tmp_path), test)
+    assert (error, warning in warnings) == (None, True), warnings
+
+
+def with_mistake(folder, design, before, after):
+    changes = (*DESIGNS[design].changes, Replacement("raft/raft.py", before, after))
+    return ChangedSolution(design, ROOT, DESIGNS[design].of, changes).write(folder, without=NOT_OF_THE_LAB)
+
+
+ENTRIES_UNSAVED = "args.entries[i:]\n                    self.persist()", "args.entries[i:]"
+VOTE_UNRESTORED = "= decode(state)\n", "= decode(state)\n            self.voted_for = None\n"
+
+
+@pytest.mark.parametrize(
+    ("design", "mistake", "rule"),
+    [
+        pytest.param("entries-with-indices", ENTRIES_UNSAVED, ENTRIES_SAVED, id="entries"),
+        pytest.param("habits-from-go", VOTE_UNRESTORED, VOTE_SAVED, id="vote"),
+    ],
+)
+def test_unsaved_state_is_named_in_spite_of_a_habit(tmp_path, design, mistake, rule):
+    error, _ = outcome(with_mistake(tmp_path, design, *mistake), "test_persist_basic")
+    assert Verdict.of(error).breaks(rule), error
+
+
+def test_real_crashes_catch_unsaved_entries_where_the_probe_cannot_judge(tmp_path):
+    solution = with_mistake(tmp_path, "checked-requests", *ENTRIES_UNSAVED)
+    error, warnings = outcome(solution, "test_persist_basic")
+    assert isinstance(error, AssertionError)
+    assert "probe" not in Verdict.of(error).facts
+    assert "could not check whether entries are saved" in warnings
+
+
+@pytest.mark.parametrize("mutant", ["vote-not-saved", "append-not-saved"])
+def test_a_report_shows_the_request_that_the_judge_made_up(run_pytest, tmp_path, mutant):
+    test = f"{ROOT}/tests/labs/test_2c_persistence.py::test_persist_basic"
+    result = run_pytest("--seed=1", f"--solution={plant_mutant(mutant, tmp_path / 'solution')}", tests=test)
+    [line] = [line for line in result.outlines if line.startswith("probe: ")]
+    golden(line)
