@@ -116,7 +116,8 @@ class ElectionTimers(Check):
         last = self._candidacies.get(request.source) or _Candidacy(0, 0, 0, set())
         if vote.term > last.term:
             self._candidacies[request.source] = _Candidacy(vote.term, since, request.sent, {request.target})
-            self._check_candidacy(vote, last)
+            if self.trace.has_begun_its_term(vote):
+                self._check_candidacy(vote, last)
         elif vote.term == last.term and request.target not in last.asked:
             last.asked.add(request.target)
             last.earliest = min(max(last.earliest, since), last.seen)

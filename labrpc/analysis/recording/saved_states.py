@@ -31,9 +31,11 @@ class Restart(NamedTuple):
     """A Raft that has been built from `saved`, and has handled no request yet.
 
     Attributes:
+        fields: a deep copy.
         read: where it read the disk.
         changed: a field -> where the constructor last changed it.
         event: the number of the start in the journal; 0 for a throwaway server of the judge.
+        is_last_save: whether the server had begun no later save.
     """
 
     saved: SavedState
@@ -41,6 +43,7 @@ class Restart(NamedTuple):
     read: Origin
     changed: dict[str, Origin]
     event: int
+    is_last_save: bool
 
 
 class SavedStates:
@@ -59,7 +62,7 @@ class SavedStates:
         saved = next((each for each in reversed(self.saves[host]) if each.data == data), None)
         if saved is None or host not in self.reads:
             return
-        restart = Restart(saved, fields, self.reads[host], changed, event)
+        restart = Restart(saved, fields, self.reads[host], changed, event, saved is self.saves[host][-1])
         if event:
             self.restarts.append(restart)
         else:

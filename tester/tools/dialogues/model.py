@@ -61,6 +61,8 @@ class Model:
         self.highest_term = 0
         """The highest term that it has been sent."""
         self._votes: dict[int, int] = {}
+        self._leaders: dict[int, int] = {}
+        """term -> the leader that it has answered in that term."""
         self._taken_terms: set[int] = set()
         """Terms in which it may refuse all candidates: it may have stood itself, or it knows the leader."""
         self.logs: set[Log] = {()}
@@ -138,13 +140,16 @@ class Model:
         if agrees or request.method != VOTE or not self._habits.ignores_candidates:
             self.term = term
             self._heard.add(term)
-        if agrees and (request.method == VOTE or not self._habits.has_own_messages):
-            self._saved_term = term
         if request.method == VOTE:
-            if agrees and self._votes.get(term) != request.sender:
-                self._granted(request)
-                self._reset = now, term
+            if agrees and self._leaders.get(term) != request.sender:  # a vote for the known leader changes nothing
+                self._saved_term = term
+                if self._votes.get(term) != request.sender:
+                    self._granted(request)
+                    self._reset = now, term
             return
+        if agrees and flag and last_of(request.log)[0] == term and not self._habits.has_own_messages:
+            self._saved_term = term  # a term without a vote or an entry of its own may be lost
+        self._leaders[term] = request.sender
         self._reset = now, term
         self._taken_terms.add(term)
         self._former_logs |= dict.fromkeys(self.logs, term)
@@ -190,7 +195,8 @@ class Model:
         elif not any(starts_with(log, request.log) for log in fitting):
             self.due = max(self.due, end)
         self._may_have(logs)
-        self._has_saved(request.log[: min(ends)])
+        if request.method == APPEND:  # a snapshot holds only committed entries, so it may be saved after the reply
+            self._has_saved(request.log[: min(ends)])
         self.acknowledged[request.term] = max(self.acknowledged[request.term], min(ends))
 
     def _ends_named(self, request: Request, reply: Facts) -> Iterable[int]:

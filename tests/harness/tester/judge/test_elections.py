@@ -120,6 +120,17 @@ def test_a_second_vote_is_harmless_only_for_a_leader_that_the_voter_has_heard(ha
             wire.answer_vote(late, 2, 4, 7)
 
 
+@pytest.mark.parametrize("order", ["request first", "vote first"])
+def test_a_late_threads_vote_request_is_a_vote_only_if_its_server_leads_by_it(order):
+    wire = Wire(3)
+    rival = wire.deliver(wire.ask_vote(0, 1, 7))
+    steps = [lambda: wire.answer_vote(wire.ask_vote(1, 2, 7), 2, 1, 7), lambda: wire.answer_vote(rival, 1, 0, 7)]
+    for step in steps if order == "request first" else reversed(steps):
+        step()
+    with breaks(ONE_VOTE, 1, term=7):
+        wire.heartbeat(1, 2, 7)
+
+
 def test_a_vote_that_is_not_durable_when_answered_is_named():
     wire = Wire(saved=False)
     request = wire.ask_vote(0, 2, 7)

@@ -25,8 +25,10 @@ HABITS = [
     ("term-saved-late", "test_persist_storm", 11, "its loss did no harm"),
     ("vote-for-the-leader", "test_busy_servers", 4, "the second vote did no harm"),
     ("refuses-outdated", "test_unreliable_agree", 1, ""),
+    ("late-vote-requests", "test_election_storm", 10, ""),
     ("habits-from-go", "test_snapshot_storm", 1, ""),
     ("saves-its-commit-index", "test_snapshot_storm", 1, ""),
+    ("store-with-a-patient-release", "test_lock_held_long", 1, ""),
 ]
 
 # (handout, its words, design, test, words of the warning); all under seed 1

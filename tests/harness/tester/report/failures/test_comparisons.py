@@ -12,6 +12,7 @@ from tester.clusters.run import Options, Plan, Run, Stretch
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
 from tester.instructor import correct_designs
+from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.saved_first import VOTE_SAVED
 from tester.judge.trace.source_lines import SourceLines
 from tester.report.causes.comparisons.compare import compare
@@ -113,3 +114,19 @@ def test_a_clerk_that_is_refused_all_the_time_is_not_said_to_lack_replies(tmp_pa
     report = report_of(plant_mutant("clerk-keeps-its-configuration", tmp_path), "test_group_joins")
     texts = [report.verdict.text, *(found.text for found in (*report.causes.findings, *report.causes.clues))]
     golden(re.sub(r"\b\d{2,}\b", "N", "\n".join(texts)))
+
+
+@pytest.mark.slow
+def test_an_entry_that_is_changed_in_place_is_no_loss_in_a_restart(tmp_path):
+    in_place = Replacement(
+        "raft/raft.py",
+        "            self.log = [LogEntry(self.term_at(index), None), *self.log[index - self.base + 1 :]]\n",
+        "            self.log[0].term, self.log[0].mark = self.term_at(index), index\n"
+        "            del self.log[1 : index - self.base + 1]\n",
+    )
+    marked = Replacement(
+        "raft/messages.py", "    term: int\n    command: Any\n", "    term: int\n    command: Any\n    mark: int = 0\n"
+    )
+    solution = ChangedSolution("in place", ROOT, "a-thread-a-call", (in_place, marked)).write(tmp_path)
+    findings, observations = compared(solution, "test_snapshot_all_crash")
+    assert (findings, bool(observations.rafts.restarts)) == ([], True)

@@ -149,6 +149,8 @@ HIGHER_TERMS = pytest.mark.xfail(
     strict=True,
 )
 MARKS = {"lease": [HIGHER_TERMS]}
+WARNED = "async-that-blocks", "waits-for-the-heartbeat"
+"""Designs that show what is only a warning."""
 
 
 @pytest.mark.slow
@@ -163,7 +165,8 @@ def test_the_scenes_show_the_papers_figures_on_every_correct_raft(play, tmp_path
         monkeypatch.setattr("tester.tools.play.session.Stretch", Stretch if is_drawn else lambda *_: None)
         open_scene(session, name)
         shown[name] = [(logs, is_drawn and roles(session)) for logs in to_the_end(session)]
-        assert (session.verdict, session.story.cluster.coordinator.warnings) == (None, [])
+        assert session.verdict is None
+        assert design in WARNED or session.story.cluster.coordinator.warnings == []
     assert [roles for _, roles in shown["split-vote"]] == ["C1 C1 C1", "F2 L2 F2"]
     assert [logs for logs, _ in shown["figure-7"][-2:]] == [FIGURE_7, ["11144556668"] * 7]
     assert [logs for logs, _ in shown["figure-8"][-2:]] == [["12", "12", "12", "1", "13"], ["12", *["13"] * 4]]
