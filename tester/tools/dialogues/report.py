@@ -27,6 +27,7 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True) -> 
         result = f"no rule broken in {effort}"
         if not search.exchanges:
             result = "nothing was checked: the dialogues could exchange no request and reply with the server"
+            result += "; begin with request_vote" * search.is_pointless
         return "\n".join([*lines, result])
     finding = search.explain(search.shrink(finding) if shrinks else finding)
     script, rule, solution = finding.script, RULES[finding.verdict.rule], search.options.solution

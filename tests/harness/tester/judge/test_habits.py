@@ -23,7 +23,7 @@ HABITS = [
     ("unset-terms", "test_persist_more", 1, ""),
     ("unset-terms", "test_persist_storm", 1, ""),
     ("term-saved-late", "test_persist_storm", 11, "its loss did no harm"),
-    ("vote-for-the-leader", "test_busy_servers", 4, "the second vote did no harm"),
+    ("vote-for-the-leader", "test_busy_servers", 10, "the second vote did no harm"),
     ("refuses-outdated", "test_unreliable_agree", 1, ""),
     ("late-vote-requests", "test_election_storm", 10, ""),
     ("habits-from-go", "test_snapshot_storm", 1, ""),

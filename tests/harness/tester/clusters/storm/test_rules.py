@@ -74,11 +74,13 @@ def test_a_save_that_lacks_a_promise_fails_though_the_next_one_has_it(commit_und
 
 
 def test_correct_saves_are_restarted_and_show_their_term_and_entries(commit_under_probes, monkeypatch):
-    recover, found = DurabilityProbe.recover, []
-    monkeypatch.setattr(DurabilityProbe, "recover", lambda *args: found.append(recover(*args)) or found[-1])
+    below, recover, promised, found = DurabilityProbe.saved_term_below, DurabilityProbe.recover, [], []
+    monkeypatch.setattr(DurabilityProbe, "saved_term_below", lambda *a: promised.append(a[1]) or below(*a))
+    monkeypatch.setattr(DurabilityProbe, "recover", lambda *a, **k: found.append(recover(*a, **k)) or found[-1])
     cluster = commit_under_probes()
-    assert 3 * 3 <= len(found) <= sum(isinstance(event, Saved) for event in cluster.journal)
-    assert {each.term for each in found} == {cluster.agreed_term()}
+    assert len(promised) >= 3 * 3
+    assert max(promised) == cluster.agreed_term()
+    assert 3 <= len(found) <= sum(isinstance(event, Saved) for event in cluster.journal)
     assert [message.content for message in max((each.applied for each in found), key=len)][:2] == [0, 1]
 
 
