@@ -16,6 +16,7 @@ PLAIN, SEQUENCE, MAPPING, SET, OBJECT, TOOL = range(6)
 
 _SCALARS = (bool, int, float, str, bytes, bytearray, type(None))
 _MOST_ITEMS = 8
+_MOST_FIELDS = 10
 _LONGEST_STRING = 60
 
 
@@ -65,6 +66,27 @@ class PlainValues:
             except AttributeError:
                 continue
         return attributes
+
+    def brief(self, value: Any, *, is_inner: bool = False) -> str:
+        """Returns a short text in constant time: a container has its items only if they are few and plain.
+
+        Returns "" for a tool.
+        """
+        kind, base = self._classes.get(type(value)) or self._learn(type(value))
+        if kind == PLAIN:
+            return _scalar(value, base)
+        if kind == TOOL:
+            return ""
+        if kind == OBJECT:
+            fields = {} if is_inner else self.contents(value)
+            if is_inner or len(fields) > _MOST_FIELDS:
+                return f"{type(value).__name__}(…)"
+            texts = ((name, self.brief(field, is_inner=True)) for name, field in fields.items())
+            return f"{type(value).__name__}({', '.join([f'{name}={text}' for name, text in texts if text])})"
+        count, items = base.__len__(value), dict.values(value) if kind == MAPPING else base.__iter__(value)
+        if count <= _MOST_ITEMS and all(self.kind(item) == PLAIN for item in items):
+            return self.text(value)
+        return f"<{count} item{'s' * (count != 1)}>"
 
     def text(self, value: Any, room: int = 200) -> str:
         """`value` as Python would write it, in about `room` characters. A long list shows only its end."""

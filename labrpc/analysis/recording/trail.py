@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
+from msgspec import Struct
+
 from labrpc.analysis.recording.recording import Origin
 
-__all__ = ["MADE", "Received", "Trail", "Turn"]
+__all__ = ["MADE", "Received", "Seen", "Trail", "Turn"]
 
 MADE = "<made>"
 """The key of the write that creates an object."""
@@ -25,6 +27,18 @@ class Received(NamedTuple):
     is_applied: bool = False
 
 
+class Seen(Struct, gc=False):
+    """The statement at `site` has read or computed a value; see `labrpc.hosts.code.recorded_values`.
+
+    Attributes:
+        value: a number, a bool or None as it is; anything else as text, or "" if it is no data.
+    """
+
+    site: str
+    label: str
+    value: float | str | None
+
+
 class Turn(NamedTuple):
     """From entry `step` on, `thread` runs. Tasks of `asyncio` count as threads, with negative numbers."""
 
@@ -38,7 +52,7 @@ class Trail(list[Any]):
 
     - the site of a statement that begins, or `ENTER` or `LEAVE` of `labrpc.hosts.code.recorded_lines`;
     - an access, as a plain tuple; see `Observer.list_accesses`;
-    - a `Change` or a `Received`.
+    - a `Change`, a `Received` or a `Seen`.
 
     Attributes:
         parents: thread -> the trail's length when another thread started it.

@@ -1,0 +1,145 @@
+"""The AST pass that shows values and decisions to `labrpc.analysis.recording`, so that a report can quote them.
+
+    def vote(self, args):       -->   __saw__(args, site, "args") at the start of the function
+    if args.term < self.term:   -->   if __saw__(args.term, site, "args.term") < __saw__(self.term, site, "term"):
+                                      and __saw__(True or False, site, DECISION) at the start of each branch
+    count = len(votes)          -->   __saw__(count, site, "count") after the statement
+    return reply                -->   return __saw__(reply, site, RESULT)
+
+A further argument marks operands and arguments: of an object there, only the class is recorded, which is cheap.
+`__saw__` returns its first argument and is no preemption point. This pass comes last, so that the others do not see its
+calls. It finds the original expressions by their positions in the source.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+
+from labrpc.hosts.code.instrument import call_node
+from labrpc.hosts.code.recorded_lines import ENTER
+
+__all__ = ["DECISION", "OUTPUT", "RESULT", "label_of", "record_values"]
+
+DECISION, OUTPUT, RESULT = "<decision>", "<output>", "<result>"
+"""The labels of a branch or a loop's turn that begins, of a statement that only prints, and of a returned value."""
+
+_Function = ast.FunctionDef | ast.AsyncFunctionDef
+_Place = tuple[int, int, int | None, int | None]
+_CONDITIONS = ast.Compare, ast.BoolOp, ast.IfExp
+_OPERATORS = (*_CONDITIONS, ast.UnaryOp, ast.BinOp, ast.Tuple)
+
+
+def record_values(tree: ast.Module, original: ast.Module, file: str) -> ast.Module:
+    """Adds the calls to `tree`, in place. `original` is the same module as parsed, and `file` its short path."""
+    _Values(original, file).visit(tree)
+    return ast.fix_missing_locations(tree)
+
+
+def label_of(expression: ast.expr) -> str:
+    """Returns the name under which reports show the value of `expression`."""
+    named = expression.target if isinstance(expression, ast.NamedExpr) else expression
+    if isinstance(named, ast.Call) and len(ast.unparse(named)) > 32:
+        named = ast.Call(named.func, [ast.Name("…")], [])
+    return ast.unparse(named).replace("self.", "")
+
+
+class _Values(ast.NodeTransformer):
+    def __init__(self, original: ast.Module, file: str) -> None:
+        self._file = file
+        self._labels: dict[_Place, tuple[int, str, bool]] = {}
+        """The position of an expression to record -> its statement's line, its label, and whether it is an operand."""
+        self._statements: dict[tuple[_Place, type], ast.stmt] = {}
+        for statement in _statements_in_functions(original, is_inside=False):
+            self._statements[_place(statement), type(statement)] = statement
+            for node, label, is_operand in _recorded(statement):
+                self._labels[_place(node)] = statement.lineno, label, is_operand
+
+    def visit(self, node: ast.AST) -> ast.AST | list[ast.stmt]:
+        if isinstance(node, ast.expr):
+            # Other passes give their calls the position of what they wrap. The outermost has the same value.
+            found = self._labels.pop(_place(node), None) if hasattr(node, "lineno") else None
+            self.generic_visit(node)
+            return node if found is None else self._saw(node, node, *found)
+        if isinstance(node, ast.With) and getattr(node.items[0].context_expr, "id", "") == "__untimed__":
+            return [self._mark(node, ast.Constant(True), OUTPUT), node] if self._is_known(node.body[0]) else node
+        self.generic_visit(node)
+        if not isinstance(node, ast.stmt) or not self._is_known(node):
+            return node
+        original = self._statements.pop((_place(node), type(node)))
+        match node:
+            case ast.FunctionDef() | ast.AsyncFunctionDef():
+                self._mark_arguments(node)
+            case ast.If() | ast.While():
+                node.body.insert(0, self._mark(node, ast.Constant(True), DECISION))
+                node.orelse.insert(0, self._mark(node, ast.Constant(False), DECISION))
+            case ast.For() | ast.AsyncFor():
+                node.body[:0] = self._mark(node, ast.Constant(True), DECISION), *self._variables(node, node.target)
+        match original:
+            case ast.Assign([target, *_]) | ast.AugAssign(target) | ast.AnnAssign(target, _, ast.expr()):
+                return [node, *self._variables(node, target)]
+        return node
+
+    def _is_known(self, node: ast.stmt) -> bool:
+        return hasattr(node, "lineno") and (_place(node), type(node)) in self._statements
+
+    def _mark_arguments(self, function: _Function) -> None:
+        """Generators have no mark of their start (see `recorded_lines`), so their arguments are not recorded."""
+        match function.body[-1]:
+            case ast.Try([ast.Expr(ast.Call(ast.Name("__ran__"), [ast.Constant(mark)])), *_] as body) if mark == ENTER:
+                names = [node.arg for node in ast.iter_child_nodes(function.args) if isinstance(node, ast.arg)]
+                names = [name for name in names if name not in ("self", "cls")]
+                body[1:1] = (self._mark(function, ast.Name(name, ast.Load()), name, True) for name in names)
+
+    def _variables(self, statement: ast.stmt, target: ast.expr) -> Iterator[ast.stmt]:
+        for node in target.elts if isinstance(target, ast.Tuple) else [target]:
+            if isinstance(node, ast.Name) and node.id != "_":
+                yield self._mark(statement, ast.Name(node.id, ast.Load()), node.id)
+
+    def _mark(self, statement: ast.stmt, value: ast.expr, label: str, is_operand: bool = False) -> ast.stmt:
+        return ast.copy_location(ast.Expr(self._saw(statement, value, statement.lineno, label, is_operand)), statement)
+
+    def _saw(self, at: ast.AST, value: ast.expr, line: int, label: str, is_operand: bool) -> ast.expr:
+        site = ast.Constant(f"{self._file}:{line}")
+        return call_node("__saw__", at, value, site, ast.Constant(label), ast.Constant(is_operand))
+
+
+def _place(node: ast.expr | ast.stmt) -> _Place:
+    return node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
+
+
+def _statements_in_functions(node: ast.AST, *, is_inside: bool) -> Iterator[ast.stmt]:
+    """Yields the definitions of functions and their statements. The garbage collector may call `__del__` anywhere."""
+    for child in ast.iter_child_nodes(node):
+        if isinstance(child, ast.expr) or getattr(child, "name", "") == "__del__":
+            continue
+        is_function = isinstance(child, _Function)
+        if isinstance(child, ast.stmt) and (is_inside or is_function):
+            yield child
+        yield from _statements_in_functions(
+            child, is_inside=is_function or (is_inside and not isinstance(child, ast.ClassDef))
+        )
+
+
+def _recorded(statement: ast.stmt) -> Iterator[tuple[ast.expr, str, bool]]:
+    """Yields the expressions of `statement` whose values are recorded as they are evaluated, with their labels."""
+    value = getattr(statement, "value", None)
+    condition = getattr(statement, "test", value if isinstance(value, _CONDITIONS) else None)
+    if condition is not None:
+        yield from ((operand, label_of(operand), True) for operand in _operands(condition))
+    match statement:
+        case ast.Return(ast.expr() as result) if not isinstance(result, ast.Constant):
+            yield result, RESULT, False
+        case ast.Assign([ast.Attribute() | ast.Subscript() as target], result) if not isinstance(result, ast.Constant):
+            yield result, label_of(target), False
+
+
+def _operands(node: ast.expr) -> Iterator[ast.expr]:
+    if isinstance(node, ast.IfExp):
+        yield from _operands(node.test)
+    elif isinstance(node, _OPERATORS):
+        for child in ast.iter_child_nodes(node):
+            if isinstance(child, ast.expr):
+                yield from _operands(child)
+    elif isinstance(node, ast.Name | ast.Attribute | ast.Subscript | ast.Call | ast.NamedExpr):
+        yield node
