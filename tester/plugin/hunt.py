@@ -145,10 +145,11 @@ class HuntUnderPytest:
         part = max({*parts} & {*RAFT_PARTS}, default=None)
         if part is None:
             return False
+        _say(f"first, dialogues: the hunt plays the peers of one server (tester dialogues {part} says what they check)")
         search = Search(self._options, part)
         finding = search.find(seed, sys.maxsize, hunt.seconds / 10)
         hunt.cpu_s += min(search.cpu_s, hunt.seconds / 10)
-        _say(report(search, finding, shrinks=self._config.option.shrink))
+        _say(report(search, finding, shrinks=self._config.option.shrink, lists_omissions=False))
         return finding is not None
 
     def _search(self, hunt: Hunt) -> None:

@@ -5,9 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 from labrpc.base.verdict import RULES
+from labrpc.virtual.untrusted_child import harmless
 from tester.base.shell_words import command_line, relative
-from tester.base.text import short_repr
+from tester.base.text import short_repr, shortened
 from tester.judge.trace.payload_decoding import value_of
+from tester.judge.trace.source_lines import SourceLines
+from tester.tools.dialogues.contrast import Contrast
 from tester.tools.dialogues.conversation import Line, Transcript
 from tester.tools.dialogues.forms import fields_of
 from tester.tools.dialogues.habits import entries_of
@@ -19,10 +22,10 @@ _MOST_LINES = 30
 _MOST_ENTRIES = 6
 
 
-def report(search: Search, finding: Finding | None, *, shrinks: bool = True) -> str:
+def report(search: Search, finding: Finding | None, *, shrinks: bool = True, lists_omissions: bool = True) -> str:
     """What `search` has left out and found. The finding is shrunk and explained here."""
     effort = f"{search.runs} dialogue{'s' * (search.runs != 1)} with one server, and {search.cpu_s:.1f} CPU seconds"
-    lines = [f"dialogues leave out {each}" for each in search.habits.left_out]
+    lines = [f"dialogues leave out {each}" for each in search.habits.left_out if lists_omissions]
     if finding is None:
         result = f"no rule broken in {effort}"
         if not search.exchanges:
@@ -41,9 +44,23 @@ def report(search: Search, finding: Finding | None, *, shrinks: bool = True) -> 
         setting += f"; its service takes snapshots at intervals of {script.snapshot_interval}"
     lines += [f"found after {effort}", "", finding.verdict.text, "", f"{setting}:", *_rows(finding.transcript), ""]
     lines += [f"{'from' if depth else 'line':>8}  {site}  {text}" for depth, (site, text) in enumerate(finding.code)]
+    lines += _suspects(search, search.compare(finding))
     lines += [f"    rule  {rule.name}: {rule.claim}{rule.source and f' ({rule.source})'}"]
     lines += [f"  replay  {command_line(replay)}", "", finding.detail]
     return "\n".join(lines).rstrip()
+
+
+def _suspects(search: Search, found: Contrast) -> list[str]:
+    if not found.suspects:
+        return []
+    source, width = SourceLines(search.sources), max(len(line.site) for line in found.suspects)
+    lines = ["", "the lines that best tell failing dialogues from passing ones; a check near them may be missing:"]
+    for line in found.suspects:
+        outcome = "" if line.outcome is None else f"  → {str(line.outcome).lower()}"
+        lines.append(f"  ► {line.site:<{width}}  {shortened(harmless(source[line.site].text, 1000), 80)}{outcome}")
+        counts = f"{line.failing} of {found.failing} that fail, and {line.passing} of {found.passing} that pass"
+        lines.append(f"    {'':<{width}}  in {counts}")
+    return [*lines, ""]
 
 
 def _rows(transcript: Transcript) -> list[str]:

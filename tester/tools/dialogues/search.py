@@ -10,6 +10,7 @@ from labrpc.base.code_rules import IS_IMPLEMENTED, NO_SPIN
 from labrpc.base.verdict import Verdict
 from tester.clusters.run import Enough, Options, Plan, Stretch
 from tester.engine.interrupts import TIME_LIMIT
+from tester.tools.dialogues.contrast import Contrast, Executed, contrast, executed
 from tester.tools.dialogues.conversation import Transcript
 from tester.tools.dialogues.dialogue import Dialogue
 from tester.tools.dialogues.learning import learn, run_body
@@ -24,6 +25,7 @@ _MOST_EVENTS = 30_000
 _MOST_TRIES = 400
 _LONGEST_SHRINKING_S = 30.0
 """Only very slow code reaches the limit of CPU time first. With any other, a seed always gives the same report."""
+_MOST_SHORTER, _COMPARED, _LONGEST_COMPARISON_S = 6, 60, 15.0
 
 
 @dataclass(frozen=True)
@@ -56,6 +58,8 @@ class Search:
         """How many messages the server has been sent in all dialogues."""
         self.exchanges = 0
         """How many requests got a reply in all dialogues. With none, the search has checked nothing."""
+        self.sources: dict[str, str] = {}
+        """Short path -> text, of the code under test. It is known after `compare`."""
 
     @property
     def cpu_s(self) -> float:
@@ -76,8 +80,10 @@ class Search:
                 return finding
         return None
 
-    def play(self, seed: int, script: Script, *, records_code: bool = False) -> Finding | None:
-        """Plays one dialogue. Returns None unless it fails."""
+    def play(
+        self, seed: int, script: Script, *, records_code: bool = False, ran: Executed | None = None
+    ) -> Finding | None:
+        """Plays one dialogue. Returns None unless it fails. With `records_code`, what has run is added to `ran`."""
         transcript, plan = (
             Transcript(),
             Plan(most_events=_MOST_EVENTS, records_code=Stretch() if records_code else None),
@@ -87,6 +93,9 @@ class Search:
         ) as made:
             self.messages += transcript.messages
             self.exchanges += transcript.exchanges
+            if ran is not None and made.run.code_recorder:
+                ran += executed(made.run.code_recorder)
+                self.sources = made.run.code_recorder.recording.sources
             if made.error is None:
                 return None
             verdict = Verdict.of(made.error)
@@ -111,6 +120,27 @@ class Search:
         if finding.transcript.judged is None:
             return finding
         return self.play(finding.seed, finding.script, records_code=True) or finding
+
+    def compare(self, finding: Finding) -> Contrast:
+        """Contrasts dialogues that break the rule of `finding` with those that pass: similar ones, and new ones."""
+        if finding.verdict.breaks(NO_SPIN):
+            return Contrast((), 1, 0)
+        seed, script, steps = finding.seed, finding.script, finding.script.steps
+        shorter = [replace(script, steps=steps[:place] + steps[place + 1 :]) for place in range(len(steps))]
+        dialogues = [(seed, other) for other in (script, *shorter[:_MOST_SHORTER])]
+        dialogues += ((other, draw_script(other)) for other in range(seed + 1, seed + 1 + _COMPARED))
+        failing, passing = list[Executed](), list[Executed]()
+        deadline = self.cpu_s + _LONGEST_COMPARISON_S
+        for dialogue in dialogues:
+            ran: Executed = []
+            other = self.play(*dialogue, records_code=True, ran=ran)
+            if other is None:
+                passing.append(ran)
+            elif other.verdict.rule == finding.verdict.rule:
+                failing.append(ran)
+            if not failing or self.cpu_s > deadline:
+                break
+        return contrast(failing, passing) if failing else Contrast((), 0, 0)
 
     def shrink(self, finding: Finding) -> Finding:
         """A dialogue that fails in the same way, with as few steps and as simple choices as can be found."""

@@ -12,6 +12,7 @@ import pytest
 from labrpc.wire.codec import Record
 from tester.clusters.run import Options
 from tester.instructor import correct_designs
+from tester.judge.trace.source_lines import SourceLines
 from tester.tools.dialogues.forms import Form
 from tester.tools.dialogues.peers import Peers
 from tester.tools.dialogues.search import Search
@@ -125,3 +126,13 @@ def test_dialogues_without_any_exchange_do_not_pass(tmp_path):
     code, printed = run_tester("dialogues", "2A", "--runs=3", "--seed=1", f"--solution={solution}")
     assert code == 2
     golden(printed.splitlines()[-1])
+
+
+@pytest.mark.slow
+def test_the_contrast_with_passing_dialogues_points_at_the_faulty_condition(tmp_path):
+    search = Search(Options(solution=plant_mutant("double-vote", tmp_path)), "2A")
+    found = search.compare(search.shrink(search.find(1, 20)))
+    best = found.suspects[0]
+    assert (SourceLines(search.sources)[best.site].text, best.outcome) == ("if self.voted_for is None:", False)
+    assert (len(found.suspects), best.failing) == (3, found.failing)
+    assert best.passing < found.passing / 2

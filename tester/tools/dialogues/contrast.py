@@ -1,0 +1,65 @@
+"""Finds the lines that tell the dialogues that fail from those that pass.
+
+A statement, and each outcome of a condition, is scored by the Ochiai coefficient: it is high if most dialogues that run
+it fail, and if most that fail run it.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from labrpc.analysis.recording.host import Recorder
+from labrpc.analysis.recording.trail import Seen
+from labrpc.hosts.code.recorded_lines import ENTER, LEAVE
+from labrpc.hosts.code.recorded_values import DECISION
+
+__all__ = ["Contrast", "Executed", "Suspect", "contrast", "executed"]
+
+_MOST = 3
+
+Executed = list[tuple[str, bool | None]]
+"""(site, outcome) of each condition and (site, None) of each statement that has run, once each, the latest first."""
+
+
+class Suspect(NamedTuple):
+    """A statement or a condition's outcome, and in how many failing and passing dialogues it occurs."""
+
+    site: str
+    outcome: bool | None
+    failing: int
+    passing: int
+
+
+class Contrast(NamedTuple):
+    """The best lines, the best first, and how many failing and passing dialogues were compared."""
+
+    suspects: Sequence[Suspect]
+    failing: int
+    passing: int
+
+
+def executed(recorder: Recorder) -> Executed:
+    """Returns what the code under test has run in a recorded dialogue."""
+    found: dict[tuple[str, bool | None], None] = {}
+    for entry in (entry for trail in reversed(recorder.trails) for entry in reversed(trail)):
+        if type(entry) is Seen and entry.label == DECISION:
+            found[entry.site, bool(entry.value)] = None
+        elif type(entry) is str and entry not in (ENTER, LEAVE):
+            found[entry, None] = None
+    return list(found)
+
+
+def contrast(failing: Sequence[Executed], passing: Sequence[Executed]) -> Contrast:
+    """Ranks the lines of `failing[0]` that failing dialogues run more often. Of equal ones a condition comes first."""
+    failed, passed = [set(run) for run in failing], [set(run) for run in passing]
+    counted = (
+        Suspect(*key, sum(key in run for run in failed), sum(key in run for run in passed)) for key in failing[0]
+    )
+    telling = [line for line in counted if line.failing * len(passing) > line.passing * len(failing)]
+    telling.sort(key=lambda line: (-line.failing / math.sqrt(line.failing + line.passing), line.outcome is None))
+    best: dict[str, Suspect] = {}
+    for line in telling:
+        best.setdefault(line.site, line)
+    return Contrast(list(best.values())[:_MOST], len(failing), len(passing))
