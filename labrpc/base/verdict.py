@@ -100,6 +100,7 @@ class Rule:
         kind: "safety": something never happens; "progress": something happens in time; "advice": a means to these
             ends, without which a solution may still give right results.
         part: the first part in which it costs points; "" if it does in all. See `tester.judge.scope`.
+        is_local: whether a correct server keeps it whatever the others send. Reports then show only that server's code.
     """
 
     name: str
@@ -108,6 +109,7 @@ class Rule:
     _: KW_ONLY
     kind: RuleKind = "safety"
     part: str = ""
+    is_local: bool = False
 
     def __post_init__(self) -> None:
         if self.kind not in get_args(RuleKind):

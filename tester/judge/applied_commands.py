@@ -33,7 +33,9 @@ SAME_COMMAND = Rule(
     "same-command", "All servers apply the same command at an index.", "§5.4.3", kind="safety", part="2B"
 )
 """Facts: `command`, as `short_repr` writes it."""
-SNAPSHOT_AHEAD = Rule("snapshot-ahead", "A snapshot does not take the state back.", "§7", kind="safety", part="2B")
+SNAPSHOT_AHEAD = Rule(
+    "snapshot-ahead", "A snapshot does not take the state back.", "§7", kind="safety", part="2B", is_local=True
+)
 SNAPSHOT_STATE = Rule(
     "snapshot-state", "A snapshot is the state at its last included index.", "§7", kind="safety", part="2B"
 )

@@ -24,10 +24,20 @@ from tester.judge.trace.run_elements import Message
 __all__ = ["AT_ONCE_NS", "NEW_TIMEOUT", "STARTS_AS_FOLLOWER", "TIMER_RESET", "ElectionTimers"]
 
 NEW_TIMEOUT = Rule(
-    "new-timeout", "A candidate waits for a new timeout before its next election.", "§5.2", kind="advice", part="2A"
+    "new-timeout",
+    "A candidate waits for a new timeout before its next election.",
+    "§5.2",
+    kind="advice",
+    part="2A",
+    is_local=True,
 )
 STARTS_AS_FOLLOWER = Rule(
-    "starts-as-follower", "A restarted server waits for a timeout before an election.", "§5.2", kind="advice", part="2C"
+    "starts-as-follower",
+    "A restarted server waits for a timeout before an election.",
+    "§5.2",
+    kind="advice",
+    part="2C",
+    is_local=True,
 )
 TIMER_RESET = Rule(
     "timer-reset",
@@ -35,6 +45,7 @@ TIMER_RESET = Rule(
     "§5.2",
     kind="advice",
     part="2A",
+    is_local=True,
 )
 """Facts: `leader`, if it has heard one."""
 

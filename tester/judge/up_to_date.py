@@ -12,10 +12,15 @@ from tester.judge.trace.run_elements import Message
 __all__ = ["OFFERS_ITS_LOG", "UP_TO_DATE", "UpToDate"]
 
 UP_TO_DATE = Rule(
-    "up-to-date", "A server votes only for a log at least as up to date as its own.", "§5.4.1", kind="safety", part="2B"
+    "up-to-date",
+    "A server votes only for a log at least as up to date as its own.",
+    "§5.4.1",
+    kind="safety",
+    part="2B",
+    is_local=True,
 )
 OFFERS_ITS_LOG = Rule(
-    "offers-its-log", "A candidate offers the last entry of its log.", "§5.4.1", kind="advice", part="2B"
+    "offers-its-log", "A candidate offers the last entry of its log.", "§5.4.1", kind="advice", part="2B", is_local=True
 )
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import functools
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
@@ -43,6 +42,21 @@ class Code:
     function: str
     node: ast.stmt
     definition: ast.FunctionDef | ast.AsyncFunctionDef | None
+    loops: tuple[Code, ...] = ()
+    """The loops of its function that it is part of. A `while` with a condition is part of itself."""
+
+    @cached_property
+    def is_definition(self) -> bool:
+        return isinstance(self.node, _FUNCTIONS)
+
+    @cached_property
+    def is_loop(self) -> bool:
+        return isinstance(self.node, ast.While | ast.For | ast.AsyncFor)
+
+    @cached_property
+    def tests_each_turn(self) -> bool:
+        """Whether it is a loop that has a step for each turn. Other loops have one step for all turns."""
+        return isinstance(self.node, ast.While) and self.decides
 
     @cached_property
     def file(self) -> str:
@@ -77,6 +91,10 @@ class Code:
         return isinstance(self.node, ast.If | ast.While | ast.For | ast.AsyncFor | ast.Match) and not is_endless
 
     @cached_property
+    def compares(self) -> bool:
+        return any(isinstance(node, ast.Compare | ast.BoolOp) for node in self.nodes)
+
+    @cached_property
     def computes(self) -> bool:
         """Whether it does more than pass values on."""
         return any(isinstance(it, _COMPUTING) for it in self.nodes)
@@ -86,27 +104,13 @@ class Code:
         """Whether one of its blocks may skip what follows it."""
         return isinstance(self.node, ast.While) or any(isinstance(it, _EXITS) for it in ast.walk(self.node))
 
-    @cached_property
-    def dispatches(self) -> bool:
-        """Whether it only tests a type, or whether there is a value at all."""
-        match getattr(self.node, "test", None):
-            case ast.Call(ast.Name("isinstance")) | ast.Compare(ast.Name(), [ast.Is() | ast.IsNot()], [ast.Constant()]):
-                return True
-        return isinstance(self.node, ast.Match)
-
-    @cached_property
-    def only_checks(self) -> bool:
-        """Whether it is an assertion, or a condition for raising an exception."""
-        return isinstance(self.node, ast.Assert) or (
-            isinstance(self.node, ast.If) and isinstance(self.node.body[0], ast.Raise)
-        )
-
-    @cached_property
-    def is_in_property(self) -> bool:
-        return self.definition is not None and "property" in map(_name, self.definition.decorator_list)
-
     def contains(self, other: Code) -> bool:
         return self.node.lineno < other.node.lineno <= (self.node.end_lineno or 0)
+
+    def has_in_body(self, other: Code) -> bool:
+        """Whether `other` is in the body of this block, and not in its `else`."""
+        body: list[ast.stmt] = getattr(self.node, "body", [self.node])
+        return self.contains(other) and other.node.lineno <= (body[-1].end_lineno or 0)
 
     def value_of(self, variable: str) -> ast.expr | None:
         """The one of several values that it assigns to `variable`; None if all its inputs may matter."""
@@ -161,6 +165,8 @@ class CodeFacts:
             if node not in known:
                 known[node] = code = Code(f"{file}:{node.lineno}", function, node, definitions.get(function))
                 name = function.rpartition(".")[2]
+                earlier = (loop for loop in self._bodies.get(code.definition, ()) if loop.is_loop)
+                code.loops = (*(loop for loop in earlier if loop.has_in_body(code)), *[code] * code.tests_each_turn)
                 if isinstance(node, _FUNCTIONS):
                     definitions[f"{function}.{node.name}".lstrip(".")] = node
                 elif code.definition is not None:
@@ -181,17 +187,6 @@ class CodeFacts:
         """What `code` passes for `field`, if it makes a dataclass that has one."""
         classes = (name for name in code.calls if field in self._fields.get(name, ()))
         return next((code.argument(name, self._fields[name], field) for name in classes), None)
-
-    def is_accessor(self, code: Code) -> bool:
-        """Whether `code` is in a property, or in a method that changes nothing and that several functions call."""
-        name = code.function.rpartition(".")[2]
-        return code.is_in_property or (
-            self._callers[name] > 2 and "." in code.function and not self._changed_by(self.body_around(code))
-        )
-
-    @cached_property
-    def _callers(self) -> Counter[str]:
-        return Counter(name for body in self._bodies.values() for name in {it for code in body for it in code.calls})
 
     def governs(self, decision: Code) -> frozenset[str]:
         """The attributes that may change or stay, depending on `decision`."""

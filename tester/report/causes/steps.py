@@ -11,14 +11,18 @@ from operator import attrgetter
 from typing import Any
 
 from labrpc.analysis.recording.recording import Change, Origin
-from labrpc.analysis.recording.trail import MADE, Received, Trail
+from labrpc.analysis.recording.trail import MADE, Received, Seen, Trail
 from labrpc.hosts.code.recorded_lines import ENTER, LEAVE
+from labrpc.hosts.code.recorded_values import DECISION
 from tester.report.causes.code_facts import Code, CodeFacts
 
-__all__ = ["ANY_ITEM", "Frame", "Step", "Steps"]
+__all__ = ["ANY_ITEM", "Frame", "Step", "Steps", "Values"]
 
 ANY_ITEM = "<any item>"
 _LONGEST_REACTION = 200
+
+Values = dict[str, float | str | None]
+"""Label -> `Seen.value`."""
 
 
 class Frame:
@@ -27,14 +31,31 @@ class Frame:
     Attributes:
         received: the request, if it is a handler.
         is_whole: False if it began before the recording, which then lacks its first steps.
+        arguments: name -> value.
+        turns: a loop -> its current turn, which is a dict of the loop's variables.
     """
 
-    __slots__ = ("caller", "has_returned", "is_whole", "received", "steps", "thread")
+    __slots__ = ("arguments", "caller", "has_returned", "is_whole", "latest", "received", "steps", "thread", "turns")
 
     def __init__(self, caller: Step | None, thread: int, received: Received | None, *, is_whole: bool = True) -> None:
         self.caller, self.thread, self.received, self.is_whole = caller, thread, received, is_whole
         self.steps: list[Step] = []
         self.has_returned = False
+        self.arguments: Values = {}
+        self.turns: dict[Code, Values] = {}
+        self.latest: dict[Code, Step] = {}
+
+    def note(self, code: Code, seen: Seen) -> None:
+        """Files a value under the call, the loop's turn or the step that it belongs to."""
+        if code.is_definition:
+            self.arguments[seen.label] = seen.value
+        elif code.is_loop and not code.tests_each_turn:
+            if seen.label == DECISION:
+                self.turns[code] = {}
+            else:
+                self.turns[code][seen.label] = seen.value
+        elif code in self.latest:
+            self.latest[code].values.setdefault(seen.label, seen.value)
 
 
 class Step:
@@ -43,15 +64,22 @@ class Step:
     Attributes:
         position, number: its places in the trail and in its frame.
         entries: the positions of its accesses, changes and received values.
+        values: what it has read, computed and decided, by label.
+        turns: the turn of each loop around it; see `Frame`. Turns are compared by identity.
     """
 
-    __slots__ = ("callees", "code", "entries", "frame", "number", "of", "position")
+    __slots__ = ("callees", "code", "entries", "frame", "number", "of", "position", "turns", "values")
 
     def __init__(self, of: Steps, code: Code, frame: Frame, position: int) -> None:
         self.of, self.code, self.frame, self.position, self.number = of, code, frame, position, len(frame.steps)
         self.entries: list[int] = []
         self.callees: list[Frame] = []
+        self.values: Values = {}
+        if code.tests_each_turn:
+            frame.turns[code] = {}
+        self.turns = {loop: frame.turns.setdefault(loop, {}) for loop in code.loops}
         frame.steps.append(self)
+        frame.latest[code] = self
 
     @property
     def at(self) -> int:
@@ -61,13 +89,6 @@ class Step:
     @property
     def changes(self) -> list[Change]:
         return [it for it in map(self.of.trail.__getitem__, self.entries) if type(it) is Change]
-
-    def reads_of_a_message(self, field: str) -> bool:
-        """Whether it reads `field` of a message that its host has received."""
-        trail = self.of.trail
-        reads = ((trail[it][0], it) for it in self.entries if type(trail[it]) is tuple and trail[it][1] == field)
-        made = (self.of.last_write(owner, MADE, position) for owner, position in reads)
-        return any(each >= 0 and type(trail[each]) is Received for each in made)
 
     def callers(self) -> list[Step]:
         """Itself, and then the steps that are calling it."""
@@ -185,7 +206,12 @@ class Steps:
         step = received = None
         for position in (each for turn in self.turns[thread] for each in turn):
             entry = trail[position]
-            if type(entry) is not str:
+            if type(entry) is Seen:
+                if stack and entry.site in codes:
+                    stack[-1].note(codes[entry.site], entry)
+                if step is not None:
+                    owners[position] = step
+            elif type(entry) is not str:
                 if step is not None:
                     step.entries.append(position)
                     owners[position] = step

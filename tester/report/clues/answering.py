@@ -10,14 +10,12 @@ from itertools import pairwise
 from labrpc.base.code_rules import CALLS_RETURN
 from tester.base.text import seconds
 from tester.judge.control_results import RESULT_TYPES
-from tester.judge.trace.clerk_run import ClerkRequest
 from tester.judge.trace.payload_decoding import member_name
 from tester.report.clues.clue import Clue, JudgedRun
 
 __all__ = [
     "answered_from_own_state",
     "asked_all_at_once",
-    "done_at_the_same_time",
     "refusal_forgotten",
     "refused_what_it_did",
 ]
@@ -104,27 +102,3 @@ def asked_all_at_once(run: JudgedRun) -> Iterator[Clue]:
                     "attempt that may take effect",
                     (one.request.order, other.request.order),
                 )
-
-
-def done_at_the_same_time(run: JudgedRun) -> Iterator[Clue]:
-    """A server that accepted two concurrent puts of the same version."""
-    if run.applied:  # there the log has an order
-        return
-    accepted: dict[tuple[str, str, int], ClerkRequest] = {}
-    for exchange in sorted(run.clerks.all(), key=lambda each: each.answer_order):
-        if not exchange.is_put or exchange.error != "OK":
-            continue
-        place = exchange.request.target, exchange.key, exchange.version
-        other = accepted.setdefault(place, exchange)
-        first, second = sorted((other, exchange), key=lambda each: each.reply.order if each.reply else 0)
-        is_both = first.reply is not None and second.request.arrival_orders[0] < first.reply.order
-        if is_both and other.request.source != exchange.request.source:
-            yield Clue(
-                f"server {place[0]} accepted {other.request.source}'s and {exchange.request.source}'s "
-                f"{_put(exchange)}; both had reached it before it answered either",
-                (other.answer_order, exchange.answer_order),
-            )
-
-
-def _put(exchange: ClerkRequest) -> str:
-    return f"put({exchange.key!r}, …, version {exchange.version})"

@@ -14,17 +14,8 @@ __all__ = ["command_moved", "snapshot_out_of_order"]
 
 @about(IN_ORDER)
 def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a command came out of order after a leader's snapshot."""
+    """A leader's snapshot that covers the commands which a server has skipped."""
     server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
-    notes = run.applied.get(server, [])
-    before = next((note for note in reversed(notes) if note.value != index), None)
-    if before is not None and before.kind == "snapshot" and before.value == expected - 1 and index < expected:
-        yield Clue(
-            f"server {server} handed the snapshot of index {before.value} to its service at {seconds(before.at)}, and "
-            f"then went on with index {index}, which the snapshot holds already",
-            (before.order,),
-        )
-        return
     incarnation = run.incarnation_at(server, run.reading.events)
     for append in reversed(run.appends_to(server)):
         came = append.message.arrival_orders if append.is_snapshot else []

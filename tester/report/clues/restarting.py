@@ -6,12 +6,11 @@ from collections.abc import Iterator
 
 from tester.base.text import seconds
 from tester.judge.applied_commands import IN_ORDER
-from tester.judge.saved_first import TERM_SAVED
 from tester.judge.trace.raft_run import Incarnation, RaftRun
 from tester.judge.trace.run_elements import Note
 from tester.report.clues.clue import Clue, JudgedRun, about
 
-__all__ = ["applied_too_early", "first_command_after_restart", "forgot_what_it_had_applied", "save_before_the_crash"]
+__all__ = ["applied_too_early", "first_command_after_restart", "forgot_what_it_had_applied"]
 
 
 def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
@@ -97,29 +96,6 @@ def _short_under_way(saves: list[Note], ended: set[int]) -> str:
             f"to {largest}: each save replaces all of the state, and any of them may be the last that survives"
         )
     return ""
-
-
-@about(TERM_SAVED)
-def save_before_the_crash(run: JudgedRun) -> Iterator[Clue]:
-    """The last durable save of a server that came back in an older term."""
-    incarnation = run.incarnation_at(run.host, run.reading.events)
-    if incarnation is None:
-        return
-    begun, ended = run.saves_before(incarnation)
-    saves = [note for note in begun if note.value in ended]
-    short = _short_under_way(begun, ended)
-    if short:
-        yield Clue(short, (begun[-1].order,))
-        return
-    if not saves:
-        return
-    last, largest = saves[-1], max(note.state_size for note in saves)
-    text = f"its last durable save before the crash, at {seconds(last.at)}, has {last.state_size} bytes of Raft state"
-    if 2 * last.state_size < largest and last.snapshot_size < 0:
-        text += f", an earlier one {largest}"
-    if last.snapshot_size >= 0:
-        text += " and came with a snapshot"
-    yield Clue(text, (last.order,))
 
 
 @about(IN_ORDER)

@@ -1,4 +1,4 @@
-"""Clues about stores: versions that go back, requests that are done twice, and where the time of a put goes."""
+"""Clues about stores: gets that mix two puts, requests that are done twice, and where the time of a put goes."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tester.judge.trace.payload_decoding import err_of
 from tester.judge.trace.run_elements import Message
 from tester.report.clues.clue import Clue, JudgedRun, about
 
-__all__ = ["mixed_get", "same_command_twice", "time_of_a_put", "version_went_back"]
+__all__ = ["mixed_get", "same_command_twice", "time_of_a_put"]
 
 
 def _accepted(run: JudgedRun, method: str) -> Iterator[tuple[Message, Message]]:
@@ -23,29 +23,6 @@ def _accepted(run: JudgedRun, method: str) -> Iterator[tuple[Message, Message]]:
     for request, reply in run.answers:
         if request.method == method and isinstance(request.body, Record) and err_of(reply.body) == "OK":
             yield request, reply
-
-
-def version_went_back(run: JudgedRun) -> Iterator[Clue]:
-    """A put that succeeds on an outdated version of its key."""
-    latest: dict[str, tuple[int, Message]] = {}
-    done: set[tuple[str, str, int]] = set()
-    for request, reply in _accepted(run, "KV.put"):
-        fields = request.body.fields
-        key, value, version = fields.get("key"), fields.get("value"), fields.get("version")
-        if not isinstance(key, str) or type(version) is not int or not request.arrival_orders:
-            continue
-        before = latest.get(key)
-        is_new = (key, str(value), version) not in done
-        done.add((key, str(value), version))
-        if before and is_new and version < before[0] and before[1].order < request.arrival_orders[0]:
-            yield Clue(
-                f"server {reply.source} accepted {request.source}'s put({key!r}, …, version {version}) at "
-                f"{seconds(reply.sent)}, though one of version {before[0]} was accepted by {seconds(before[1].sent)}: "
-                "the version of a key never goes back",
-                (before[1].order, reply.order),
-            )
-        if before is None or version > before[0]:
-            latest[key] = version, reply
 
 
 @about(LINEARIZABLE)

@@ -1,4 +1,4 @@
-"""The section of a report that shows the chain of causes: a heading for each place, and its statements."""
+"""The section of a report that shows calls as they ran: a heading for each, and its statements."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from tester.report.causes.chain import ChainLine, Link
 
 __all__ = ["CODE_TITLE", "code_lines"]
 
-CODE_TITLE = "the code behind it (→ what a line assigned or decided)"
+CODE_TITLE = "the code behind it, the likeliest call first (→ what a line decided, read or assigned)"
 
 _LEAST_ROOM = 20
 
 
 def code_lines(chain: Sequence[Link], width: int, *, is_whole: bool = False) -> Iterator[Text]:
-    """The section's lines. A heading or a statement is cut off at `width`, unless `is_whole`."""
+    """The section's lines. A heading or a statement is cut off at `width`, unless `is_whole`. Values never are."""
     sites = max((len(line.site) for link in chain for line in link.lines), default=0)
     room = max(_LEAST_ROOM, width - sites - 4)
     for link in chain:
@@ -29,28 +29,29 @@ def code_lines(chain: Sequence[Link], width: int, *, is_whole: bool = False) -> 
         what = what if is_whole else shortened(what, max(_LEAST_ROOM, width - len(start + end)))
         yield Text.assemble((start, "dim"), (what + end, "bold"))
         for line in link.lines:
-            for number, row in enumerate(_wrapped(line, room) if is_whole else [_cut(line, room)]):
+            for number, row in enumerate(_wrapped(line, room, is_whole)):
                 yield Text.assemble((f"  {'' if number else _safe(line.site):<{sites}}  ", "cyan"), row)
 
 
-def _cut(line: ChainLine, room: int) -> Text:
-    """The outcome gets the room that the code leaves, and at least a third."""
-    code = _safe(line.text)
-    outcome = shortened(_outcome(line), max(room // 3, room - len(code)))
-    return Text.assemble(shortened(code, room - len(outcome)), (outcome, "yellow"))
-
-
-def _wrapped(line: ChainLine, room: int) -> list[Text]:
-    rows, outcome = [Text(row) for row in textwrap.wrap(_safe(line.text), room) or [""]], _outcome(line)
+def _wrapped(line: ChainLine, room: int, is_whole: bool) -> list[Text]:
+    """The outcome follows the code if both fit, or if the code can keep half the room. Otherwise it goes below."""
+    code, outcome = _safe(line.text), _outcome(line)
+    if not is_whole:
+        code = shortened(code, room - len(outcome) if len(outcome) <= room // 2 else room)
+    rows = [Text(row) for row in textwrap.wrap(code, room) or [""]]
     if len(rows[-1]) + len(outcome) > room:
-        return [*rows, *(Text(row, "yellow") for row in textwrap.wrap(outcome, room))]
+        return [*rows, *(Text(row, "yellow") for row in textwrap.wrap(outcome, room, subsequent_indent="    "))]
     rows[-1].append(outcome, "yellow")
     return rows
 
 
 def _outcome(line: ChainLine) -> str:
     """Empty if it would only repeat the statement, as in `self.voted_for = None`."""
-    return "" if line.text.endswith(line.outcome) else f"  → {_safe(line.outcome)}"
+    name, _, value = line.outcome.rpartition("=")
+    is_repeat = line.text.endswith(line.outcome) or (
+        f"{name} = " in line.text and line.text.endswith((f" {value}", f".{value}"))
+    )
+    return "" if is_repeat else f"  → {_safe(line.outcome)}"
 
 
 def _safe(text: str) -> str:

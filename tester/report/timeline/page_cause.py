@@ -35,7 +35,8 @@ class PageCause(Struct, frozen=True, kw_only=True):
     @staticmethod
     def of(causes: Causes, races: Sequence[Race] = ()) -> PageCause:
         clues = [clue.text for clue in causes.clues]
-        return PageCause(chain=causes.chain, findings=causes.findings, races=races, clues=clues, marked=causes.marked)
+        chain = [causes.raised] if causes.raised else causes.chain
+        return PageCause(chain=chain, findings=causes.findings, races=races, clues=clues, marked=causes.marked)
 
 
 NO_CAUSE = PageCause()

@@ -75,7 +75,7 @@ def test_the_headline_figures_are_those_of_their_pages():
 
     quality = " ".join((ROOT / "docs" / "quality.md").read_text().split())
     [(sample, tested, hunted)] = re.findall(r"found, of (\d+) .* three seeds \| (\d+) .*? seconds \| (\d+)", quality)
-    assert re.search(rf"of {sample} from .* found {tested} at the first try, .* minute {hunted}\.", readme)
+    assert re.search(rf"of {sample} from .* found {tested} at the first try, .* minute {hunted}\b", readme)
     wronged = [int(points) for points in re.findall(r"\| (?:yes|no) \| \d+ \| \d+ \| \d+ \| (\d+) \|", quality)]
     [each] = set(wronged) - {0}
     assert re.search(rf"of {len(wronged)} public solutions, .*? {wronged.count(each)} lost {each} points each", readme)

@@ -92,7 +92,8 @@ def _describe(
         text += f"; do_op changes {field if refusal else 'it'}, but {listed(blind)} {verb} not name it"
     elif refusal is not None:
         text += f"; the restore did not bring back {field}[{short_repr(key)}]"
-    return Finding(text, tuple(methods.values()), events, _is_about_the_service(verdict))
+    is_cause = _is_about_the_service(verdict)
+    return Finding(text, tuple(methods.values()), events, is_cause, names_a_lost_field=is_cause and bool(blind))
 
 
 def diverged_replicas(

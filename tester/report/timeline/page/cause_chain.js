@@ -4,8 +4,7 @@
 const MOST_OPEN_RACES = 2;
 const stopsOf = (notices) => notices.flatMap((each) => each.stops);
 
-let chosenStop = stopsOf(cause.findings.filter((each) => each.is_cause))[0] ?? cause.chain.at(-1)
-  ?? stopsOf([...cause.findings, ...cause.races])[0] ?? null;
+let chosenStop = cause.chain[0] ?? stopsOf([...cause.findings, ...cause.races])[0] ?? null;
 const stopButtons = new Map();
 
 /** The stop in the code panel; null while that shows a field or an event. */

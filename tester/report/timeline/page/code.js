@@ -111,7 +111,7 @@ function fillCode() {
     const [file, line, name] = code.sites[site];
     const button = choice(nth ? `called by ${name}` : `${file}:${line} in ${name}`, () => {
       for (const each of frames) each.setAttribute("aria-pressed", String(each === button));
-      showSource([{ file, first: line, last: line }]);
+      showSource({ file, first: line, last: line });
     }, `${file}:${line}`);
     return button;
   });
@@ -125,44 +125,26 @@ function showStop(stop) {
   const files = [...new Set(stop.lines.map(({ file }) => file))].join(", ");
   element("code-of").textContent = stopText(stop);
   element("code-choices").replaceChildren(node("b", stop.function), files && ` in ${files}`);
-  showSource(stop.lines);
+  if (!cause.chain.includes(stop)) return showSource(stop.lines[0]);
+  element("code").replaceChildren(...stop.lines.map((line) => {
+    const row = Object.assign(sourceLine(line.first, line.text), { className: "here", title: line.file });
+    if (line.outcome) row.append(node("mark", line.outcome));
+    if (line.file in sources) row.firstChild.replaceChildren(choice(line.first, () => showSource(line)));
+    return row;
+  }));
+  element("code").scrollTop = 0;
 }
 
 const SOURCE_AROUND = 40; // lines
-const MOST_BETWEEN = 3; // lines between two highlighted statements; more are folded
 
 const sourceLine = (number, text) => around("li", node("b", number), text);
 
-function folded(items) {
-  if (items.length <= MOST_BETWEEN) return items;
-  const fold = sourceLine("⋮", choice(`${items.length} lines`, () => fold.replaceWith(...items)));
-  return [fold];
-}
-
-/** The lines of one file around its `statements`. If the page lacks the file, only the statements. */
-function sourceItems(file, statements) {
-  const lines = sources[file]?.split(/\r?\n/) ?? [];
-  const range = (first, last) => lines.slice(first - 1, last).map((text, nth) => sourceLine(first + nth, text));
-  const items = range(Math.max(1, statements[0].first - SOURCE_AROUND), statements[0].first - 1);
-  let next = statements[0].first;
-  for (const { first, last, text = "", outcome } of statements) {
-    const own = lines[first - 1] === undefined ? [sourceLine(first, text)] : range(Math.max(first, next), last);
-    for (const item of own) item.className = "here";
-    items.push(...folded(range(next, first - 1)), ...own);
-    if (outcome) items.at(-1).append(node("mark", outcome));
-    next = Math.max(next, last + 1);
-  }
-  return [...items, ...range(next, next + SOURCE_AROUND)];
-}
-
-/** Shows the source around `statements`, each { file, first, last, text, outcome }, and highlights them. */
-function showSource(statements) {
-  const list = element("code");
-  const inFile = (file) => statements.filter((each) => each.file === file).sort((a, b) => a.first - b.first);
-  const files = [...new Set(statements.map(({ file }) => file))];
-  list.replaceChildren(...files.flatMap((file) => sourceItems(file, inFile(file))));
-  const here = [...list.querySelectorAll(".here")];
-  if (!here.length) return;
-  const spare = list.clientHeight - (here.at(-1).offsetTop + here.at(-1).offsetHeight - here[0].offsetTop);
-  list.scrollTop = here[0].offsetTop - list.offsetTop - Math.max(0, spare) * 0.6;
+/** Shows the source around a statement, and highlights the statement. */
+function showSource({ file, first, last }) {
+  const [list, start] = [element("code"), Math.max(1, first - SOURCE_AROUND)];
+  const lines = sources[file]?.split(/\r?\n/).slice(start - 1, last + SOURCE_AROUND) ?? [];
+  list.replaceChildren(...lines.map((text, nth) => sourceLine(start + nth, text)));
+  const here = [...list.children].slice(first - start, last - start + 1);
+  for (const item of here) item.className = "here";
+  if (here.length) list.scrollTop = here[0].offsetTop - list.offsetTop - list.clientHeight * 0.5;
 }

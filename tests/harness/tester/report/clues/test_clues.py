@@ -65,7 +65,6 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
     "old-append-shifted": ("test_snapshot_late", 1, "had sent it that command as index 47"),
     "installed-snapshot-not-saved": ("test_snapshot_init", 1, "had taken a snapshot of index 29"),
     "snapshot-not-handed-on": ("test_snapshot_basic", 1, "its service has not got it through apply_ch"),
-    "snapshot-put-by-its-handler": ("test_snapshot_install", 1, "which the snapshot holds already"),
     "applies-again-after-a-snapshot": ("test_snapshot_basic", 1, "a snapshot of index 19 had reached"),
     "handed-over-counted-after-the-put": ("test_snapshot_basic", 1, "out of apply_ch, here index 29"),
     "append-behind-the-snapshot-refused": (
@@ -78,7 +77,6 @@ TOLD = {  # mistake -> (a test that catches it, the seed, what a clue says)
         1,
         "had restarted at",
     ),
-    "empty-value-is-removed": ("test_lock_many_clients_unreliable", 2, "the version of a key never goes back"),
     "lock-not-tested-after-maybe": (
         "test_lock_many_clients_unreliable",
         1,

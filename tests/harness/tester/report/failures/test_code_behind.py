@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import shlex
 import shutil
 
@@ -23,6 +24,7 @@ from tester.report.failures.folder import write_run
 from tester.report.failures.report import Report
 from tester.report.failures.report_text import report_text
 from tester.report.failures.second_run import second_run
+from tester.report.failures.short_report import short_report
 from tests.harness.conftest import ROOT
 from tests.harness.pages import settle
 from tests.harness.solutions import plant_mutant
@@ -45,7 +47,7 @@ def failed(tmp_path):
 
 
 def functions(evidence):
-    return {link.function for link in Report.of(evidence).causes.chain}
+    return {link.function.partition("(")[0] for link in Report.of(evidence).causes.chain}
 
 
 @pytest.mark.slow
@@ -53,7 +55,6 @@ def functions(evidence):
     ("mutant", "test", "function"),
     [
         ("double-vote", "test_many_elections", "Raft._grant_vote_locked"),
-        ("log-not-restored", "test_persist_basic", "Raft._restore"),
         ("reduce-before-maps-end", "test_index", "Coordinator.ask"),
     ],
 )
@@ -159,26 +160,43 @@ def test_the_lines_behind_a_message_of_an_async_raft_are_those_of_its_own_task(f
 
 
 @pytest.mark.slow
-def test_the_chain_of_a_double_vote_stays_on_the_voter_and_shows_its_first_vote(failed):
+def test_a_double_vote_shows_the_call_that_gave_the_second_vote(failed):
     evidence = failed("double-vote", "test_many_elections", [2])
-    chain = Report.of(evidence).causes.chain
-    assert {link.host for link in chain} == {evidence.verdict.hosts[0]}
-    assert {link.event for link in chain} <= set(evidence.verdict.events)
-    assert any(line.outcome.startswith("voted_for = 1") for link in chain for line in link.lines)
+    [link] = Report.of(evidence).causes.chain
+    assert (link.host, link.event) == (evidence.verdict.hosts[0], max(evidence.verdict.events))
+    assert ("if self.voted_for is None:", "false: voted_for=1") in [(row.text, row.outcome) for row in link.lines]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("mutant", "test", "enough"),
+    [
+        (
+            "applies-again-after-a-snapshot",
+            "test_snapshot_basic",
+            r"(?s)in _applier.*values at .*: first=17, last",
+        ),
+        ("lock-held-across-a-call", "test_many_elections", r"waits for Raft.mu, held by"),
+        ("log-not-restored", "test_persist_basic", r"found: .*_restore"),
+    ],
+    ids=["exception", "deadlock", "lost field"],
+)
+def test_a_report_that_has_said_enough_shows_no_calls(failed, mutant, test, enough):
+    text = short_report(Report.of(failed(mutant, test)), place="")
+    assert re.search(enough, text), text
+    assert "the code behind it" not in text
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize(("pause", "is_whole"), [(30, True), (0.5, False)], ids=["whole run", "only its end"])
-def test_a_report_claims_nothing_about_lines_before_its_recording_began(failed, tmp_path, pause, is_whole):
+def test_a_report_shows_no_line_from_before_its_recording_began(failed, tmp_path):
     solution = tmp_path / "solution"
     for package in ("raft", "kvraft", "shardkv"):
         shutil.copytree(ROOT / package, solution / package)
     file, check = solution / "shardkv" / "controller.py", "        if new.number != current"
-    waits = f"        while self.current() != new:\n            time.sleep({pause})\n"
+    waits = "        while self.current() != new:\n            time.sleep(0.5)\n"
     file.write_text(file.read_text().replace(check, waits + check) + "import time\n")
     evidence = failed(solution, "test_group_joins")
-    outcomes = {line.text.strip(): line.outcome for link in Report.of(evidence).causes.chain for line in link.lines}
-    before, after = outcomes["begun, current = self._read_both()"], outcomes["return is_decided"]
-    since = f"not run since {evidence.recording.begin / 1e9:.4f}"
-    assert (evidence.recording.begin == 0) is is_whole
-    assert (before, after) == (("", "not run") if is_whole else (since, since))
+    texts = {line.text.strip() for link in Report.of(evidence).causes.chain for line in link.lines}
+    assert evidence.recording.begin > 0
+    assert "while self.current() != new:" in texts
+    assert not {"begun, current = self._read_both()", "return is_decided"} & texts

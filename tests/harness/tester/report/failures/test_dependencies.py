@@ -6,11 +6,9 @@ import random
 
 import pytest
 
-from labrpc.base.verdict import RULES
 from labrpc.hosts.code.project import Project
 from tester.clusters.own_cluster import ClassCluster
 from tester.clusters.run import Options, Plan, Run, Stretch
-from tester.report.causes import starting_points
 from tester.report.causes.code_facts import CodeFacts
 from tester.report.causes.dependencies import Dependencies, Edge, Question
 
@@ -67,10 +65,6 @@ def test_a_slice_has_exactly_the_statements_that_its_value_comes_from(tmp_path, 
     for question in found:
         found += [it for edge in OF_VALUES for it in graph.of(question).get(edge, ()) if it not in found]
     assert {it.step.code.node.lineno for it in found} & marked == {line for line in marked if result >> line & 1}
-
-
-def test_the_starting_points_name_only_rules_that_exist():
-    assert {*starting_points._ABOUT, *starting_points._OF_ONE_SERVER} <= RULES.keys()
 
 
 STREAM = """\

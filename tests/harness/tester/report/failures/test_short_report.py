@@ -9,7 +9,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from labrpc.base.code_rules import NO_DEADLOCK
 from tester.clusters.run import Options, Run
 from tester.engine.attempt import attempt
 from tester.engine.graded import graded_test
@@ -42,7 +41,7 @@ def report(tmp_path_factory):
 def texts(report, columns=110, **causes):
     """The short report and the whole one."""
     none = dict.fromkeys(("chain", "findings", "clues", "marked", "behind"), ())
-    report = replace(report, causes=SimpleNamespace(**none | causes))
+    report = replace(report, causes=SimpleNamespace(raised=None, **none | causes))
     return [render(report, place="test.py:1", columns=columns) for render in (short_report, report_text)]
 
 
@@ -73,10 +72,10 @@ def test_without_a_chain_the_report_shows_the_last_events_and_the_threads(report
     assert "thread 50." in whole
 
 
-def test_beside_a_chain_only_a_deadlock_shows_the_threads(report):
-    report = replace(report, detail="thread 1 waits")
-    assert report.detail not in texts(report, chain=[LINK])[0]
-    assert report.detail in texts(replace(report, verdict=NO_DEADLOCK.broken("deadlock")), chain=[LINK])[0]
+def test_a_long_value_is_wrapped_and_not_cut_off(report):
+    outcome = ", ".join(f"field{number}={number}" for number in range(20))
+    short, _ = texts(report, chain=[LINK._replace(lines=(LINE._replace(outcome=outcome),))])
+    assert outcome in " ".join(short.split())
 
 
 @pytest.mark.parametrize("is_cause", [False, True])

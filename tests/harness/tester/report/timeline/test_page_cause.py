@@ -123,18 +123,19 @@ def test_a_kept_double_vote_opens_on_both_votes_and_so_do_its_later_pages(open_i
 
 def test_buttons_keys_and_callouts_walk_the_chain(show):
     page = show(journal())
-    assert highlighted(page) == [12]
+    assert highlighted(page) == [3, 9]
     assert page.locator("[data-filter=save]").get_attribute("aria-pressed") == "false"
     assert label(page, "[3]").text.endswith("saves 80 bytes")
 
     page.locator("#chain button").first.click()
-    assert highlighted(page) == [3, 4, 9]
+    assert highlighted(page) == [3, 9]
     assert page.locator("#code mark").all_inner_texts() == ["true", "voted_for = 2"]
     assert page.locator("#cursor-time").inner_text() == "0.111000000 s"
-    page.get_by_role("button", name="4 lines").click()
+    page.locator("#code").get_by_role("button", name="3").click()
+    assert highlighted(page) == [3, 4]
     assert "c = 3" in page.locator("#code").inner_text()
 
-    for key, lines in (("j", [7]), ("k", [3, 4, 9]), ("3", [12])):
+    for key, lines in (("j", [7]), ("k", [3, 9]), ("3", [12])):
         page.keyboard.press(key)
         assert highlighted(page) == lines
     click_label(page, "[2] resets its timer")
@@ -144,7 +145,7 @@ def test_buttons_keys_and_callouts_walk_the_chain(show):
 
 
 def test_findings_and_races_lead_to_their_lines(show):
-    page = show(journal(), cause=replace(MADE_UP, findings=[MADE_UP.findings[0]._replace(is_cause=True)]))
+    page = show(journal(), cause=replace(MADE_UP, chain=[]))
     assert highlighted(page) == [5]
     assert "has lost its vote" in page.locator(".finding").inner_text()
     assert label(page, "2 → 0: vote?")
