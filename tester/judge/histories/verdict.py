@@ -80,7 +80,8 @@ def judge(
     verdict.seconds = time.perf_counter() - began
     verdict.notes += understood.notes
     if verdict.result is CheckResult.OK and verdict.is_vacuous:
-        if verdict.history.operations:  # earlier releases stored empty histories, and these keep their verdict
+        # Earlier releases stored empty histories of their own format, and these keep their verdict.
+        if not isinstance(recorded, History) or recorded.operations:
             verdict.result = CheckResult.UNKNOWN
         verdict.notes.append("No operation succeeded, so the history proves nothing.")
     if verdict.result is CheckResult.OK and understood.unused:

@@ -195,13 +195,17 @@ def test_the_command_runs_as_a_program():
 @pytest.mark.parametrize(
     "history",
     [
-        b'{"format": "raftlab-history", "version": 1, "model": "register"}',
         b"{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :fail :f :write :value 1}",
         b"{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :info :f :write :value 1}",
     ],
-    ids=["empty", "all failed", "none returned"],
+    ids=["all failed", "none returned"],
 )
 def test_a_history_without_a_result_has_no_verdict(tester, history):
     code, out, _ = tester("-", "--model", "register", stdin=history)
     assert code == 2
     golden(out.splitlines()[0])
+
+
+def test_an_empty_history_keeps_the_verdict_of_earlier_releases_and_says_that_it_proves_nothing(tester):
+    code, out, _ = tester("-", stdin=b'{"format": "raftlab-history", "version": 1, "model": "register"}')
+    assert (code, "proves nothing" in out) == (0, True)
