@@ -1,9 +1,9 @@
 """The AST pass that shows values and decisions to `labrpc.analysis.recording`, so that a report can quote them.
 
-    def vote(self, args):       -->   __saw__(args, site, "args") at the start of the function
-    if args.term < self.term:   -->   if __saw__(args.term, site, "args.term") < __saw__(self.term, site, "term"):
+    def take(self, args):       -->   __saw__(args, site, "args") at the start of the function
+    if args.size < self.limit:  -->   if __saw__(args.size, site, "args.size") < __saw__(self.limit, site, "limit"):
                                       and __saw__(True or False, site, DECISION) at the start of each branch
-    count = len(votes)          -->   __saw__(count, site, "count") after the statement
+    count = len(items)          -->   __saw__(count, site, "count") after the statement
     return reply                -->   return __saw__(reply, site, RESULT)
 
 A further argument marks operands and arguments: of an object there, only the class is recorded, which is cheap.

@@ -30,17 +30,15 @@ class Frame:
 
     Attributes:
         received: the request, if it is a handler.
-        is_whole: False if it began before the recording, which then lacks its first steps.
         arguments: name -> value.
         turns: a loop -> its current turn, which is a dict of the loop's variables.
     """
 
-    __slots__ = ("arguments", "caller", "has_returned", "is_whole", "latest", "received", "steps", "thread", "turns")
+    __slots__ = ("arguments", "caller", "latest", "received", "steps", "thread", "turns")
 
-    def __init__(self, caller: Step | None, thread: int, received: Received | None, *, is_whole: bool = True) -> None:
-        self.caller, self.thread, self.received, self.is_whole = caller, thread, received, is_whole
+    def __init__(self, caller: Step | None, thread: int, received: Received | None) -> None:
+        self.caller, self.thread, self.received = caller, thread, received
         self.steps: list[Step] = []
-        self.has_returned = False
         self.arguments: Values = {}
         self.turns: dict[Code, Values] = {}
         self.latest: dict[Code, Step] = {}
@@ -218,11 +216,10 @@ class Steps:
                 elif type(entry) is Received:
                     received = entry
             elif entry == LEAVE:
-                left = stack.pop() if stack else Frame(None, thread, None)
-                step, left.has_returned = left.caller, True
+                step = stack.pop().caller if stack else None
             else:
                 if entry == ENTER or not stack:
-                    stack.append(Frame(step, thread, received, is_whole=entry == ENTER))
+                    stack.append(Frame(step, thread, received))
                     if step is not None:
                         step.callees.append(stack[-1])
                 if entry in codes:
