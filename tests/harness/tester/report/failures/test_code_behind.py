@@ -67,7 +67,7 @@ def test_a_report_ends_with_a_few_lines_and_the_faulty_function_is_among_them(fa
 
 
 @pytest.mark.exhaustive
-def test_a_stale_value_is_followed_back_through_the_freeze_to_its_put(failed, tmp_path):
+def test_a_lost_put_is_followed_back_to_the_install_that_lacked_it(failed, tmp_path):
     solution = tmp_path / "solution"
     for package in ("raft", "kvraft", "shardkv"):
         shutil.copytree(ROOT / package, solution / package)
@@ -75,7 +75,8 @@ def test_a_stale_value_is_followed_back_through_the_freeze_to_its_put(failed, tm
     text = file.read_text().replace(put, f"    shard.stale = dict(shard.entries)\n{put}")
     file.write_text(text.replace("FreezeReply(dict(shard.entries)", "FreezeReply(getattr(shard, 'stale', {})"))
     evidence = failed(solution, "test_shard_storm", range(1, 9))
-    assert {"_freeze", "_put"} <= functions(evidence), report_text(Report.of(evidence), place="")[-3000:]
+    installs = [link for link in Report.of(evidence).causes.chain if link.function == "_install"]
+    assert "shard.entries={}" in [row.outcome for link in installs for row in link.lines]
 
 
 @pytest.mark.slow
