@@ -2,6 +2,9 @@
 
 docs/**/*.md --on_source adds what only a browser can show--> Sphinx --> docs/_build/html
 docs/timelines.py --> timelines/NAME.html, in iframes        docs/_build/handouts, if made --> print/
+
+The build fails if a file has lines of the solutions. Only the pages in `QUOTING` may have a few, and the site for
+students (`make students-site`, which sets the tag `students`) leaves those pages empty.
 """
 
 from __future__ import annotations
@@ -17,11 +20,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from sphinx.errors import ExtensionError
+
 DOCS = Path(__file__).parent
 sys.path.insert(0, str(DOCS))
 sys.path.insert(0, str(DOCS.parent))
 
 import timelines  # noqa: E402  (found by the lines above)
+
+from tester.instructor.release.page_checks import leaks_in_pages  # noqa: E402
 
 # The trees of all pages live until the end. By default, searching them for garbage takes a sixth of the time.
 gc.set_threshold(200_000)
@@ -70,6 +77,9 @@ html_theme_options = {"navigation_with_keys": True}
 HANDOUTS = DOCS / "_build" / "handouts"
 """Where docs/printing.py writes the handouts for printing."""
 
+QUOTING = re.compile(r"gallery/(?!README).*|mutants|reference/(mapreduce|raft|kvraft|shardkv|txnkv)")
+"""The pages that quote the solutions: in reports and diffs, or as docstrings."""
+
 _GALLERY_PICTURE = re.compile(r"^!\[[^\]]*\]\((?P<name>[\w-]+)\.svg\)$", re.MULTILINE)
 _STORY = re.compile(r"<!-- story: (?P<name>[\w-]+)/report -->\n.*?<!-- end -->\n", re.DOTALL)
 
@@ -78,7 +88,9 @@ def on_source(app: Any, docname: str, source: list[str]) -> None:
     """Adds to a page what its Markdown cannot have on other sites: interactive runs, and links to the PDFs."""
     text = source[0]
     frame = functools.partial(_frame, Path(app.outdir) / "timelines")
-    if docname == "gallery/README":
+    if app.tags.has("students") and QUOTING.fullmatch(docname):
+        text = f"{text.partition(chr(10))[0]}\n\nThis page quotes the solution, so only your instructor has it.\n"
+    elif docname == "gallery/README":
         pages = "\n".join(re.findall(r"^\| \d+ \| \[[^\]]+\]\(([\w-]+)\.md\)", text, re.MULTILINE))
         text += f"\n```{{toctree}}\n:hidden:\n\n{pages}\n```\n"
     elif docname.startswith("gallery/"):
@@ -154,12 +166,21 @@ def on_start(app: Any) -> None:
 
 
 def on_finished(app: Any, error: Exception | None) -> None:
-    """Copies the handouts for printing into the site."""
+    """Copies the handouts for printing into the site, and checks the whole site."""
     if error is not None or app.builder.name != "html":
         return
     out = Path(app.outdir)
     if HANDOUTS.exists():
         shutil.copytree(HANDOUTS, out / "print", dirs_exist_ok=True)
+    built = (file for file in out.rglob("*") if file.is_file() and not file.is_relative_to(app.doctreedir))
+    files = {file.relative_to(out).as_posix(): file.read_bytes() for file in built}
+    quoting = [name for name in files if QUOTING.fullmatch(name.removesuffix(".html")) and not app.tags.has("students")]
+    wrong = leaks_in_pages(DOCS.parent, files, quoting)
+    for name in wrong:
+        (out / name).unlink()
+    if wrong:
+        found = "\n".join(wrong.values())
+        raise ExtensionError(f"these files were removed from the site; remove the links or quotes in docs/:\n{found}")
 
 
 def setup(app: Any) -> None:

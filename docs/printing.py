@@ -27,6 +27,10 @@ from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 from pygments.util import ClassNotFound
 
+from labrpc.errors import UsageError
+from tester.instructor.release.page_checks import leaks_in_pages
+from tester.instructor.release.tree_checks import stop_if_wrong
+
 __all__ = ["HANDOUTS", "all_html", "handout_html", "light", "names", "write"]
 
 DOCS = Path(__file__).parent
@@ -103,11 +107,16 @@ def write(folder: Path, *, pdf: bool) -> list[Path]:
     """Writes all pages, and their PDFs if `pdf`; returns the files.
 
     Raises:
+        UsageError: a handout has a line of the solutions. Nothing was written.
         ImportError: WeasyPrint is not installed.
         OSError: WeasyPrint does not find Pango.
     """
-    folder.mkdir(parents=True, exist_ok=True)
     pages = {**{name: handout_html(name) for name in names()}, "all": all_html()}
+    sources = {f"{name}.html": page.encode() for name, page in pages.items()}
+    pictures = (*HANDOUTS.glob("*.svg"), *DOCS.glob("figures/*.svg"))
+    wrong = leaks_in_pages(DOCS.parent, sources | {file.name: file.read_bytes() for file in pictures})
+    stop_if_wrong([*wrong.values()], "nothing was printed, since students must not see these lines")
+    folder.mkdir(parents=True, exist_ok=True)
     rows = [
         f'<li>{escape(_title(name))}: <a href="{name}.html">page</a>, <a href="{name}.pdf">PDF</a></li>'
         for name in names()
@@ -186,12 +195,16 @@ def _linked(found: re.Match[str], link: Callable[[str], str]) -> str:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Writes the handouts, and returns the exit code 0."""
+    """Writes the handouts, and returns the exit code."""
     parser = argparse.ArgumentParser(description="Make the handouts to print.")
     parser.add_argument("folder", type=Path, nargs="?", default=DOCS / "_build" / "handouts")
     parser.add_argument("--html", action="store_true", help="no PDFs")
     options = parser.parse_args(arguments)
-    files = write(options.folder, pdf=not options.html)
+    try:
+        files = write(options.folder, pdf=not options.html)
+    except UsageError as error:
+        print(error, file=sys.stderr)
+        return 2
     print(f"{len(files)} files written into {options.folder}")
     return 0
 

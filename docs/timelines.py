@@ -49,7 +49,8 @@ def write(folder: Path) -> None:
             test, seed = made.test.name, made.run.seed
             facts = {"test": test, "seed": str(seed)}
             evidence = Evidence(made.run, made.error, test)
-            write_run(Path(kept), evidence, replace(Report.of(evidence), facts=facts), f"{name}: {test}, seed {seed}")
+            report = replace(Report.of(evidence), facts=facts, detail="")  # a list of threads quotes the solution
+            write_run(Path(kept), evidence, report, f"{name}: {test}, seed {seed}")
             for page, file in (("timeline.html", f"{name}.html"), ("history.html", f"{name}-history.html")):
                 if (Path(kept) / page).exists():
                     (folder / file).write_bytes((Path(kept) / page).read_bytes())

@@ -9,6 +9,7 @@ from tempfile import TemporaryDirectory
 from rich.console import Console
 
 from labrpc.errors import UsageError
+from tester.base.text import some
 from tester.clusters.run import reference_root
 from tester.course.grade import commands, grading_options
 from tester.course.grade.check_request import CheckRequest
@@ -17,10 +18,11 @@ from tester.course.grade.course_rules import FILE, Course, load_course
 from tester.course.grade.current_score import score
 from tester.course.grade.github_report import GitHubReport
 from tester.course.grade.grades_database import Store
+from tester.course.grade.hand_in import write_hand_in
 from tester.course.grade.job_plan import check_runs, jobs_of
 from tester.course.grade.jobs_and_outcomes import Outcome, Refusal
 from tester.course.grade.progress import GradingProgress
-from tester.course.grade.read_submissions import take_folder
+from tester.course.grade.read_submissions import take_folder, uncommitted
 from tester.course.grade.scores import SubmissionScore, TestScore, shown
 from tester.course.grade.seeds import PublicSeeds, read_seeds
 from tester.course.grade.worker_pool import Limits, LocalPool
@@ -48,11 +50,12 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         runs = known.most
     course = load_course(course_file, parts=commands.names(request.parts), runs=runs)
     course = course.with_all_runs() if request.all_runs else course
-    submission = take_folder(folder, parts=course.parts)
+    submission = take_folder(folder, parts=course.parts, without=request.hand_in or Path(folder, "hand-in.zip"))
     if isinstance(submission, Refusal):
         raise UsageError(f"{folder} would be refused: {submission.reason}")
     source = known or PublicSeeds(range(1, max(rule.runs for rule in course.tests) + 1))
     check_runs(course, source)
+    packed = request.hand_in and write_hand_in(submission, request.hand_in)
     workers = request.workers or worker_count()
     why_not = grading_options.why_not_sandboxed()
     if why_not:
@@ -81,6 +84,10 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
         say(out, sentence, "yellow")
         if command:
             say(out, f"      {command}", "bold")
+    if packed:
+        say(out, f"{request.hand_in} has the {packed} files that were graded; hand it in", "bold")
+    elif paths := uncommitted(folder, submission, course.parts):
+        warn(err, f"not committed: {some(paths)}; a course that collects repositories grades only what you push")
     if report is not None:
         report.write(found)
     if is_stopped:

@@ -22,7 +22,9 @@ class CheckRequest:
     that repeats the failing run. If your course has secret tests, it says how
     many points they add; it cannot run them.
 
-    For example: tester check --parts 2A,2B --runs 50
+    With --hand-in, the files that were graded are packed for you to upload.
+
+    For example: tester check --parts 2A --hand-in hand-in.zip
     """
 
     folder: Annotated[
@@ -48,3 +50,6 @@ class CheckRequest:
     wall_limit: Annotated[float, WALL_LIMIT] = 600.0
     all_runs: Annotated[bool, ALL_RUNS] = False
     github: Annotated[bool, typer.Option("--github", help="Also report the points to GitHub Actions.")] = False
+    hand_in: Annotated[
+        Path | None, typer.Option(metavar="ZIP", help="Also pack the graded files into this zip.", show_default=False)
+    ] = None

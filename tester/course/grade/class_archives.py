@@ -13,7 +13,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tester.course.grade.download_names import is_download
-from tester.course.grade.folders_and_archives import ARCHIVES, FileType, Member, SubmissionSource, archive_source
+from tester.course.grade.folders_and_archives import (
+    ARCHIVES,
+    MOST_ARCHIVE,
+    FileType,
+    Member,
+    SubmissionSource,
+    archive_source,
+)
 from tester.course.grade.graded_files import checked, is_passed_over, plain_path
 from tester.course.grade.submission_names import PACKAGES
 
@@ -82,7 +89,12 @@ class ClassArchive:
             entries = self._entries.values()
             code = {member.path for entry in entries for path, member in entry.inside if _is_code(path, member)}
             self._contents = self._source.read(code)
-        return _Below(self._entries[name].inside, self._contents)
+        return _Below(self._entries[name].inside, self._contents, self._source)
+
+    def contents_of(self, name: str) -> dict[str, bytes]:
+        """Returns path in the entry `name` -> content, for all its files. The path is "" if the entry is a file."""
+        files = {member.path: path for path, member in self._entries[name].inside if member.kind is FileType.FILE}
+        return {files[path]: content for path, content in self._source.read(files, MOST_ARCHIVE).items()}
 
 
 def _entries(members: Sequence[tuple[str, Member]]) -> dict[str, _Entry]:
@@ -134,14 +146,18 @@ def archives_below(source: SubmissionSource) -> list[str]:
 
 
 class _Below:
-    """The files of one student in an archive of many."""
+    """The files of one student in the archive `whole`, of which `contents` have been read already."""
 
-    def __init__(self, inside: Sequence[tuple[str, Member]], contents: Mapping[str, bytes]) -> None:
-        self._inside = inside
-        self._contents = contents
+    def __init__(
+        self, inside: Sequence[tuple[str, Member]], contents: Mapping[str, bytes], whole: SubmissionSource
+    ) -> None:
+        self._inside, self._contents, self._whole = inside, contents, whole
 
     def members(self) -> Iterator[Member]:
         return (Member(path, member.kind) for path, member in self._inside)
 
     def read(self, paths: Collection[str], most: int = 0) -> dict[str, bytes]:
-        return {path: self._contents[member.path] for path, member in self._inside if path in paths}
+        places = {path: member.path for path, member in self._inside if path in paths}
+        helpers = {place for place in places.values() if place not in self._contents}
+        more = self._whole.read(helpers) if helpers else {}
+        return {path: more[place] if place in helpers else self._contents[place] for path, place in places.items()}

@@ -26,9 +26,17 @@ def days_in(seconds: float) -> float:
 
 
 def shown_days(days: float) -> str:
-    """`1 day`, `4.09 days`. It is rounded up, since a part of a day counts as a whole day."""
-    number = f"{math.ceil(round(days * 100, 4)) / 100:g}"
-    return f"{number} {'day' if number == '1' else 'days'}"
+    """Returns `11 minutes`, `1.5 days` or `4 days 3 hours`. A day that has just begun always shows."""
+    if not days or (days >= 1 and not days * 2 % 1):
+        return _counted(days, "day")
+    whole = int(days)
+    hours, minutes = divmod(max(1, round((days - whole) * 1440)), 60)
+    units = {"day": whole, "hour": hours, "minute": 0 if whole and hours else minutes}
+    return " ".join(_counted(count, unit) for unit, count in units.items() if count)
+
+
+def _counted(number: float, unit: str) -> str:
+    return f"{number:g} {unit}{'' if number == 1 else 's'}"
 
 
 def days_between(due: float, at: float, zone: datetime.tzinfo | None) -> float:

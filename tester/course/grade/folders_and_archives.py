@@ -111,13 +111,16 @@ class FolderSource:
     """A folder.
 
     Lists its entries, all files of packages at its top or one folder down, and archives and deeper packages there.
+
+    Args:
+        ignored: the name of an entry that is not listed.
     """
 
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder
+    def __init__(self, folder: Path, ignored: str = "") -> None:
+        self._folder, self._ignored = folder, ignored
 
     def members(self) -> Iterator[Member]:
-        for entry in _entries(self._folder):
+        for entry in (each for each in _entries(self._folder) if each.name != self._ignored):
             yield Member(entry.name, _kind(entry))
             if _kind(entry) is not FileType.FOLDER:
                 continue

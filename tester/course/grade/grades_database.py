@@ -255,13 +255,15 @@ class Store:
     def refusals(self) -> list[Refusal]:
         """The submissions that could not be graded, by name."""
         rows = self._db.execute(
-            "SELECT name, refusal, original, group_concat(part), handed_in FROM submissions WHERE refusal IS NOT NULL "
-            "GROUP BY name, refusal, original, handed_in ORDER BY name, min(part)"
+            "SELECT name, refusal, original, group_concat(part), handed_in, digest, days_late, arrival "
+            "FROM submissions WHERE refusal IS NOT NULL "
+            "GROUP BY name, refusal, original, handed_in, digest, days_late, arrival ORDER BY name, min(part)"
         )
         return [
-            Refusal(name, why, original, tuple(sorted(parts.split(","))), handed_in)
-            for name, why, original, parts, handed_in in rows
-        ]
+            Refusal(name, why, original, tuple(sorted(parts.split(","))), handed_in, content or "", days_late,
+                    msgspec.json.decode(arrival or "{}", type=Arrival))
+            for name, why, original, parts, handed_in, content, days_late, arrival in rows
+        ]  # fmt: skip
 
     def handed_in(self) -> list[Submission | Refusal]:
         """All submissions, then all refusals."""
@@ -417,10 +419,10 @@ def _verdict(text: str, details: str) -> Verdict | None:
 
 
 def _row_of(each: Submission | Refusal) -> tuple[Any, ...]:
-    if isinstance(each, Refusal):
-        return each.original, None, each.reason, "[]", "[]", 0.0, each.handed_in, ""
-    notes, left_out = json.dumps(each.notes), json.dumps(each.left_out)
     arrival = msgspec.json.encode(each.arrival).decode()
+    if isinstance(each, Refusal):
+        return each.original, each.content or None, each.reason, "[]", "[]", each.days_late, each.handed_in, arrival
+    notes, left_out = json.dumps(each.notes), json.dumps(each.left_out)
     return each.original, each.digest, None, notes, left_out, each.days_late, each.handed_in, arrival
 
 

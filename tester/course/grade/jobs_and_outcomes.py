@@ -25,7 +25,8 @@ class Submission:
     Attributes:
         name: the name of its folder, archive or repository; a valid folder name. In a `Store`, its author's key.
         digest: SHA-256 of `files` in hex; identical submissions have the same digest.
-        files: relative path with / (`raft/raft.py`) -> content, for the files that students write.
+        files: relative path with / (`raft/raft.py`) -> content, for the files that students write. Those that
+            were added from the skeleton are below `given_files.GIVEN`.
         left_out: paths in the submission that are not graded.
         notes: remarks for the student (`hand-in.zip is an archive and was not opened`).
         days_late: 0 if it was handed in on time. Where `arrival` has a time, it is derived and not stored.
@@ -51,7 +52,8 @@ class Refusal:
     """A submission that cannot be graded, and the reason.
 
     Attributes:
-        name, original, parts, handed_in: as in `Submission`.
+        name, original, parts, handed_in, days_late, arrival: as in `Submission`. A repair takes over the last three.
+        content: a hash of what was refused, by which the same upload is recognised later; "" if it is unknown.
     """
 
     name: str
@@ -59,6 +61,9 @@ class Refusal:
     original: str = ""
     parts: tuple[str, ...] = ()
     handed_in: str = ""
+    content: str = field(default="", compare=False)
+    days_late: float = 0.0
+    arrival: Arrival = field(default_factory=Arrival)
 
 
 @dataclass(frozen=True, order=True)

@@ -6,6 +6,7 @@ students are is for the roster to say.
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
@@ -66,10 +67,18 @@ def one_of(files: Mapping[str, Taken]) -> Taken:
     chosen = next(iter((valid or files).values()))
     if not valid:
         reasons = "; ".join(reason if file in reason else f"{file}: {reason}" for file, reason in refused.items())
-        return replace(chosen, result=Refusal(chosen.result.name, one_line(reasons), chosen.result.original))
+        return _refused(chosen, reasons, files)
     if len({taken.result.digest for taken in valid.values() if isinstance(taken.result, Submission)}) > 1:
         reason = f"{' and '.join(sorted(valid))} differ, and each could be the submission: hand in only one"
-        return replace(chosen, result=Refusal(chosen.result.name, one_line(reason), chosen.result.original))
+        return _refused(chosen, reason, files)
     assert isinstance(chosen.result, Submission)
     notes = [f"{file} was not graded: {reason.removeprefix(f'{file}: ')}" for file, reason in refused.items()]
     return replace(chosen, result=replace(chosen.result, notes=(*chosen.result.notes, *map(one_line, notes))))
+
+
+def _refused(chosen: Taken, reason: str, files: Mapping[str, Taken]) -> Taken:
+    """Refuses all `files` of a student under the name of the `chosen` one."""
+    results = [each.result for each in files.values()]
+    hashes = sorted(each.content if isinstance(each, Refusal) else each.digest for each in results)
+    content, first = hashlib.sha256(" ".join(hashes).encode()).hexdigest(), chosen.result
+    return replace(chosen, result=Refusal(first.name, one_line(reason), first.original, (), first.handed_in, content))

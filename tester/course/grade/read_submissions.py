@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import shutil
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -31,6 +32,7 @@ from tester.course.grade.folders_and_archives import (
     plain_name,
 )
 from tester.course.grade.git_repositories import GitSource, git_folder
+from tester.course.grade.given_files import completed, given_paths, own_files, skeleton
 from tester.course.grade.graded_files import (
     MOST_FILES,
     OTHER_ARCHIVES,
@@ -45,9 +47,10 @@ from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.limited_process import Overrun, apart
 from tester.course.grade.one_for_each_student import Taken, one_for_each_student, one_of
 from tester.course.grade.submission_names import PACKAGES, folder_list, readable, safe_name
+from tester.course.grade.upload_hash import upload_hash
 from tester.parts import packages_of
 
-__all__ = ["MOST_FILES", "Taken", "digest_of", "doubtful", "passed_over", "take_all", "take_folder"]
+__all__ = ["MOST_FILES", "Taken", "digest_of", "doubtful", "passed_over", "take_all", "take_folder", "uncommitted"]
 
 Deadlines = Callable[[str], float | None]
 """The name of a repository's folder -> its deadline in seconds since 1970, or None."""
@@ -81,6 +84,7 @@ def take_all(
     Raises:
         UsageError: a path does not exist, nothing in it is a submission, or git is needed but not installed.
     """
+    skeleton()  # cached here, so that the processes which read do not each make it
     read = [taken for argument in arguments for taken in _take_argument(argument, parts, until)]
     return sorted(one_for_each_student(read), key=lambda each: each.result.name)
 
@@ -110,9 +114,22 @@ def doubtful(taken: Sequence[Taken]) -> list[str]:
     ]
 
 
-def take_folder(folder: Path, *, parts: Collection[str] = ()) -> Submission | Refusal:
-    """Reads the current files in `folder`, even if it is a git repository with other files in its last commit."""
-    return _take(folder.resolve().name, lambda: FolderSource(folder), parts).result
+def take_folder(folder: Path, *, parts: Collection[str] = (), without: Path | None = None) -> Submission | Refusal:
+    """Reads the current files in `folder`, even if it is a git repository with other files in its last commit.
+
+    Args:
+        without: a file at its top that is not part of it.
+    """
+    ignored = without.name if without is not None and without.resolve().parent == folder.resolve() else ""
+    return _take(folder.resolve().name, lambda: FolderSource(folder, ignored), parts).result
+
+
+def uncommitted(folder: Path, submission: Submission, parts: Collection[str]) -> list[str]:
+    """Returns the graded files in `folder` that differ from its last commit; none if it has no commit with work."""
+    if not ((folder / ".git").is_dir() and shutil.which("git")):
+        return []
+    committed = _take(folder.name, lambda: GitSource(folder / ".git"), parts).result
+    return _differing(committed, submission)
 
 
 def digest_of(files: Mapping[str, bytes]) -> str:
@@ -147,7 +164,20 @@ def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> I
         taken = list(_take_file(path, parts, is_one=bool(owners), is_alone=True))
     else:
         taken = [_take_student(path, parts)]
-    yield from (_owned(each, place.name, owners) for each in taken)
+    for each in taken:
+        yield _with_content(_owned(each, place.name, owners), path)
+
+
+def _with_content(taken: Taken, argument: Path) -> Taken:
+    """Gives a refusal the hash of what was handed in. `argument` is that, or the class that it is in."""
+    if not isinstance(taken.result, Refusal):
+        return taken
+    place, entry = (Path(taken.among), taken.handed_in) if taken.among else (argument, "")
+    try:
+        content = apart(lambda: upload_hash(_class_in(place) if entry and place.is_dir() else place, entry))
+    except Refused:
+        return taken
+    return replace(taken, result=replace(taken.result, content=content))
 
 
 def _is_of_many(path: Path) -> bool:
@@ -366,11 +396,16 @@ def _take_repository(path: Path, parts: Collection[str], rev: str, until: float 
 def _compared(taken: Taken, beside: Submission | Refusal) -> Taken:
     """Adds a note if the working tree differs from the graded commit: the student may have forgotten to commit."""
     result = taken.result
-    if isinstance(result, Refusal) or isinstance(beside, Refusal) or result.digest == beside.digest:
+    if isinstance(result, Refusal) or not (paths := _differing(result, beside)):
         return taken
-    paths = sorted(path for path, _ in result.files.items() ^ beside.files.items())
     note = f"the last commit is graded, but {paths[0]} in the folder differs from it"
     return replace(taken, result=replace(result, notes=(*result.notes, note)))
+
+
+def _differing(first: Submission | Refusal, second: Submission | Refusal) -> list[str]:
+    if isinstance(first, Refusal) or isinstance(second, Refusal):
+        return []
+    return sorted({path for path, _ in own_files(first.files).items() ^ own_files(second.files).items()})
 
 
 def _take_student(folder: Path, parts: Collection[str]) -> Taken:
@@ -429,6 +464,10 @@ def _said(make_source: Callable[[], SubmissionSource], parts: Collection[str]) -
         source = make_source()
         files, left_out, notes = files_of(source, parts)
         committed_at = source.changed_at(_used(files, parts)) if isinstance(source, GitSource) else None
+        files = completed(files, skeleton())
+        needed = {package for part in parts for package in packages_of(part)} & {path.split("/")[0] for path in files}
+        if added := [path for path in given_paths(files) if path.partition("/")[0] in needed]:
+            notes.append(f"not in the submission, so taken from the skeleton: {', '.join(added)}")
         return {"files": files, "left_out": left_out, "notes": notes, "committed_at": committed_at}
     except NothingToGrade as error:
         return {"refused": one_line(str(error)), "nothing": True}

@@ -17,6 +17,7 @@ from msgspec.structs import asdict, replace
 
 from labrpc.base.verdict import Rule
 from tester.course.grade.course_rules import TestRule
+from tester.course.grade.given_files import as_run
 from tester.course.grade.grades_database import Store
 from tester.course.grade.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.grade.needed_runs import NeededRuns
@@ -68,7 +69,7 @@ def do_jobs(
     """
     needed = _needed_runs(store, jobs, rules)
     may_end_early = {rule.test for rule in rules if not rule.all_runs}
-    files = {submission.digest: submission.files for submission in store.submissions()}
+    files = {submission.digest: as_run(submission.files) for submission in store.submissions()}
     doubtful: dict[Job, Result | Lost] = {}
     confirmed: set[tuple[str, str]] = set()
     """Submissions and tests for which a repeated run has shown that the submission is at fault."""

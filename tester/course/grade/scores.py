@@ -27,8 +27,10 @@ from tester.course.grade.needed_runs import NeededRuns
 from tester.engine.status import counts_as
 
 __all__ = [
+    "Grade",
     "Late",
     "PartScore",
+    "Scale",
     "SubmissionScore",
     "TestScore",
     "percent",
@@ -256,6 +258,47 @@ class Late:
 
 
 @dataclass(frozen=True)
+class Scale:
+    """How the points of some parts become one grade in a course system.
+
+    Attributes:
+        out_of: the grade for all points; None if the points are not scaled.
+        is_capped: whether the system takes no grade above the one for all points.
+    """
+
+    parts: tuple[str, ...]
+    out_of: Decimal | None = None
+    is_capped: bool = False
+
+    def most(self, of: Decimal) -> Decimal:
+        """Returns the grade for all `of` points."""
+        return of if self.out_of is None else self.out_of
+
+    def grade(self, total: Decimal, of: Decimal) -> Decimal:
+        """Returns the grade for `total` of `of` points, rounded to hundredths."""
+        grade = _rounded(Fraction(total) * Fraction(self.most(of)) / Fraction(of)) if of else total
+        return min(grade, self.most(of)) if self.is_capped else grade
+
+
+@dataclass(frozen=True)
+class Grade:
+    """A student's `total` of `of` points in the parts of `scale`, and what is uploaded for it."""
+
+    scale: Scale
+    total: Decimal
+    of: Decimal
+
+    @property
+    def value(self) -> Decimal:
+        return self.scale.grade(self.total, self.of)
+
+    @property
+    def is_cut(self) -> bool:
+        """Whether the course system's maximum has lowered it."""
+        return self.scale.is_capped and self.total > self.of
+
+
+@dataclass(frozen=True)
 class SubmissionScore:
     """The score of all that was handed in under one name: one submission, or several for different parts.
 
@@ -263,11 +306,15 @@ class SubmissionScore:
         parts: in the course's order; at least one.
         refused: if a submission for some part could not be graded, the reason; then there is no total.
         slip_days_left: None if the course has no slip days.
+        scales: how the parts are uploaded, as far as that is known.
+        is_trial: whether it is of a course system's test student, who is not one of the class.
     """
 
     parts: tuple[PartScore, ...]
     refused: str = ""
     slip_days_left: int | None = None
+    scales: tuple[Scale, ...] = ()
+    is_trial: bool = False
 
     @property
     def name(self) -> str:
@@ -311,7 +358,19 @@ class SubmissionScore:
             replace(part, tests=tuple(test for test in part.tests if test.rule.visibility not in visibilities))
             for part in self.parts
         ]
-        return replace(self, parts=tuple(part for part in parts if part.tests) or tuple(parts))
+        changed = {new.part for new, old in zip(parts, self.parts, strict=True) if new.tests != old.tests}
+        scales = tuple(scale for scale in self.scales if changed.isdisjoint(scale.parts))
+        return replace(self, parts=tuple(part for part in parts if part.tests) or tuple(parts), scales=scales)
+
+    @property
+    def grades(self) -> tuple[Grade, ...]:
+        """The grade for each of `scales` whose parts have final points."""
+        found = []
+        for scale in self.scales:
+            parts = [part for part in self.parts if part.part in scale.parts]
+            if any(part.is_graded for part in parts) and not any(part.unresolved for part in parts):
+                found.append(Grade(scale, _sum(part.total for part in parts), _sum(part.of for part in parts)))
+        return tuple(found)
 
     @property
     def unresolved(self) -> tuple[TestScore, ...]:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.base.material import place_of
-from tester.course.update.changes import Release
+from tester.course.update.changes import WORKFLOWS, Release
 from tester.course.update.marker import MARKER, marker_in
 from tester.course.update.small_lab import small_lab
 from tester.parts import PACKAGES
@@ -34,7 +34,8 @@ def current_release(course: Path | None = None) -> Release:
     if marker is not None:
         if course is not None:
             raise UsageError(f"--course needs the instructor's lab; the one in {LAB} is a release, so leave it out")
-        files = {file: place.read_bytes() for file in marker.files if (place := place_of(LAB, file)).is_file()}
+        named = (*marker.files, *WORKFLOWS)
+        files = {file: place.read_bytes() for file in named if (place := place_of(LAB, file)).is_file()}
         return Release(marker.student, files, absent=marker.files.keys() - files, is_courses_own=True)
     if not has_solutions():
         raise UsageError(f"the lab in {LAB} has no {MARKER}, so nobody knows what belongs to it; take another copy")

@@ -6,7 +6,9 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from raftlab.labs import HARNESS, INSTALL
+from tester.base.course_parts import FILE as COURSE
 from tester.base.harness_version import project_in
+from tester.base.text import some
 from tester.course.update.apply import kept_folder, new_marker
 from tester.course.update.changed_tests import changed_tests
 from tester.course.update.changes import BESIDE, Release, TreeChanges
@@ -30,6 +32,10 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
     settings = [f"{file}, to compare with {file}{BESIDE}" for file in changes.beside]
     yield from _paragraph("settings that you changed stay as they are, and the release has others:", settings)
     yield from _paragraph("still as you edited them, as the release does not change them:", changes.still_edited)
+    if graded := [file for file in (*changes.still_edited, *changes.beside) if _decides_points(file)]:
+        yield f"a grading does not use the edits in {some(graded)}, so its points may differ from those in this lab"
+        yield "  to undo an edit, delete the file, and update with --restore"
+        yield "  instructors: to grade with an edit, make it in your course's folder or in a clone of raftlab"
     parts = {part_of(file) for file in changes.left_out if file.startswith("tests/")}
     lacking = dict.fromkeys(f"part {part_of(file)}" if part_of(file) in parts else file for file in changes.left_out)
     yield from _paragraph("not in this tree, and not added (--restore adds them):", lacking)
@@ -39,6 +45,10 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
         yield from _paragraph(f"tests may need what the release's skeletons have and your {folder}/ does not:", lines)
     if {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}:
         yield f"the lab needs more packages now: {INSTALL}"
+
+
+def _decides_points(file: str) -> bool:
+    return file == COURSE or (file.partition("/")[0] in ("tests", *HARNESS) and file.endswith(".py"))
 
 
 def _kept(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterator[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -11,17 +12,21 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
 from tester.base.harness_version import version_in
-from tester.course.grade.commands import say
+from tester.course.grade.commands import say, warn
 from tester.course.grade.course_rules import load_course
+from tester.course.grade.given_files import SKELETON
 from tester.course.update.apply import apply
 from tester.course.update.changes import Release, TreeChanges, decide
-from tester.course.update.current_release import LAB, current_release
+from tester.course.update.current_release import LAB, current_release, has_solutions
 from tester.course.update.report import report
 from tester.course.update.small_lab import small_lab, whole_tree
 from tester.course.update.student_tree import StudentTree, is_small, read_tree
 from tester.parts import part_of
 
 __all__ = ["update_tree"]
+
+_DRIFT = "tester.instructor.release.drift"
+"""Students do not have this module."""
 
 
 def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool, course: Path | None = None) -> None:
@@ -54,10 +59,17 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
     for line in lines:
         say(console, line)
     is_new = changes.written or changes.removed or changes.beside
-    if not is_new:
+    behind = [] if course else _behind_course(folder)
+    warn(console, *behind)
+    if not is_new and not behind:
         say(console, f"{folder} has everything of the lab in {LAB}")
-    elif dry_run:
+    elif is_new and dry_run:
         console.print("nothing was written (--dry-run)")
+
+
+def _behind_course(folder: Path) -> list[str]:
+    """Returns how the instructor's tree in `folder` differs from her course, which this update does not renew."""
+    return [*importlib.import_module(_DRIFT).drift_from_course(folder)] if has_solutions() else []
 
 
 def _with_own_parts(release: Release, tree: StudentTree) -> Release:
@@ -67,7 +79,7 @@ def _with_own_parts(release: Release, tree: StudentTree) -> Release:
     packages = [each for each in tree.student if each not in release.student]
     parts = {"", *map(part_of, release.files)}
     own = [file for file in tree.base if file.partition("/")[0] in packages or part_of(file) not in parts]
-    listing = {"Makefile", "README.md"} if own else set()  # they list the parts and packages
+    listing = {"Makefile", "README.md", SKELETON} if own else set()  # they list the parts and packages
     files = {file: content for file, content in release.files.items() if file not in listing}
     absent = {*release.absent, *own, *listing}
     return replace(release, student=(*release.student, *packages), files=files, absent=absent)

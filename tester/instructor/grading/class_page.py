@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import statistics
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
+from types import MappingProxyType
 
 from tester.base.pages.markup import Markup, join, tag
-from tester.course.grade.allowances import Allowance
 from tester.course.grade.jobs_and_outcomes import Refusal
 from tester.course.grade.scores import SubmissionScore, TestScore, percent, shown
+from tester.instructor.grading.class_table import grade_cells
 from tester.instructor.grading.html_elements import Column, anchor, badge, code, link, render, table
 from tester.instructor.grading.results_json import exception_sentences, why_no_points
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.similar_failures import kinds, verdict_of
 from tester.instructor.grading.svg_charts import bar, histogram
+from tester.instructor.grading.unrun_work import unrun_causes
 from tester.parts import PARTS
 from tester.report.failures.failure_kinds import alike
 
@@ -29,22 +31,31 @@ _MOST_VERDICTS = 15
 _MOST_NAMES = 8
 
 
-def class_page(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], course: str) -> bytes:
+def class_page(
+    everybody: Sequence[SubmissionScore],
+    refusals: Sequence[Refusal],
+    course: str,
+    missing: Mapping[str, Sequence[str]] = MappingProxyType({}),
+) -> bytes:
     """The complete page.
 
     Args:
-        scores: sorted by name.
+        everybody: the scores, sorted by name. A test student is listed, but is in no figure.
         course: the course's name.
+        missing: a student's name -> the parts without a submission.
     """
+    scores = [score for score in everybody if not score.is_trial]
     sections = [
+        ("Never ran", "unrun", _unrun(everybody)),
         ("Scores", "scores", _distribution([score for score in scores if not score.refused])),
         ("Parts", "parts", _parts(scores)),
         ("Hardest tests", "hardest", _hardest(scores)),
         ("Commonest verdicts", "verdicts", _verdicts(scores)),
-        ("Unresolved", "unresolved", _unresolved(scores)),
-        ("Refused", "refused", _refused(scores, refusals)),
+        ("Unresolved", "unresolved", _unresolved(everybody)),
+        ("Refused", "refused", _refused(everybody, refusals)),
+        ("No submission", "missing", _missing(missing)),
         ("Flaky", "flaky", _flaky(scores)),
-        ("Submissions", "submissions", _students(scores, refusals)),
+        ("Submissions", "submissions", _students(everybody, refusals)),
         ("All tests", "tests", _tests(scores)),
     ]
     there = [(title, name, pieces) for title, name, pieces in sections if pieces]
@@ -53,7 +64,7 @@ def class_page(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], c
     body = [
         tag("a", "skip to the submissions", href="#submissions", class_="skip"),
         tag("h1", title),
-        _cards(scores, refusals),
+        _cards(scores, refusals, len(missing)),
         jumps,
     ]
     for heading, name, pieces in there:
@@ -71,12 +82,14 @@ def _some(pieces: Sequence[Markup], most: int = _MOST_NAMES) -> Markup:
     return join([join(pieces[:most], ", "), f" and {len(pieces) - most} more" if len(pieces) > most else ""])
 
 
-def _cards(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> Markup:
+def _cards(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], missing: int) -> Markup:
     pending = sum(bool(score.unresolved) for score in scores)
     refused = len(refusals) + sum(bool(score.refused) for score in scores)
     cards = [("submissions graded", str(len(scores))), ("refused", str(refused))]
+    cards.append(("never ran", str(sum(bool(unrun_causes(score)) for score in scores))))
+    cards.append(("without a submission", str(missing)))
     cards.append(("with points pending", str(pending)))
-    cards.append(("late", str(sum(score.deduction > 0 for score in scores))))
+    cards.append(("late", str(sum(any(late.days > late.extension for late in score.lateness) for score in scores))))
     totals = [score.total for score in scores if not score.refused]
     if totals:
         cards.append(("median score", f"{shown(statistics.median(totals))} of {shown(scores[0].of)}"))
@@ -216,6 +229,17 @@ def _refused(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> 
     return _table(caption, columns, [row for _, row in sorted(rows.items())])
 
 
+def _unrun(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    rows = [[_to(score), plain(cause)] for score in scores for cause in unrun_causes(score)]
+    caption = "Work that gets 0 because a package is missing, or because its code cannot be imported or started."
+    return _table(caption, [Column("submission"), Column("why", "words")], rows)
+
+
+def _missing(missing: Mapping[str, Sequence[str]]) -> list[Markup]:
+    rows = [[plain(name), ", ".join(parts)] for name, parts in missing.items()]
+    return _table("Students who have no work for some parts.", [Column("student"), Column("parts", "words")], rows)
+
+
 def _flaky(scores: Sequence[SubmissionScore]) -> list[Markup]:
     rows = []
     for score in scores:
@@ -234,17 +258,20 @@ def _odds(test: TestScore) -> Markup:
 def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> list[Markup]:
     parts = scores[0].parts if scores else ()
     rows: dict[str, list[str]] = {}
+    grades = [*dict.fromkeys(column for score in scores for column in grade_cells(score))]
     for score in scores:
         cells = [badge("pending", "doubt") if part.unresolved else shown(part.points) for part in score.parts]
         late = f"−{shown(score.deduction)}" if score.deduction else ""
         remarks = [*map(plain, filter(None, (why_no_points(score), *score.notes, score.refused)))]
-        if any(part.allowed != Allowance() for part in score.parts):
-            remarks += exception_sentences(score)
-        rows[score.name] = [_to(score), _total(score), *cells, late, join(remarks, "; ")]
+        remarks += exception_sentences(score)
+        remarks += ["Canvas's test student, who is in no figure"] * score.is_trial
+        uploaded = [grade_cells(score).get(column, "") for column in grades]
+        rows[score.name] = [_to(score), _total(score), *cells, late, *uploaded, join(remarks, "; ")]
     for refusal in refusals:
-        rows[refusal.name] = [_to(refusal), badge("refused", "bad"), *[""] * len(parts), "", plain(refusal.reason)]
+        empty = [""] * (len(parts) + 1 + len(grades))
+        rows[refusal.name] = [_to(refusal), badge("refused", "bad"), *empty, plain(refusal.reason)]
     columns = [Column("submission"), Column("total", "number"), *(Column(part.part, "number") for part in parts),
-               Column("late", "number"), Column("notes")]  # fmt: skip
+               Column("late", "number"), *(Column(it, "number") for it in grades), Column("notes")]  # fmt: skip
     of = ", ".join(f"{part.part} {shown(part.of)}" for part in parts)
     caption = f"A line for each submission. Points to earn: {of}." if of else "A line for each submission."
     return [table(caption, columns, [row for _, row in sorted(rows.items())])] if rows else []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import io
 import re
 import zipfile
@@ -14,7 +15,7 @@ from tester.course.grade.scores import SubmissionScore, TestScore, shown
 from tester.instructor.grading.results_json import submission_json
 from tester.instructor.grading.safe_text import cell, csv_text, is_formula, plain
 
-__all__ = ["class_csv", "class_json", "class_workbook"]
+__all__ = ["class_csv", "class_json", "class_workbook", "grade_cells"]
 
 _PENDING, _REFUSED = "pending", "refused"
 _WHO = ("student", "submission", "handed in as", "status")
@@ -38,16 +39,30 @@ def _table(
     parts = list(dict.fromkeys(rule.part for rule in rules))
     sums = ["total", "of", "total at least", "total at most", "days late", "late deduction"]
     head = [*_WHO, *sums, *parts, *(f"{rule.part} {rule.test}" for rule in rules), "notes", "refused"]
-    extras = [column for column, value in _EXTRAS.items() if any(map(value, scores))]
+    last = _EXTRAS | {column: functools.partial(_grade, column) for score in scores for column in grade_cells(score)}
+    extras = [column for column, value in last.items() if any(map(value, scores))]
     lines = [
         [*_names(score.name, score.original, [part.submission for part in score.parts]), *_points(score),
-         "; ".join(score.notes), score.refused, *(_EXTRAS[column](score) for column in extras)]
+         "; ".join(score.notes), score.refused, *(last[column](score) for column in extras)]
         for score in scores
     ]  # fmt: skip
     for refusal in refusals:
         names = _names(refusal.name, refusal.original, [refusal])
         lines.append([*names, _REFUSED, *[""] * (len(head) - len(names) - 2), refusal.reason, *[""] * len(extras)])
     return [[*head, *extras], *sorted(lines, key=lambda line: line[1])]
+
+
+def grade_cells(score: SubmissionScore) -> dict[str, str]:
+    """Returns a column's name -> the grade that is uploaded, for parts whose points are scaled or cut."""
+    return {
+        f"{' '.join(grade.scale.parts)} grade of {shown(grade.scale.most(grade.of))}": shown(grade.value)
+        for grade in score.grades
+        if grade.is_cut or grade.scale.most(grade.of) != grade.of
+    }
+
+
+def _grade(column: str, score: SubmissionScore) -> str:
+    return grade_cells(score).get(column, "")
 
 
 def _names(name: str, original: str, handed_in: Iterable[Submission | Refusal]) -> list[str]:

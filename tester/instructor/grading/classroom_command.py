@@ -44,6 +44,7 @@ def github_command(
 
     path = write_workflow(tree, PLAIN_WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the repository that students copy")
+    typer.echo("students who have a lab get it with git pull, or with tester update from this tree")
     _warn_of_others(tree, path)
 
 

@@ -17,13 +17,13 @@ from labrpc.errors import UsageError
 from raftlab.labs import is_small_lab
 from tester.course.grade.commands import on_os_error
 from tester.course.grade.course_rules import FILE, load_course
+from tester.course.update.changes import WORKFLOWS
 from tester.course.update.marker import MARKER, marker_in
 
 __all__ = ["PLAIN_WORKFLOW", "WORKFLOW", "write_autograder", "write_workflow"]
 
-PLAIN_WORKFLOW = Path(".github", "workflows", "points.yml")
-WORKFLOW = Path(".github", "workflows", "classroom.yml")
-"""Where GitHub Classroom looks for it."""
+PLAIN_WORKFLOW, WORKFLOW = map(Path, WORKFLOWS)
+"""The second is where GitHub Classroom looks for it."""
 
 _SET_UP_MINUTES = 5
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from tester.course.grade.commands import on_os_error
 from tester.course.grade.download_names import owners_in
-from tester.course.grade.scores import SubmissionScore, shown
+from tester.course.grade.scores import Grade, SubmissionScore, shown
 from tester.instructor.grading.archives import packed
 from tester.instructor.grading.class_page import REPORT
 from tester.instructor.grading.spreadsheet import SheetRow
@@ -57,19 +57,18 @@ class Reports:
         return ""
 
 
-def with_summary(comment: str, score: SubmissionScore, *, scaled: str = "", has_report: bool = False) -> str:
+def with_summary(comment: str, score: SubmissionScore, grade: Grade, *, has_report: bool = False) -> str:
     """`comment` with a summary of the points, in place of an earlier summary or at its end.
 
     The summary has only numbers and the names of parts. So it is safe as HTML, and in a spreadsheet.
-
-    Args:
-        scaled: the points in the gradebook, such as `90 of 100`, if they are scaled.
     """
     terms = [f"{part.part} {shown(part.points)} of {shown(part.of)}" for part in score.parts]
     terms += [f"late -{shown(score.deduction)}"] if score.deduction else []
     terms += [f"by the instructor {'+' if score.by_hand > 0 else ''}{shown(score.by_hand)}"] if score.by_hand else []
     terms += [f"total {shown(score.total)} of {shown(score.of)}"] if len(terms) > 1 else []
-    terms += [f"scaled to {scaled}"] if scaled else []
+    if grade.is_cut or grade.scale.out_of is not None:
+        how = "cut" if grade.is_cut else "scaled"
+        terms.append(f"{how} to {shown(grade.value)} of {shown(grade.scale.most(grade.of))}")
     summary = f"[Points: {', '.join(terms)}.{' See the attached report.' if has_report else ''}]"
     replaced, count = _SUMMARY.subn(summary, comment)
     return replaced if count else f"{comment} {summary}".strip()

@@ -6,6 +6,7 @@ import contextlib
 import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
+from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -24,6 +25,7 @@ from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.progress import GradingProgress
 from tester.course.grade.read_submissions import Taken
 from tester.course.grade.run_jobs import needed_jobs
+from tester.course.grade.scores import Scale, SubmissionScore
 from tester.course.grade.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
 from tester.course.grade.worker_pool import Limits, LocalPool, Pool
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
@@ -38,7 +40,10 @@ from tester.instructor.grading.term.facts import Facts, stored_course
 from tester.instructor.grading.term.points import Points, derive, without_work
 from tester.instructor.grading.term.todays_rules import CourseFile, with_todays_rules
 from tester.instructor.grading.terminal_tables import points_table, submissions_table
+from tester.instructor.grading.unrun_work import foreseen_causes, unrun_causes, unrun_lines
 from tester.instructor.grading.write_results import check_place, write
+from tester.instructor.instructor_table import InstructorTable, has_table
+from tester.instructor.release.drift import drift
 
 __all__ = ["grade"]
 
@@ -72,6 +77,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     check_runs(course, seeds)
     why_not = "" if request.scheduler else _why_not_sandboxed(err, request.allow_unsandboxed)
     check_place(request.out)
+    warn(err, *(differences := _drift(request, course)))
     with Store(request.out) as store, stops_on_sigterm():
         try:
             earlier = json.loads(store.fact("course", "{}"))
@@ -80,7 +86,9 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             titles = facts.roster.titles()
             results = [replace(it.result, original=titles.get(key, it.original)) for key, it in download.items()]
             submissions = [each for each in results if isinstance(each, Submission)]
-            plan = list(jobs_of(course, submissions, seeds, store.seeds_before))
+            handles = facts.roster.handles()
+            seeded = (replace(each, original=handles[each.name]) for each in submissions)
+            plan = list(jobs_of(course, seeded, seeds, store.seeds_before))
             kind = "hidden" if isinstance(seeds, HiddenSeeds) else "public"
             with store.transaction():
                 facts.save(store)
@@ -102,6 +110,9 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
             return STOPPED
         points = _show(out, err, store, whole, request)
         warn(err, *changes(facts, points, course.parts), *_missing(facts, course))
+        warn(err, *["the students' lab differs from what was graded, as listed above"] * bool(differences))
+        for line in unrun_lines((each, unrun_causes(each, course.parts)) for each in points.scores.values()):
+            say(err, line, "red")
         facts.save(store)
         return _conclude(err, store, whole, [each for each in results if isinstance(each, Refusal)])
 
@@ -113,9 +124,19 @@ def _read(
     facts, file = Facts.load(store), CourseFile.load(store).after(request.course, request.out, course.parts)
     whole, said = with_todays_rules(store, course, request.course, file.parts)
     warn(err, *recall_shown(facts, store), *said)
-    download = read_class(err, facts, request, course, whole)
+    download = read_class(err, facts, request, course, whole, store.outcomes)
+    _record_scales(facts, request.course, course)
     warn(err, *days_that_stay(facts, stored_course(store), whole))
     return facts, file, whole, download
+
+
+def _record_scales(facts: Facts, path: Path | None, course: Course) -> None:
+    """Records `of` from the course's file, so that reports show the grade before the first upload."""
+    known = {part for scale in facts.scales for part in scale.parts}
+    table = InstructorTable(path) if path is not None and has_table(path) else None
+    for part in (each for each in course.parts if each not in known and course.points_of(each)):
+        if table is not None and (out_of := table.value("of", [part], "--of")):
+            facts.set_scale(Scale((part,), Decimal(str(out_of))))
 
 
 def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) -> int:
@@ -129,8 +150,24 @@ def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) 
     distinct = {each.result.digest for each in download.values() if isinstance(each.result, Submission)}
     out.print(choices_table(course, len(distinct) or 1))
     warn(err, *(f"after a grading, {each}" for each in changes(facts, points, course.parts)), *_missing(facts, course))
+    warn(err, *_drift(request, course))
+    causes = ((each, foreseen_causes(each, course.parts)) for each in _scores_of(facts, points, download, course))
+    warn(err, *unrun_lines(causes, "will not run"))
     say(err, "nothing was graded; to grade, leave out --dry-run")
     return _UNFINISHED if any(isinstance(each.result, Refusal) for each in download.values()) else 0
+
+
+def _scores_of(facts: Facts, points: Points, keys: Collection[str], course: Course) -> list[SubmissionScore]:
+    """Returns the scores that the work of `keys` counts for."""
+    counted = facts.counted()
+    work = {key: counted.get(key, {}).get(course.parts[0]) for key in points.scores}
+    return [points.scores[key] for key, its in work.items() if its is not None and its.name in keys]
+
+
+def _drift(request: GradeRequest, course: Course) -> list[str]:
+    """Returns warnings about how the students' lab differs from what they are graded with."""
+    lab = request.course and has_table(request.course) and InstructorTable(request.course).value("lab", (), "")
+    return drift(lab, request.course, course.parts) if lab and request.course else []
 
 
 def _missing(facts: Facts, course: Course) -> list[str]:

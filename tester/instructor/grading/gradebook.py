@@ -7,14 +7,14 @@ worksheet.csv, grades.sqlite --fill--> Filled --write--> upload.csv: the columns
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from decimal import ROUND_HALF_UP, Decimal
+from decimal import Decimal
 from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.grade.commands import on_os_error
-from tester.course.grade.scores import SubmissionScore, shown
+from tester.course.grade.scores import Grade, Scale, SubmissionScore, shown
 from tester.instructor.grading.archives import zipped
 from tester.instructor.grading.feedback import Reports, name_for_canvas, name_for_moodle, with_summary
 from tester.instructor.grading.results_folder import is_edited, keep_copy
@@ -30,6 +30,8 @@ from tester.instructor.grading.term.facts import open_grading
 from tester.instructor.grading.term.identity import owner_of, spellings
 from tester.instructor.grading.term.teams import best_reading
 from tester.instructor.grading.term.upload import Upload
+from tester.instructor.grading.unrun_work import unrun_causes, unrun_lines
+from tester.instructor.grading.upload_steps import steps_in_canvas, steps_in_moodle
 
 __all__ = ["Filled", "fill"]
 
@@ -55,6 +57,8 @@ class Filled:
         notes: warnings about points that were written.
         reports: the students' reports, by the names under which the course system takes them.
         missing: the students who have neither a submission nor points by hand.
+        unrun: the lines that list zeros for work that never ran.
+        steps: what must be done in the course system.
     """
 
     lines: tuple[tuple[str, ...], ...]
@@ -64,6 +68,8 @@ class Filled:
     notes: tuple[str, ...] = ()
     reports: Mapping[str, bytes] = field(default_factory=dict)
     missing: tuple[str, ...] = ()
+    unrun: tuple[str, ...] = ()
+    steps: tuple[str, ...] = ()
 
     def write(self, path: Path) -> Path | None:
         """Writes the list as CSV, in the form that Moodle and Canvas read.
@@ -121,15 +127,21 @@ def fill(
     with open_grading(grades) as store:
         upload = Upload(store, parts, course, names)
         of = sum(map(upload.course.points_of, parts), Decimal(0))
-        out_of = of if most is None else Decimal(str(most))
+        if most is not None and not of:
+            raise UsageError(
+                f"{', '.join(parts)} has 0 points, which cannot be scaled to {most:g}; leave out --of, or write "
+                f"of = false under [instructor.{parts[0]}] in course.toml"
+            )
         tables = read_tables(gradebook, "", lambda it: not WHO.isdisjoint(it), "name, and one for the points")
         table = best_reading(tables, upload.matcher)
         rows = students_of(table.rows)
         keys_of_rows = upload.match(rows, teams)
         at = _column(table, column, parts, gradebook)
         heads = [row for row in table.rows if row.written[0].strip().lower() == _CANVAS_MOST]
-        _check_most(table, at, heads, out_of)
         is_moodle = _MOODLE.issubset(table.columns)
+        scale = Scale(tuple(sorted(parts)), None if most is None else Decimal(str(most)), is_capped=is_moodle)
+        _check_most(table, at, heads, scale.most(of))
+        upload.set_scale(scale)
         if with_reports and not is_moodle and not _CANVAS.issubset(table.columns):
             raise UsageError(
                 f"--feedback needs Moodle's grading worksheet or Canvas's gradebook, and {gradebook} is neither; "
@@ -145,32 +157,38 @@ def fill(
     left_out, notes, missing = list(dict.fromkeys(left_out)), upload.notes, []
     reports = Reports(grades, upload.points.scores.values(), name_for_moodle if is_moodle else name_for_canvas)
     filled: dict[str, tuple[str, ...]] = {}
-    for row, keys in zip(rows, keys_of_rows, strict=True):
-        if not keys:
-            missing.append(name_in(row))
+    written: dict[str, SubmissionScore] = {}
+    titles = upload.matcher.facts.roster.titles()
+    for row, keys, student in zip(rows, keys_of_rows, upload.students, strict=True):
+        name = plain(titles[student.key]) if student and student.key in titles else name_in(row)
+        if not keys and not (student and student.is_trial):
+            missing.append(name)
             if missing_as_zero and not _why_kept(row, at) and not _number(row.written[at]):
                 filled[row.where] = _with(row.written, at, "0")
         if not keys or any(upload.obstacle(key, part) for part, key in keys.items()):
             continue
         score = upload.score(keys)
-        new = (score.total if most is None else score.total / of * out_of).quantize(Decimal("0.01"), ROUND_HALF_UP)
+        grade = Grade(scale, score.total, of)
+        new = grade.value
         if why := _why_kept(row, at):
             text = f"{why}, so {shown(new)} points are not written; enter them yourself if they count"
-            left_out.append(f"{name_in(row)}: {text}")
+            left_out.append(f"{name}: {text}")
             continue
         if why := reports.add(row, score) if with_reports else "":
-            left_out.append(f"{name_in(row)}: no report, since {why}")
+            left_out.append(f"{name}: no report, since {why}")
         line = row.written
         if is_moodle and _MOODLES_COMMENT in table.columns:
             comment = table.columns.index(_MOODLES_COMMENT)
-            scaled = "" if most is None else f"{shown(new)} of {shown(out_of)}"
-            summary = with_summary(line[comment], score, scaled=scaled, has_report=with_reports and not why)
+            summary = with_summary(line[comment], score, grade, has_report=with_reports and not why)
             line = _with(line, comment, summary)
         filled[row.where] = _with(line, at, shown(new))
+        written[score.name] = score
+        if grade.is_cut:
+            notes.append(f"{name}: {shown(score.total)} of {shown(of)} points, but Moodle takes at most {shown(new)}")
         if _number(row.written[at]) not in (None, new):
-            notes.append(f"{name_in(row)}: {shown(new)} replaces {row.written[at].strip()}")
+            notes.append(f"{name}: {shown(new)} replaces {row.written[at].strip()}")
         if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
-            notes += _if_of_a_team(row, score)
+            notes += _if_of_a_team(row, score, student.name if student else "")
     if missing_as_zero and missing and any(each not in listed for each in upload.graded()):
         notes.append("some submissions are in no line, so check that none of them is of a student who gets 0")
     notes += [
@@ -189,7 +207,21 @@ def fill(
         notes=tuple(dict.fromkeys(notes)),
         reports=reports.files,
         missing=tuple(missing),
+        unrun=tuple(unrun_lines((score, unrun_causes(score)) for score in written.values())),
+        steps=tuple(_steps(table, at, written.values(), has_reports=with_reports)),
     )
+
+
+def _steps(table: Table, at: int, scores: Iterable[SubmissionScore], *, has_reports: bool) -> list[str]:
+    """Returns the steps in the course system that `table` is from; none for another list."""
+    is_late = any(score.deduction for score in scores)
+    if _MOODLE.issubset(table.columns):
+        has_workflow = "marking workflow state" in table.columns
+        return steps_in_moodle(has_reports=has_reports, has_deductions=is_late, has_workflow=has_workflow)
+    if _CANVAS.issubset(table.columns):
+        is_by_hand = any(row.written[at].strip() and not any(row.written[:2]) for row in table.rows[:2])
+        return steps_in_canvas(has_reports=has_reports, has_deductions=is_late, is_posted_by_hand=is_by_hand)
+    return []
 
 
 def _with(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
@@ -210,14 +242,14 @@ def _number(text: str) -> Decimal | None:
     return Decimal(found[0].replace(",", ".")) if found else None
 
 
-def _if_of_a_team(row: SheetRow, score: SubmissionScore) -> list[str]:
+def _if_of_a_team(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
     """A warning if Canvas's file has another name than its student: a team's has the number of one member."""
     return [
         f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
         "with --teams FILE"
         for file in {part.submission.handed_in for part in score.parts}
         if (owner := owner_of(file)).system == "Canvas"
-        and score.original == owner.student
+        and handle == owner.student
         and identity_in(row).sought.isdisjoint(spellings([owner.student], (), [file]))
     ]
 
@@ -242,6 +274,8 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
 
 def _check_most(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -> None:
     """Checks that a full score is one in the course system, too."""
+    if _MOODLE.issubset(table.columns) and "scale" in table.columns:
+        raise UsageError("Moodle grades this assignment on a scale, and skips numbers; set its type of grade to Point")
     texts = [row.written[at] for row in heads] or [row.cells.get(_MOODLES_MOST, "") for row in table.rows[:1]]
     for text in texts:
         most = _number(text)

@@ -108,4 +108,8 @@ def gradebook_command(
             else "give them 0 with --missing-as-zero, or points in exceptions.csv"
         )
         warn(err, f"no submission: {'; '.join(found.missing)}; {what}")
+    for line in found.unrun:
+        say(err, line, "red")
+    for step in found.steps:
+        say(err, step)
     raise typer.Exit(1 if found.left_out else 0)

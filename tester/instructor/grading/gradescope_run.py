@@ -2,7 +2,7 @@
 
     submission/, submission_metadata.json --> tester grade, in a process with a time limit --> results/results.json
 
-If the autograder itself fails, results.json says so and has no score. Only the instructor sees what is printed.
+If the autograder itself fails, results.json says so in place of a result. Only the instructor sees what is printed.
 """
 
 from __future__ import annotations

@@ -13,16 +13,19 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from labrpc.errors import UsageError
 from tester.base.stored_files import decoded
+from tester.base.text import some
 from tester.course.grade.arrival import Arrival
 from tester.course.grade.course_rules import Course
 from tester.course.grade.days_late import DAY_S, days_between, days_in, depends_on_zone, in_zone
-from tester.instructor.grading.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.grading.spreadsheet import SheetRow, Table, list_bytes, read_tables
 from tester.instructor.grading.students_in_list import EXPORTED, TEAM, WHO, name_in
+from tester.instructor.grading.upload_steps import CANVAS_LATE_POLICY
 
-__all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "has_no_submission", "read_late_lists"]
+__all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "has_no_submission", "read_late_lists", "remarks"]
 
 _MOST_DAYS = 10_000
 
@@ -33,6 +36,8 @@ _LATENESS = "lateness h m s"
 """Gradescope's, with extensions."""
 _SECONDS = "seconds late"
 """Canvas's."""
+_DEDUCTED, _UNCOUNTED = "points deducted", "late without a time"
+"""Further cells of an entry in Canvas's list; see `_cells_of_entry`."""
 _STATUS, _MODIFIED = "status", "last modified submission"
 """Moodle's. The status says how late it is, with extensions; the time has no offset from UTC."""
 _MOODLES_TIMES = ("%A, %d %B %Y, %I:%M %p", "%A, %B %d, %Y, %I:%M %p", "%A, %d %B %Y, %H:%M")
@@ -107,6 +112,24 @@ def has_no_submission(row: SheetRow) -> bool:
     return row.cells.get(_STATUS, "").startswith(("No submission", "Missing")) or row.cells.get(_SECONDS) == ""
 
 
+def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
+    """Returns warnings about what a course system's list says of submissions, given as (student, line)."""
+
+    def names(has: Callable[[SheetRow], object]) -> str:
+        return some([*dict.fromkeys(name for name, row in named if has(row))])
+
+    said = []
+    if drafts := names(lambda row: row.cells.get(_STATUS, "").startswith(("Draft", "Reopened"))):
+        said.append(f"Moodle has the work of {drafts} as a draft or reopened; it is graded like any other")
+    if course.late.percent_per_day and (charged := names(lambda row: row.cells.get(_DEDUCTED))):
+        text = f"Canvas's own late policy deducts points from {charged}, and so does [late] in course.toml"
+        said.append(f"{text}; remove [late], or {CANVAS_LATE_POLICY}")
+    if course.late.percent_per_day and (marked := names(lambda row: row.cells.get(_UNCOUNTED))):
+        text = f"Canvas has the status Late for {marked}, but no days, so nothing is deducted"
+        said.append(f"{text}; enter the days beside that status, and save the list again")
+    return said
+
+
 def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
     """The list in the file at `path`: once, or for each encoding that it may have.
 
@@ -176,20 +199,37 @@ def _from_canvas(path: Path) -> list[Table]:
     """
     rows: list[SheetRow] = []
     try:
-        rest = decoded(path.read_bytes()).strip()
+        rest = decoded(list_bytes(path, "--submitted")).strip()
         while rest:
             rest = rest.removeprefix("while(1);")  # Canvas puts it there for browsers
             page, end = json.JSONDecoder().raw_decode(rest)
             rest = rest[end:].lstrip()
-            for each in page:
-                cells = {"user id": str(each["user_id"]), "name": (each.get("user") or {}).get("sortable_name", "")}
-                cells[_SECONDS] = str(each["seconds_late"]) if each.get("submitted_at") else ""
-                cells["submitted at"] = str(each.get("submitted_at") or "")
-                rows.append(SheetRow(f"{path}, entry {len(rows) + 1}", cells))
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+            for entry in page:
+                rows.append(SheetRow(f"{path}, entry {len(rows) + 1}", _cells_of_entry(entry)))
+    except (ValueError, LookupError, TypeError, AttributeError):
         return []
     columns = ("user id", "name", _SECONDS)
     return [Table(columns, tuple(rows), columns)] if rows else []
+
+
+def _cells_of_entry(entry: dict[str, Any]) -> dict[str, str]:
+    """Follows `Tardiness` in Canvas's app/models/submission.rb.
+
+    `seconds_late` counts from the due date even if the work is excused, or has the status Extended, None, Missing or a
+    custom one. Only `late` says whether it counts. Under the status Late, it is the time that the instructor entered.
+    """
+    status, at = entry.get("late_policy_status"), entry.get("submitted_at")
+    is_waived = entry.get("late") is False or status not in (None, "late")
+    is_waived |= bool(entry.get("excused") or entry.get("custom_grade_status_id"))
+    seconds = 0 if is_waived else entry["seconds_late"]
+    return {
+        "user id": str(entry["user_id"]),
+        "name": (entry.get("user") or {}).get("sortable_name", ""),
+        _SECONDS: str(seconds) if at else "",
+        "submitted at": str(at) if at and status != "late" else "",
+        _DEDUCTED: str(entry.get("points_deducted") or ""),
+        _UNCOUNTED: "yes" if at and status == "late" and not seconds else "",
+    }
 
 
 def _span(
@@ -263,6 +303,9 @@ def _timestamp(text: str, where: str, zone: datetime.tzinfo | None) -> float:
     example = "write it like 2026-10-02T08:30:00+02:00"
     plain = re.sub(r"\s*(?:UTC|GMT)$", "+00:00", text)
     plain = re.sub(r"\s+([+-]\d\d:?\d\d)$", r"\1", plain)
+    if found := re.match(r"(\d{4})[/.-](\d\d?)[/.-](\d\d?)(?:[ T]+(\d\d?)(?=:)|$)", plain):
+        date = f"{found[1]}-{found[2]:0>2}-{found[3]:0>2}"
+        plain = f"{date} {found[4]:0>2}{plain[found.end() :]}" if found[4] else date
     try:
         at = datetime.datetime.fromisoformat(plain)
     except ValueError:
@@ -271,7 +314,7 @@ def _timestamp(text: str, where: str, zone: datetime.tzinfo | None) -> float:
             raise UsageError(
                 f"{where}: in {text[:40]!r}, {first} and {second} may be day or month; {example}"
             ) from None
-        raise UsageError(f"{where}: {text[:40]!r} is not a time with an offset from UTC; {example}") from None
+        raise UsageError(f"{where}: {text[:40]!r} cannot be read as a date and a time; {example}") from None
     if at.tzinfo is not None:
         return at.timestamp()
     if ":" not in text:

@@ -18,7 +18,7 @@ from tester.course.grade.course_rules import Course
 from tester.course.grade.days_late import depends_on_zone
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.one_for_each_student import Taken
-from tester.instructor.grading.late_list import LateList, due_of, has_no_submission
+from tester.instructor.grading.late_list import LateList, due_of, has_no_submission, remarks
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow
 from tester.instructor.grading.students_in_list import TEAM, identity_in, name_in, numbers_in
@@ -44,12 +44,14 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
     facts, said, part = matcher.facts, matcher.notes, course.parts[0]
     teams, when = facts.roster.teams_in(part), (course.due_at(part), course.timezone)
     students = matcher.record([identity_in(row) for row, *_ in late_list.lines], enrols=False, among=download)
+    titles = {key: each.original for key, each in download.items()} | facts.roster.titles()
     times: Times = {}
     author_of = _authors(matcher, download)
     senders = {it.number: key for key, each in download.items() for it in each.owners if it.system == "Canvas"}
     late: dict[str, float] = {}
     lost, unknown, unchanged = [], [], []
     is_newer: dict[str, bool] = {}
+    graded: list[tuple[str, SheetRow]] = []
     for (row, arrival, listed), student in zip(late_list.lines, students, strict=True):
         days, own = arrival.days_late(listed, *when), student.key if student else ""
         of_team = teams[own].author if own in teams else ""
@@ -65,6 +67,7 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             elif not key and not late_list.is_whole_class:
                 unknown.append(row)
             continue
+        graded.append((key, row))
         is_newer[key] = is_newer.get(key, True) and _is_newer(
             download[key], row, arrival, facts.work.get(key, {}).get(part)
         )
@@ -72,13 +75,12 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             both = f"{late[key]:g} and {days:g} days late"
             if key == own:
                 raise UsageError(f"{row.where}: {name_in(row)} occurs twice, and is {both}")
-            differ = f"{row.where}: members of {plain(download[key].original)} are {both}"
+            differ = f"{row.where}: members of {plain(titles[key])} are {both}"
             if not late_list.is_whole_class:
                 raise UsageError(f"{differ}; give them all the same days")
             said.append(f"{differ}; the fewest days count for all")  # one of them has an extension
         if days <= late[key]:
             late[key], times[key] = days, (arrival, listed)
-    titles = facts.roster.titles()
     unnamed = [titles[key] for key, it in download.items() if key not in times and isinstance(it.result, Submission)]
     if lost and (unnamed or not late_list.is_whole_class):
         others = unnamed or [each.original for each in download.values()]
@@ -90,7 +92,8 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
             "submissions have them, or remove these lines"
         )
     said += late_list.ignored
-    said += _doubts(course) if late_list.has_times else []
+    said += remarks([(plain(titles[key]), row) for key, row in graded], course)
+    said += _doubts(course, is_anybody_late=any(late.values())) if late_list.has_times else []
     said += _without_zone(course, late_list.near_a_change)
     if late_list.empty:
         said.append(f"{path} does not say when {some(late_list.empty)} handed in, so that counts as on time")
@@ -98,7 +101,7 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
         said.append(
             f"{path} names {some([name_in(row) for row in (*lost, *unknown)])}, but there is no such submission"
         )
-    if late_list.is_whole_class and (newer := [plain(download[key].original) for key in is_newer if is_newer[key]]):
+    if late_list.is_whole_class and (newer := [plain(titles[key]) for key in is_newer if is_newer[key]]):
         text = f"{path} seems older than the work of {some(newer)}, whose lateness may therefore be wrong"
         said.append(f"{text}; download it again, or give another list with --submitted")
     if unchanged:
@@ -146,7 +149,7 @@ def by_commit(course: Course, download: Mapping[str, Taken], said: list[str]) ->
         UsageError: there is no due date.
     """
     due = due_of(course, "--late-by-commit")
-    said += _doubts(course)
+    said += _doubts(course, is_anybody_late=any((it.committed_at or 0) > due.timestamp() for it in download.values()))
     near_a_change = []
     for taken in download.values():
         if taken.committed_at is None and isinstance(taken.result, Submission):
@@ -194,9 +197,12 @@ def _without_zone(course: Course, names: Sequence[str]) -> list[str]:
     ]
 
 
-def _doubts(course: Course) -> list[str]:
-    """A warning if nobody can be late yet: then the date in course.toml is probably that of the example."""
+def _doubts(course: Course, *, is_anybody_late: bool) -> list[str]:
+    """Warns of a due date in the future: then the date in course.toml is probably that of the example."""
     due = course.due_date()
     if due is None or due.timestamp() <= time.time():
         return []
-    return [f"part {', '.join(course.parts)} is due only on {due}, so everybody is on time: look at due in course.toml"]
+    effect = (
+        "but some work has an even later time, and counts as late" if is_anybody_late else "so everybody is on time"
+    )
+    return [f"part {', '.join(course.parts)} is due only on {due}, {effect}: look at due in course.toml"]

@@ -16,6 +16,7 @@ from tester.course.grade.allowances import Allowance
 from tester.course.grade.arrival import Arrival
 from tester.course.grade.commands import warn
 from tester.course.grade.course_rules import Course
+from tester.course.grade.current_score import score
 from tester.course.grade.days_late import shown_days, time_after
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.read_submissions import Taken, doubtful, passed_over, take_all
@@ -32,7 +33,9 @@ from tester.instructor.grading.term.authors import by_author
 from tester.instructor.grading.term.facts import SECOND, Facts, Work
 from tester.instructor.grading.term.identity import identity_of, owner_of, spellings
 from tester.instructor.grading.term.matching import Matcher
+from tester.instructor.grading.term.points import Outcomes
 from tester.instructor.grading.term.renaming import apply_names
+from tester.instructor.grading.term.repairs import Repairs
 from tester.instructor.grading.term.teams import best_reading, claim_work, read_teams, set_teams
 
 __all__ = ["read_class", "record_download"]
@@ -40,7 +43,9 @@ __all__ = ["read_class", "record_download"]
 _MOST_NAMES = 8
 
 
-def read_class(err: Console, facts: Facts, request: GradeRequest, course: Course, term: Course) -> dict[str, Taken]:
+def read_class(
+    err: Console, facts: Facts, request: GradeRequest, course: Course, term: Course, outcomes: Outcomes
+) -> dict[str, Taken]:
     """Adds the command's submissions and lists to `facts`. Returns the submissions by key. Warnings go to `err`.
 
     Args:
@@ -54,23 +59,24 @@ def read_class(err: Console, facts: Facts, request: GradeRequest, course: Course
     taken = take_all(request.submissions, parts=course.parts, until=lambda name: due and due + grace)
     if due is not None:
         trial = copy.deepcopy(facts)
-        download, _ = record_download(trial, taken, request, course)
+        download, _ = record_download(trial, taken, request, course, outcomes)
         apply_exceptions(trial, request.course, term)
         if later := _later_deadlines(due, course, trial, download):
             taken = take_all(request.submissions, parts=course.parts, until=lambda name: later.get(name, due) + grace)
     if beside := passed_over(request.submissions):
         text = f"ignored: {', '.join(beside)}; a submission is a folder, an archive or a repository, "
         warn(err, f"{text}but not a hidden one, nor a grading")
-    download, said = record_download(facts, taken, request, course)
+    download, said = record_download(facts, taken, request, course, outcomes)
     said += apply_exceptions(facts, request.course, term)
-    results = [each.result for each in download.values() if isinstance(each.result, Submission)]
-    notes = [f"{plain(each.original)}: {note}" for each in results for note in each.notes]
+    titles = facts.roster.titles()
+    results = {key: each.result for key, each in download.items() if isinstance(each.result, Submission)}
+    notes = [f"{plain(titles[key])}: {note}" for key, each in results.items() for note in each.notes]
     warn(err, *doubtful(taken), *dict.fromkeys(said), *notes)
     return download
 
 
 def record_download(
-    facts: Facts, taken: Sequence[Taken], request: GradeRequest, course: Course
+    facts: Facts, taken: Sequence[Taken], request: GradeRequest, course: Course, outcomes: Outcomes
 ) -> tuple[dict[str, Taken], list[str]]:
     """Records whose each submission is, and when it came. Returns them by key, and warnings."""
     said: list[str] = []
@@ -84,6 +90,13 @@ def record_download(
     )
     earlier = {*facts.counted()}
     download = by_author(matcher, taken)
+
+    def earns_nothing(work: Submission, part: str) -> bool:
+        stored = score(work, outcomes(work.digest), course, [part])
+        return stored.is_final and not stored.earned
+
+    repairs = Repairs(facts, course.parts, earns_nothing, is_single=len(request.submissions) == 1)
+    said += repairs.keep(download)
     if request.submitted is not None and late_list is not None:
         times = lateness.by_file(request.submitted, late_list, course, matcher, download)
     elif request.late_by_commit or request.at_deadline:
@@ -93,7 +106,7 @@ def record_download(
         said += lateness.by_system(course, taken)
         if course.late.percent_per_day and not any(owner_of(it.handed_in).system == "Canvas" for it in taken):
             said.append("[late] is not applied: without --submitted or --late-by-commit everybody counts as on time")
-    said += _record_work(facts, download, times, request, course)
+    said += _record_work(facts, download, times, request, course, repairs)
     said += lateness.counted_from_earlier(course, [facts.work[key][course.parts[0]] for key in download])
     teams = [team for part in course.parts for team in facts.roster.teams.get(part, ())]
     if request.teams is not None and not any(team.author or facts.work.keys() & {*team.members} for team in teams):
@@ -147,10 +160,16 @@ def _same(facts: Facts, key: str, part: str, taken: Taken) -> Submission | None:
 
 
 def _record_work(
-    facts: Facts, download: Mapping[str, Taken], times: lateness.Times, request: GradeRequest, course: Course
+    facts: Facts,
+    download: Mapping[str, Taken],
+    times: lateness.Times,
+    request: GradeRequest,
+    course: Course,
+    repairs: Repairs,
 ) -> list[str]:
     """Returns a warning for each submission that replaces another: it may be an older version."""
     before, titles = facts.counted(), facts.roster.titles()
+    is_timed = request.submitted is not None or request.late_by_commit or request.at_deadline
     needed = {key for key, each in facts.roster.students.items() if each.is_listed or each.is_team}
     needed |= {key for part in facts.roster.teams for key in facts.roster.teams_in(part)}
     for key in [key for key in facts.work if key not in download]:
@@ -168,7 +187,8 @@ def _record_work(
         if due is not None and due not in dates:
             dates.append(due)
         for key, taken in download.items():
-            facts.put(key, _timed(taken.result, times[key], _same(facts, key, part, taken), due, dates), [part])
+            work = _timed(taken.result, times[key], _same(facts, key, part, taken), due, dates)
+            facts.put(key, repairs.record(key, part, taken, work, is_timed=is_timed), [part])
             facts.contested.pop((key, part), None)
     facts.check_uncontested()
     replaced: dict[tuple[str, str, str], list[str]] = {}
@@ -185,8 +205,6 @@ def _timed(
     work: Work, time: tuple[Arrival, float], same: Submission | None, due: float | None, former: Sequence[float]
 ) -> Work:
     """`work` with its time. What is known of the same files stays, unless the command says something new."""
-    if isinstance(work, Refusal):
-        return work
     arrival, days = time
     if same is not None and time == (structs.replace(same.arrival, due_then=None), same.days_late):
         return replace(work, arrival=same.arrival, days_late=same.days_late)

@@ -26,6 +26,7 @@ __all__ = [
     "days_sentence",
     "exception_sentences",
     "fault_json",
+    "grade_sentences",
     "pending_sentence",
     "points_sentence",
     "refusal_json",
@@ -52,7 +53,7 @@ _NOT_YET_SEEN = frozenset(VISIBILITIES) - {"visible"}
 """Gradescope hides such tests, for a time or for ever, but shows what is said about the submission as a whole."""
 
 _FAULT = (
-    "The autograder itself failed, so there is no score. This says nothing about your submission. "
+    "The autograder itself failed, so this 0 is not your score, and says nothing about your submission. "
     "Please tell your instructor, who can run the autograder again. The error was"
 )
 
@@ -67,6 +68,7 @@ def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = Mappi
     lines = [points_sentence(seen, score)]
     lines += filter(None, [why_no_points(seen)])
     lines += exception_sentences(seen)
+    lines += grade_sentences(seen)
     if seen.unresolved:
         lines.append(pending_sentence(seen))
     if score.refused:
@@ -119,10 +121,12 @@ def refusal_json(refusal: Refusal, of: Decimal) -> dict[str, Any]:
 
 
 def fault_json(fault: str) -> dict[str, Any]:
-    """The results after an error of the autograder itself. They have no score."""
+    """The results after an error of the autograder itself. Gradescope requires a score, or a test that has one."""
+    output, failed = f"{_FAULT}: {plain(fault)}", {"score": 0.0, "max_score": 0.0, "status": "failed", "tags": []}
     return {
         **_COMMON,
-        "output": f"{_FAULT}: {plain(fault)}",
+        "output": output,
+        "tests": [{"name": "the autograder failed", **failed, "output": output}],
         "extra_data": {"raftlab": {"fault": plain(fault), "final": False}},
     }
 
@@ -158,6 +162,16 @@ def exception_sentences(score: SubmissionScore) -> Iterator[str]:
             done.append(f"adjusted the points by {signed(allowed.adjustment)}")
         if done:
             yield f"{part.part}: the instructor {' and '.join(done)}: {'; '.join(allowed.reasons)}"
+
+
+def grade_sentences(score: SubmissionScore) -> Iterator[str]:
+    """Yields a sentence for each grade in the course system that is another number than its points."""
+    for grade in score.grades:
+        most = grade.scale.most(grade.of)
+        if grade.is_cut or most != grade.of:
+            points, cut = f"{shown(grade.total)} of {shown(grade.of)} points", ", its maximum" * grade.is_cut
+            parts = ", ".join(grade.scale.parts)
+            yield f"{parts}: {points} are {shown(grade.value)} of {shown(most)} in the gradebook{cut}"
 
 
 def days_sentence(days: float, extension: float, slip_days: int) -> str:

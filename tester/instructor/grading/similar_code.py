@@ -12,14 +12,12 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-import msgspec
-
 from labrpc.errors import UsageError
 from labrpc.hosts.code.project import modules_in
 from tester.base.shell_words import command_line
-from tester.base.stored_files import load
 from tester.clusters.options import reference_root
 from tester.course.grade.commands import on_os_error
+from tester.course.grade.given_files import skeleton
 from tester.course.grade.grades_database import Store
 from tester.course.grade.imported_modules import imported_modules, module_of
 from tester.course.grade.jobs_and_outcomes import Submission
@@ -30,9 +28,6 @@ from tester.instructor.grading.students_in_list import identity_in
 from tester.instructor.grading.term.facts import Facts, stored_course
 from tester.instructor.grading.term.matching import Matcher
 from tester.instructor.grading.term.teams import read_teams, set_teams
-from tester.instructor.release.own_parts import files_of_own_parts
-from tester.instructor.release.release_rules import FILE as RELEASE_RULES
-from tester.instructor.release.skeleton import ModuleRules, exported_names, skeleton
 from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, packages_of
 
 __all__ = ["LEAST", "REFERENCE", "Comparison", "Pair", "Work", "comparisons", "pairs_in", "similar_line"]
@@ -199,12 +194,6 @@ def _imported(paths: Collection[str], files: Files) -> dict[str, bytes]:
     return {path: source for path, source in files.items() if module_of(path) in used}
 
 
-class _Release(msgspec.Struct):
-    """The part of release.toml that makes skeletons. The rest fails over any file in the checkout that it lacks."""
-
-    modules: dict[str, ModuleRules]
-
-
 def _skeleton_and_reference(package: str) -> tuple[Files, Files]:
     """What students are given of a package, and its solution without the modules that the lab does not use."""
     root = reference_root() if package in LAB_PACKAGES else course_folder()
@@ -213,11 +202,5 @@ def _skeleton_and_reference(package: str) -> tuple[Files, Files]:
         files = {
             file.relative_to(root).as_posix(): file.read_bytes() for _, file in modules_in(package, root / package)
         }
-    if package not in LAB_PACKAGES:
-        return {path: text for path, text in files_of_own_parts().items() if path in files}, files
-    rules = {path: each for path, each in load(root / RELEASE_RULES, _Release).modules.items() if path in files}
-    exported: dict[str, frozenset[str]] = {}
-    for path in sorted(rules, key=lambda path: path.endswith("__init__.py")):  # packages export names of modules
-        exported[module_of(path)] = exported_names(files[path].decode(), rules[path], exported)
-    given = {path: skeleton(files[path].decode(), each, exported).encode() for path, each in rules.items()}
-    return given, _imported(given, files)
+    given = {path: source for path, source in skeleton().items() if path in files}
+    return given, _imported(given, files) if package in LAB_PACKAGES else files

@@ -12,6 +12,7 @@ from tester.instructor.grading.html_elements import Column, anchor, badge, code,
 from tester.instructor.grading.results_json import (
     MOST_KINDS,
     exception_sentences,
+    grade_sentences,
     pending_sentence,
     points_sentence,
     why_no_points,
@@ -99,7 +100,7 @@ def _notes(score: SubmissionScore) -> Iterator[Markup]:
         yield tag("p", f"Not graded: {plain(score.refused)}", class_="note bad")
     if why := why_no_points(score):
         yield tag("p", why, " ", tag("a", "What failed", href="#failed"), class_="note bad")
-    for sentence in exception_sentences(score):
+    for sentence in (*exception_sentences(score), *grade_sentences(score)):
         yield tag("p", sentence, class_="note")
     if score.unresolved:
         yield tag("p", pending_sentence(score), class_="note doubt")

@@ -36,7 +36,7 @@ EXPORTED = re.compile(
     r"status|(maximum )?grade|scale|grade can be changed|last modified .*|feedback comments|online text|marker"
     r"|marking workflow.*|sections?( name)?|total score|max points|submission (time|count)|view count|.* pts"
     r"|assignment (name|url)|(starter code|student repository) url|points (awarded|available)|github id"
-    r"|(canvas )?group id"
+    r"|(canvas )?group id|marker \d+|allow submissions from|due date|cut off date"
 )
 """The other columns that course systems write. Any further one was added by somebody who expects it to count."""
 
@@ -72,12 +72,20 @@ def identity_in(row: SheetRow) -> Identity:
         hints=tuple(filter(None, map(cells.get, _NUMBERS))),
         participant=numbers.get("Moodle", ""),
         is_in_a_team=bool(row.first(TEAM)),
+        is_trial="Canvas" in numbers and _is_test_student(row),
     )
 
 
+def _is_test_student(row: SheetRow) -> bool:
+    """Canvas translates the name of its test student. The login is a SHA-1 hash, and there is no SIS ID."""
+    login = row.first(("sis login id", "login id"))
+    is_hash = re.fullmatch(r"[0-9a-f]{40}", login) is not None and row.cells.get("sis user id") == ""
+    return name_in(row).lower() in ("student, test", "test student") or is_hash
+
+
 def students_of(rows: Iterable[SheetRow]) -> list[SheetRow]:
-    """Without the lines that Canvas adds to a gradebook: the most points, and its student for trying things out."""
-    return [row for row in rows if name_in(row).lower() not in ("", "points possible", "student, test")]
+    """Returns the rows without those that Canvas adds to a gradebook above its students."""
+    return [row for row in rows if name_in(row).lower() not in ("", "points possible")]
 
 
 def numbers_in(row: SheetRow) -> dict[str, str]:

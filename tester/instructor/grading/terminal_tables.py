@@ -10,6 +10,7 @@ from rich.text import Text
 
 from tester.base.text import some
 from tester.course.grade.course_rules import Course
+from tester.course.grade.given_files import own_files
 from tester.course.grade.jobs_and_outcomes import Refusal
 from tester.course.grade.one_for_each_student import Taken
 from tester.course.grade.scores import PartScore, SubmissionScore, shown
@@ -67,7 +68,7 @@ def submissions_table(course: Course, facts: Facts, points: Points, download: Ma
         if isinstance(work, Refusal):
             files = Text(f"refused: {work.reason}", "red")
         else:
-            files = Text(some(sorted(work.files), _MOST_NAMES))
+            files = Text(some(sorted(own_files(work.files)), _MOST_NAMES))
             texts = {each.part: _late(each) for each in points.scores[key].parts if each.part in course.parts}
             late = texts[first] if len({*texts.values()}) == 1 else "\n".join(map(": ".join, texts.items()))
         table.add_row(Text(plain(title)), Text(plain(download[work.name].handed_in)), files, late)

@@ -28,7 +28,7 @@ from tester.instructor.grading.results_json import as_bytes, refusal_json, submi
 from tester.instructor.grading.similar_failures import failing_alike
 from tester.instructor.grading.student_page import failure_folder, refusal_page, student_page
 from tester.instructor.grading.term.facts import Facts
-from tester.instructor.grading.term.points import Points, derive
+from tester.instructor.grading.term.points import Points, derive, missing_students
 from tester.instructor.grading.term.roster_table import roster_csv
 
 __all__ = ["check_place", "write", "write_roster"]
@@ -78,7 +78,7 @@ def write(
         if workbook is not None:
             tree.write("class.xlsx", workbook)
         tree.write("class.json", as_bytes(class_json(scores, refusals, course.name, course.tests)))
-        tree.write("index.html", class_page(scores, refusals, course.name))
+        tree.write("index.html", class_page(scores, refusals, course.name, missing_students(facts, course.parts)))
         tree.write(_ROSTER, roster_csv(facts, course.parts))
     return points
 

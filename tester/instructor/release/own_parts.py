@@ -11,6 +11,7 @@ Lines between marks without a text are left out, with nothing in their place.
 from __future__ import annotations
 
 import ast
+import contextlib
 import re
 from pathlib import Path
 
@@ -24,7 +25,7 @@ from tester.instructor.release.skeleton import SUBSTANTIAL, not_implemented
 from tester.instructor.release.tree_checks import leaks
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, course_folder
 
-__all__ = ["files_of_own_parts", "own_secret_lines", "without_solution"]
+__all__ = ["files_of_own_parts", "own_secret_lines", "own_skeletons", "without_solution"]
 
 _HANDOUTS = "docs/handouts"
 _MARK = re.compile(r"(?P<indent>\s*)#+ *(?P<word>BEGIN|END) SOLUTION\b[: ]*(?P<todo>.*)")
@@ -49,6 +50,27 @@ def own_secret_lines() -> dict[str, str]:
     return _files_and_secret_lines()[1]
 
 
+def own_skeletons() -> dict[str, bytes]:
+    """Returns path -> source, for the course's packages as students are given them.
+
+    A course that only grades may have no solution, or no marks in it. Such a package has no skeleton.
+    """
+    folder, found = course_folder(), dict[str, bytes]()
+    for package in (each for each in PACKAGES if each not in LAB_PACKAGES):
+        assert folder is not None
+        with contextlib.suppress(UsageError):  # a release reports wrong marks
+            modules = _modules_of(folder, package)
+            if any(hidden for _, hidden in modules.values()):
+                found |= {path: text.encode() for path, (text, _) in modules.items()}
+    return found
+
+
+def _modules_of(folder: Path, package: str) -> dict[str, tuple[str, list[str]]]:
+    """Returns path -> the result of `without_solution`, for each module of a package."""
+    files = (file for _, file in modules_in(package, folder / package) if file.stem.isidentifier())
+    return {file.relative_to(folder).as_posix(): without_solution(file) for file in files}
+
+
 def _files_and_secret_lines() -> tuple[dict[str, bytes], dict[str, str]]:
     folder = course_folder()
     if folder is None:
@@ -63,9 +85,7 @@ def _files_and_secret_lines() -> tuple[dict[str, bytes], dict[str, str]]:
     for package in (each for each in PACKAGES if each not in LAB_PACKAGES):
         if not (folder / package / "__init__.py").is_file():
             raise UsageError(f"there is no {folder / package}/__init__.py; put the reference solution there")
-        for file in (file for _, file in modules_in(package, folder / package) if file.stem.isidentifier()):
-            path = file.relative_to(folder).as_posix()
-            text, hidden = without_solution(file)
+        for path, (text, hidden) in _modules_of(folder, package).items():
             if hidden:
                 skeletons[path] = text
                 secret |= {line: path for line in map(str.strip, hidden) if len(line) >= SUBSTANTIAL}

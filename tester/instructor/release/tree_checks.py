@@ -13,6 +13,7 @@ from pathlib import PurePosixPath
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
+from tester.course.grade.given_files import SKELETON
 from tester.course.update.marker import MARKER
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.release_rules import Manifest
@@ -47,7 +48,7 @@ def stop_if_wrong(wrong: Sequence[str], title: str) -> None:
 
 def strangers(manifest: Manifest, tree: Mapping[str, bytes]) -> list[str]:
     """Files that must not be in the tree, and files that are missing."""
-    allowed = {*manifest.of_kind("given"), *manifest.of_kind("made"), MARKER}
+    allowed = {*manifest.of_kind("given"), *manifest.of_kind("made"), MARKER, SKELETON}
     wrong = [
         f"{file} is in the tree, but release.toml does not release it"
         for file in sorted(tree.keys() - allowed - {COURSE})

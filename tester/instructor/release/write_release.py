@@ -16,6 +16,7 @@ from tester.base.shell_words import quoted
 from tester.base.text import some
 from tester.clusters.run import reference_root
 from tester.course.grade.commands import on_os_error, say
+from tester.course.update.changes import WORKFLOWS
 from tester.course.update.marker import MARKER, digest_of, marker_in
 from tester.course.update.small_lab import whole_tree
 from tester.course.update.students_wheel import Wheel, wheel_of
@@ -92,7 +93,7 @@ def _released_files(out: Path) -> Tree:
     assert marker is not None
     with on_os_error(f"{out} cannot be read"):
         files = whole_tree(
-            {file: (out / file).read_bytes() for file in (*marker.files, MARKER) if (out / file).is_file()}
+            {file: (out / file).read_bytes() for file in (*marker.files, MARKER, *WORKFLOWS) if (out / file).is_file()}
         )
     if not any(file.endswith("/update/new_command.py") for file in files):
         raise UsageError(f"the lab in {out} is too old for a wheel; run tester update {quoted(out)} first")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import html
 import importlib
 import os
 import re
@@ -14,6 +15,10 @@ from urllib.parse import unquote
 
 import pytest
 
+from labrpc.errors import UsageError
+from tester.base.pages.document import chart_page
+from tester.base.pages.markup import Markup
+from tester.instructor.release.page_checks import leaks_in_pages
 from tests.harness.docs.documents import DOCS, ROOT
 from tests.harness.pages import IN_LIGHT_AND_DARK, Page
 
@@ -132,6 +137,35 @@ def test_pages_fit_and_their_runs_are_drawn(site, browser, width, color_scheme):
     assert "server 0 voted for 6 and for 5" in run.locator("body").inner_text()
     assert said == []
     context.close()
+
+
+def highlighted(lines: list[str]) -> bytes:
+    return "".join(f"<span>{html.escape(word)}</span> " for line in lines for word in line.split(" ")).encode()
+
+
+@pytest.mark.slow
+def test_lines_of_the_solution_are_found_in_any_kind_of_file():
+    source = (ROOT / "raft" / "raft.py").read_bytes()
+    lines = [line.strip() for line in source.decode().splitlines() if "self." in line and len(line.strip()) > 60]
+    packed = chart_page("", "", css=Markup(""), js=Markup(""), data=lines[:3]).encode()
+    wrong = {
+        "raft.py": source,
+        "page.html": highlighted(lines[:3]),
+        "run.html": packed,
+        "long.html": highlighted(lines),
+    }
+    files = {**wrong, "short.html": highlighted(lines[:3]), "plain.html": b"<p>Raft</p>"}
+    assert leaks_in_pages(ROOT, files, quoting=["short.html", "long.html"]).keys() == wrong.keys()
+
+
+@pytest.mark.slow
+def test_a_handout_that_quotes_the_solution_is_not_printed(printing, tmp_path, monkeypatch):
+    page = highlighted((ROOT / "kvraft" / "clerk.py").read_text().splitlines()).decode()
+    monkeypatch.setattr(printing, "handout_html", lambda name: page * (name == "3a"))
+    monkeypatch.setattr(printing, "all_html", lambda: "")
+    with pytest.raises(UsageError, match=r"3a\.html:1 contains a line of the solution"):
+        printing.write(tmp_path / "out", pdf=True)
+    assert not (tmp_path / "out").exists()
 
 
 # ------------------------------------------------------------------ figures

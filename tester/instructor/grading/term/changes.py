@@ -44,7 +44,7 @@ def recall_shown(facts: Facts, store: Store) -> list[str]:
 
 def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
     """A sentence for each change. `facts.shown` becomes `points`. First points in a `graded` part are no change."""
-    before, facts.shown, said = facts.shown, {}, []
+    before, facts.shown, said, titles = facts.shown, {}, [], facts.roster.titles()
     for key, score in points.scores.items():
         for part in score.parts:
             old = before.get(key, {}).get(part.part)
@@ -57,10 +57,11 @@ def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
             old, new = olds.get(name), news.get(name)
             if old and new and old.points == new.points:
                 continue
+            student = titles.get(key) or (new or olds[name]).name
             gone = "the submission is refused" if name in points.refused.get(key, {}) else "nothing counts any more"
             said.append(
                 plain(
-                    f"{(new or olds[name]).name}, {name}: now {shown(new.points) if new else 'no'} points instead of "
+                    f"{student}, {name}: now {shown(new.points) if new else 'no'} points instead of "
                     f"{shown(old.points) if old else 'none'} ({_why(old, new) if new else gone}); "
                     f"{'upload that part again' if new else 'correct what you have uploaded'}"
                 )

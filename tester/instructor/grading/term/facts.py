@@ -20,6 +20,7 @@ from tester.course.grade.download_names import Owner
 from tester.course.grade.grades_database import FILE, Store
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.one_for_each_student import Taken
+from tester.course.grade.scores import Scale
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.term.identity import Identity, identity_of, owner_of
 from tester.instructor.grading.term.roster import Roster, Student, Team
@@ -44,9 +45,11 @@ class Shown(msgspec.Struct, frozen=True):
 
 @dataclass
 class Facts:
-    """`work`, `exceptions` and `shown` each map a key to parts.
+    """`work`, `exceptions`, `shown` and `replaced` each map a key to parts.
 
     Attributes:
+        replaced: the marks of uploads whose place the stored work has taken; see `repairs`.
+        scales: how points become the grades that are uploaded. Invariant: a part is in at most one.
         dates: part -> the due dates under which it has been graded.
         contested: (key, part) -> a sentence, where this command has given a student two submissions. It is not stored.
     """
@@ -56,6 +59,8 @@ class Facts:
     exceptions: Exceptions = field(default_factory=dict)
     shown: dict[str, dict[str, Shown]] = field(default_factory=dict)
     dates: dict[str, list[float]] = field(default_factory=dict)
+    replaced: dict[str, dict[str, list[str]]] = field(default_factory=dict)
+    scales: list[Scale] = field(default_factory=list)
     contested: dict[tuple[str, str], str] = field(default_factory=dict)
 
     @classmethod
@@ -66,6 +71,8 @@ class Facts:
             exceptions=msgspec.json.decode(store.fact("exceptions", "{}"), type=Exceptions),
             shown=msgspec.json.decode(store.fact("shown", "{}"), type=dict[str, dict[str, Shown]]),
             dates=json.loads(store.fact("dates", "{}")),
+            replaced=json.loads(store.fact("replaced", "{}")),
+            scales=msgspec.json.decode(store.fact("scales", "[]"), type=list[Scale]),
         )
         for each in store.handed_in():
             facts.put(each.name, each, each.parts)
@@ -76,7 +83,7 @@ class Facts:
     def save(self, store: Store) -> None:
         with store.transaction():
             store.replace_all(each for its in self.work.values() for each in its.values())
-            for name in ("roster", "exceptions", "shown", "dates"):
+            for name in ("roster", "exceptions", "shown", "dates", "replaced", "scales"):
                 store.set_fact(name, msgspec.json.encode(getattr(self, name)).decode())
 
     def put(self, key: str, work: Work, parts: Iterable[str]) -> None:
@@ -86,19 +93,27 @@ class Facts:
     def drop(self, key: str, parts: Iterable[str]) -> None:
         for part in list(parts):
             self.work.get(key, {}).pop(part, None)
+            self.replaced.get(key, {}).pop(part, None)
         if not self.work.get(key):
             self.work.pop(key, None)
 
     def move(self, source: Student, target: Student, parts: Iterable[str]) -> None:
         """Gives `target` the work of `source` in these parts, with the files' names and Moodle's numbers."""
         for part in list(parts):
-            work = self.work[source.key][part]
+            work, marks = self.work[source.key][part], self.replaced.get(source.key, {}).get(part)
             self.drop(source.key, [part])
+            if marks:
+                self.replaced.setdefault(target.key, {})[part] = marks
             self.put(target.key, work, [part])
             target.participants.setdefault(part, []).extend(source.participants.pop(part, ()))
             if work.handed_in in source.files:
                 source.files.remove(work.handed_in)
                 target.files.append(work.handed_in)
+
+    def set_scale(self, scale: Scale) -> None:
+        """Records how some parts are uploaded, in place of what was known of them."""
+        others = [each for each in self.scales if {*each.parts}.isdisjoint(scale.parts)]
+        self.scales = sorted([*others, scale], key=lambda each: each.parts)
 
     def check_uncontested(self) -> None:
         """Call it before the facts are stored.
@@ -122,6 +137,7 @@ class Facts:
         for part, numbers in source.participants.items():
             target.participants.setdefault(part, []).extend(numbers)
         target.is_listed |= source.is_listed
+        target.listed_name = target.listed_name or source.listed_name
         if source.key in self.exceptions:
             self.exceptions[target.key] = self.exceptions.pop(source.key) | self.exceptions.get(target.key, {})
         for part in self.shown.get(source.key, {}).keys() - self.shown.get(target.key, {}).keys():
@@ -174,9 +190,12 @@ def open_grading(folder: Path) -> Store:
     Raises:
         UsageError: there is none.
     """
-    if not (folder / FILE).exists():
-        raise UsageError(f"{folder} has no results of tester grade; name the folder that was its --out")
-    return Store(folder)
+    if (folder / FILE).exists():
+        store = Store(folder)
+        if stored_course(store).parts:  # a grading that ended with an error leaves an empty file
+            return store
+        store.close()
+    raise UsageError(f"{folder} has no results of tester grade; grade first, or name the folder that was its --out")
 
 
 def stored_course(store: Store) -> Course:

@@ -35,6 +35,7 @@ class Identity:
         hints: texts that may name a submission, but say nothing beyond this list.
         participant: Moodle's number, which holds for one assignment.
         is_file: whether a file's name says this, and not a list.
+        is_trial: whether it is Canvas's test student.
     """
 
     name: str
@@ -46,6 +47,7 @@ class Identity:
     participant: str = ""
     is_file: bool = False
     is_in_a_team: bool = False
+    is_trial: bool = False
 
     @property
     def marks(self) -> frozenset[Id]:
@@ -81,6 +83,7 @@ def identity_of(taken: Taken) -> Identity:
         files=(taken.handed_in,) if taken.handed_in else (),
         participant=owner.number if owner.system == "Moodle" else "",
         is_file=True,
+        is_trial=(owner.system, owner.student) == ("Canvas", "studenttest"),
     )
 
 

@@ -53,9 +53,11 @@ class Matcher:
         self._members = {key for part in self.parts for key in roster.teams_in(part)}
         self._titles = roster.titles()
         people = [each for each in roster.students.values() if not each.is_team]
-        self._titled = {self._titles[each.key]: each for each in people}
+        handles = roster.handles()
+        self._titled = {its[each.key]: each for its in (self._titles, handles) for each in people}
         for each in people:
-            for spelling in spellings({self._titles[each.key], *each.names}, (it for _, it in each.ids), each.files):
+            names = {self._titles[each.key], handles[each.key], *each.names}
+            for spelling in spellings(names, (it for _, it in each.ids), each.files):
                 self._spelt[spelling].add(each)
             for mark in self._marks_of(each):
                 self._marked[_comparable(mark)].add(each)
@@ -79,7 +81,9 @@ class Matcher:
                 student = found[at] = new[same] = new.get(same) or self.facts.roster.enrol(identity.name)
             if student is not None:
                 self._learn(student, identity)
-                student.is_listed |= enrols and not identity.is_file
+                if enrols and not identity.is_file:
+                    student.is_listed = True
+                    student.listed_name = _listed_name(student, identity)
         self.refresh()
         return found
 
@@ -236,6 +240,8 @@ class Matcher:
                 self.notes.append(plain(f"{identity.where} counts for {self._title(student)}, who was graded before"))
             if is_first or (is_new and is_sure):
                 student.name = readable(identity.name)
+            if is_new and is_sure and not is_first and not any(kind == CANVAS for kind, _ in identity.ids):
+                student.listed_name = ""  # the student has a new name, which the lists do not have yet
         if identity.names and not student.names and student.name.isdigit():  # only an id was known
             student.name = readable(identity.name)
         own = (each for each in identity.ids if self._is_free(each, student))
@@ -307,6 +313,12 @@ def _differ(first: Identity, second: Identity) -> bool:
     if first.marks and second.marks:
         return bool(_conflict(first.marks, second.marks))
     return first.is_file and first.name != second.name
+
+
+def _listed_name(student: Student, line: Identity) -> str:
+    """Returns the student's name after a list's `line`. An ID, or some of the known name's words, is no new name."""
+    is_id = not line.names or any(alike(line.name) == value for _, value in student.ids) or "@" in line.name
+    return student.listed_name if is_id or _words(line.name) <= _words(student.listed_name) else readable(line.name)
 
 
 def _is_renamed(student: Student, name: str) -> bool:

@@ -15,7 +15,7 @@ from tester.course.grade.jobs_and_outcomes import Outcome, Refusal, Submission
 from tester.course.grade.scores import PartScore, SubmissionScore, score_submission
 from tester.instructor.grading.term.facts import Facts, Work
 
-__all__ = ["Points", "derive", "without_work"]
+__all__ = ["Outcomes", "Points", "derive", "missing_students", "without_work"]
 
 Outcomes = Callable[[str], Sequence[Outcome]]
 """A submission's digest -> its runs."""
@@ -45,8 +45,9 @@ def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
     """A pure function. Its time is proportional to the number of students."""
     found, counted, titles = Points(), facts.counted(), facts.roster.titles()
     by_hand = {key for key, its in facts.exceptions.items() if any(each.is_by_hand for each in its.values())}
+    handles = facts.roster.handles()
     folders = {
-        key: facts.roster.students[key].folder(titles[key]) if key in titles else key
+        key: facts.roster.students[key].folder(handles[key]) if key in titles else key
         for key in counted.keys() | by_hand & titles.keys()
     }
     for key, folder in sorted(folders.items(), key=lambda each: each[1]):
@@ -64,7 +65,12 @@ def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
         if refused:
             found.refused[key] = refused
         if work.keys() - refused.keys() or any(allowed[part].is_by_hand for part in allowed.keys() - work.keys()):
-            found.scores[key] = replace(_score(work, nothing, allowed, course, outcomes), refused=_reasons(refused))
+            found.scores[key] = replace(
+                _score(work, nothing, allowed, course, outcomes),
+                refused=_reasons(refused),
+                scales=tuple(scale for scale in facts.scales if refused.keys().isdisjoint(scale.parts)),
+                is_trial=key in titles and facts.roster.students[key].is_trial,
+            )
     return found
 
 
@@ -73,7 +79,18 @@ def without_work(facts: Facts, parts: Collection[str]) -> list[str]:
     done = {key for key, its in facts.work.items() if not its.keys().isdisjoint(parts)}
     done |= {key for part in parts for key, team in facts.roster.teams_in(part).items() if team.author in done}
     done |= {key for key, its in facts.exceptions.items() for part in parts if part in its and its[part].is_by_hand}
-    return [key for key, each in facts.roster.students.items() if key not in done and not each.is_team]
+    return [
+        key for key, each in facts.roster.students.items() if key not in done and not (each.is_team or each.is_trial)
+    ]
+
+
+def missing_students(facts: Facts, parts: Sequence[str]) -> dict[str, list[str]]:
+    """Returns a student's name -> those of `parts` for which the student has no work, sorted by name."""
+    titles, found = facts.roster.titles(), dict[str, list[str]]()
+    for part in parts:
+        for key in without_work(facts, [part]):
+            found.setdefault(titles[key], []).append(part)
+    return dict(sorted(found.items()))
 
 
 def _score(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from msgspec import Struct
 
@@ -18,11 +18,13 @@ class Student(Struct, omit_defaults=True, eq=False):
 
     Attributes:
         key: never changes.
-        name: what results call the student; see `Roster.titles`.
+        name: the name in the downloads, or from `--names`; see `Roster.handles`.
+        listed_name: the name in the latest list of the class; see `Roster.titles`.
         participants: part -> Moodle's numbers in it.
         is_named: whether `--names` has set `name`. Otherwise it follows the downloads.
         is_listed: whether a list has the student, who then stays in the roster without any work.
         is_team: whether it stands for the author of a team's work.
+        is_trial: whether it is Canvas's test student, with which instructors try an assignment.
         old_title: the name in a grading of format 2, where the key was its folder.
     """
 
@@ -36,15 +38,18 @@ class Student(Struct, omit_defaults=True, eq=False):
     is_listed: bool = False
     is_team: bool = False
     old_title: str = ""
+    listed_name: str = ""
+    is_trial: bool = False
 
-    def folder(self, title: str) -> str:
+    def folder(self, handle: str) -> str:
         """The name of the folder with the student's reports."""
-        return self.key if title == self.old_title else safe_name(title)
+        return self.key if handle == self.old_title else safe_name(handle)
 
     def learn(self, identity: Identity, parts: Iterable[str]) -> None:
         """Adds what `identity` says."""
         self.names = [*dict.fromkeys((*self.names, *identity.names))]
         self.ids = [*dict.fromkeys((*self.ids, *identity.ids))]
+        self.is_trial |= identity.is_trial
         self.files = [*dict.fromkeys((*self.files, *identity.files))]
         for part in parts if identity.participant else ():
             self.participants[part] = [*dict.fromkeys((*self.participants.get(part, ()), identity.participant))]
@@ -93,10 +98,18 @@ class Roster(Struct):
         return {key: team for team in self.teams.get(part, ()) for key in team.members}
 
     def titles(self) -> dict[str, str]:
-        """Key -> a name that nobody else has. Namesakes after the first have an id behind theirs."""
+        """Returns key -> the name that all results show. A list's name wins over that of a file, such as `amesann`."""
+        return self._unique(lambda each: each.name if each.is_named or each.is_team else each.listed_name or each.name)
+
+    def handles(self) -> dict[str, str]:
+        """Returns key -> the name that folders and seeds are made from. A later list does not change it."""
+        return self._unique(lambda each: each.name)
+
+    def _unique(self, name_of: Callable[[Student], str]) -> dict[str, str]:
+        """Namesakes after the first have an id behind their name."""
         found: dict[str, str] = {}
         for each in sorted(self.students.values(), key=lambda each: (each.is_team, not each.is_named)):
-            marks = itertools.chain((value for _, value in each.ids), itertools.count(2))
-            titles = itertools.chain([each.name], (f"{each.name} ({mark})" for mark in marks))
-            found[next(title for title in titles if title not in found)] = each.key
-        return {key: title for title, key in found.items()}
+            name, marks = name_of(each), itertools.chain((value for _, value in each.ids), itertools.count(2))
+            names = itertools.chain([name], (f"{name} ({mark})" for mark in marks))
+            found[next(it for it in names if it not in found)] = each.key
+        return {key: name for name, key in found.items()}

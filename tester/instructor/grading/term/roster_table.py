@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from tester.instructor.grading.safe_text import cell
 from tester.instructor.grading.term.facts import Facts
-from tester.instructor.grading.term.points import without_work
+from tester.instructor.grading.term.points import missing_students
 
 __all__ = ["roster_csv"]
 
@@ -16,11 +16,11 @@ __all__ = ["roster_csv"]
 def roster_csv(facts: Facts, parts: Sequence[str]) -> bytes:
     """A line for each student, with or without work."""
     teams = {part: its for part in parts if (its := facts.roster.teams_in(part))}
-    missing = {part: {*without_work(facts, [part])} for part in parts}
+    missing = missing_students(facts, parts)
     lines = [["student", "key", "names", "addresses and IDs", "no submission", *(f"team in {it}" for it in teams)]]
     for key, title in sorted(facts.roster.titles().items(), key=lambda each: each[1]):
         if not (student := facts.roster.students[key]).is_team:
-            lists = student.names, {value for _, value in student.ids}, [it for it in parts if key in missing[it]]
+            lists = student.names, {value for _, value in student.ids}, missing.get(title, ())
             in_teams = (its[key].name if key in its else "" for its in teams.values())
             lines.append([title, key, *(" / ".join(sorted(each)) for each in lists), *in_teams])
     out = io.StringIO()

@@ -11,7 +11,8 @@ from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course.grade.course_rules import Course
 from tester.course.grade.grades_database import Store
-from tester.course.grade.scores import SubmissionScore
+from tester.course.grade.scores import Scale, SubmissionScore
+from tester.instructor.grading.class_table import grade_cells
 from tester.instructor.grading.exceptions_list import apply_exceptions
 from tester.instructor.grading.safe_text import plain
 from tester.instructor.grading.spreadsheet import SheetRow
@@ -20,8 +21,9 @@ from tester.instructor.grading.term.changes import changes, days_that_stay, reca
 from tester.instructor.grading.term.facts import Facts, stored_course
 from tester.instructor.grading.term.identity import CANVAS, owner_of
 from tester.instructor.grading.term.matching import Matcher
-from tester.instructor.grading.term.points import Points, derive
+from tester.instructor.grading.term.points import Points, derive, missing_students
 from tester.instructor.grading.term.renaming import apply_names
+from tester.instructor.grading.term.roster import Student
 from tester.instructor.grading.term.teams import claim_work, read_teams, set_teams
 from tester.instructor.grading.term.todays_rules import CourseFile, with_todays_rules
 from tester.instructor.grading.write_results import write, write_roster
@@ -49,6 +51,7 @@ class Upload:
         self._file = known.after(self._path, self._out, parts if course else ())
         self.course, said = with_todays_rules(store, Course(stored.name, ()), self._path, self._file.parts)
         corrected = recall_shown(self._facts, store)
+        self._on_pages = self._beside_points()
         self._is_outdated = bool(corrected) or self.course.as_json() != stored.as_json()
         self.notes = [*corrected, *said, *days_that_stay(self._facts, stored, self.course)]
         if self._path is None and known.places:
@@ -58,6 +61,8 @@ class Upload:
         self.matcher.notes = self.notes
         apply_names(self.matcher)
         self.points = Points()
+        self.students: list[Student | None] = []
+        """The student of each line, after `match`."""
 
     def match(self, rows: Sequence[SheetRow], teams: Path | None) -> list[dict[str, str]]:
         """For each line: part -> the key that has its points or its refusal. That may be a team's.
@@ -78,6 +83,7 @@ class Upload:
             self.notes += apply_exceptions(facts, self._path, self.course)
         self.points = derive(facts, self.course, self._store.outcomes)
         graded, in_teams = self.graded(), {part: facts.roster.teams_in(part) for part in self._parts}
+        self.students = students
         found, first = [], dict[str, SheetRow]()
         for row, key in zip(rows, (each.key if each else "" for each in students), strict=True):
             authors = {part: its[key].author for part, its in in_teams.items() if key in its}
@@ -111,6 +117,10 @@ class Upload:
         parts = (each for part, score in scores.items() for each in score.parts if each.part == part)
         return SubmissionScore(tuple(each for each in parts if each.part in keys or not each.is_graded))
 
+    def set_scale(self, scale: Scale) -> None:
+        """Records how the points are uploaded, for tables and reports."""
+        self._facts.set_scale(scale)
+
     def store(self) -> None:
         """Stores what the lists have shown. If points or rules have changed, writes tables and reports again."""
         before = self._facts.shown
@@ -120,12 +130,20 @@ class Upload:
             self._facts.save(self._store)
             self._file.save(self._store)
             self._store.set_fact("course", json.dumps(self.course.as_json()))
-        if now != before or self._is_outdated:
+        scores, scales = self.points.scores.values(), tuple(self._facts.scales)  # the scores have the earlier scales
+        is_rescaled = any(grade_cells(each) != grade_cells(replace(each, scales=scales)) for each in scores)
+        if now != before or self._is_outdated or is_rescaled or self._beside_points() != self._on_pages:
             write(self._store, self.course, self._out, self._note_edit)
             self._facts.shown = now
             self._facts.save(self._store)
         else:
             write_roster(self._facts, self.course, self._out, self._note_edit)
+
+    def _beside_points(self) -> tuple[object, ...]:
+        """Returns what the pages show beside points, and a gradebook can change."""
+        facts = self._facts
+        trials = [key for key, each in facts.roster.students.items() if each.is_trial]
+        return facts.roster.titles(), missing_students(facts, self.course.parts), trials
 
     def _note_edit(self, file: Path, copy: Path) -> None:
         self.notes.append(

@@ -10,6 +10,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.course.grade import folders_and_archives, read_submissions
+from tester.course.grade.given_files import own_files
 from tester.course.grade.grades_database import Store
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.read_submissions import digest_of, doubtful, passed_over, take_all
@@ -275,7 +276,7 @@ def test_code_in_another_place_is_pointed_at(tmp_path, file, expected):
 def test_a_comment_below_code_declares_no_encoding(tmp_path):
     files = {"raft/x.py": b"import os\n# Encoding: entries are tuples\n"}
     compile(files["raft/x.py"], "x.py", "exec")
-    assert submission(make_zip(tmp_path / "s.zip", files)).files == files
+    assert own_files(submission(make_zip(tmp_path / "s.zip", files)).files) == files
 
 
 # ------------------------------------------------------------------ mistakes of the user, names

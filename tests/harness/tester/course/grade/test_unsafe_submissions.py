@@ -15,6 +15,7 @@ import zipfile
 import pytest
 
 from tester.course.grade import folders_and_archives, read_submissions
+from tester.course.grade.given_files import as_run
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.limited_process import Overrun, apart
 from tester.course.grade.read_submissions import take_all
@@ -264,6 +265,6 @@ def test_damaged_archives_are_taken_or_refused_and_nothing_else(tmp_path, form):
             refused += 1
             assert said["refused"].isprintable()
         else:
-            assert all(map(is_name, said["files"]))
+            assert all(map(is_name, as_run(said["files"])))
             assert all(content.decode("utf-8") is not None for content in said["files"].values())
     assert refused > 30

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tester.course.grade.given_files import own_files
 from tester.course.grade.read_submissions import take_all
 from tests.harness.tester.course.grade.handed_in import GOOD, make_tar, make_zip
 
@@ -40,7 +41,7 @@ def test_a_faulty_file_that_the_part_does_not_import_is_left_out_with_a_note(tmp
         [str(make_zip(tmp_path / "class.zip", {"Ada_1_assignsubmission_file/x.zip": inner}))], parts=[part]
     )
     lost = "kvraft/__init__.py" if path.startswith("KV") else path
-    assert taken.result.files == {name: text for name, text in good.items() if name != lost}
+    assert own_files(taken.result.files) == {name: text for name, text in good.items() if name != lost}
     assert len(taken.result.notes) == 1
 
 

@@ -40,15 +40,15 @@ _TEST = {
 }
 
 
-def assert_is_gradescope(results: dict[str, Any], *, scored: bool = True) -> None:
-    """Demands known fields with values that may be there; `scored`: that a score is known."""
+def assert_is_gradescope(results: dict[str, Any]) -> None:
+    """Demands known fields with values that may be there, and a score."""
     _check(results, _TOP)
     for test in results.get("tests", []):
         _check(test, _TEST)
         assert all(isinstance(each, str) for each in test["tags"])
         assert 0 <= test.get("score", 0) <= test["max_score"]
     has_score = "score" in results or (results.get("tests") and all("score" in test for test in results["tests"]))
-    assert bool(has_score) == scored
+    assert has_score
 
 
 def _check(data: dict[str, Any], fields: dict[str, Any]) -> None:

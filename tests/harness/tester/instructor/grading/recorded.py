@@ -16,7 +16,7 @@ from tester.instructor.grading.term.matching import Matcher
 def recorded(course, taken, facts=None, **options):
     """The submissions with their days of lateness; and the warnings. `options` are those of the command."""
     facts, part = facts or Facts(), course.parts[0]
-    download, said = record_download(facts, taken, GradeRequest([], Path(), **options), course)
+    download, said = record_download(facts, taken, GradeRequest([], Path(), **options), course, lambda digest: ())
     found = []
     for key, each in download.items():
         work = facts.work[key][part]

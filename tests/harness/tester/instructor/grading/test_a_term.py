@@ -142,8 +142,8 @@ def test_a_term(tmp_path):
     totals = {name: results(name)["score"] for name in ("Ann", "Team", "Dee", "Eve", "Fay")}
     assert totals == {"Ann": 150, "Team": 145, "Dee": 150, "Eve": 50, "Fay": 145}
     assert results("Team")["output"].splitlines()[1:] == [
-        "2A: 0.21 days late, less 1 slip day: 0 of 50 points are deducted",
-        "2B: 2.05 days late, less 1 slip day: 10 of 50 points are deducted",
+        "2A: 5 hours late, less 1 slip day: 0 of 50 points are deducted",
+        "2B: 2 days 1 hour late, less 1 slip day: 10 of 50 points are deducted",
         "slip days left: 0",
         "2B: the instructor adjusted the points by +5: Moodle was down",
     ]

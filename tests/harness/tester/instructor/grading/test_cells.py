@@ -13,6 +13,7 @@ import openpyxl
 import pytest
 
 from labrpc.errors import UsageError
+from tester.instructor.grading import workbook
 from tester.instructor.grading.gradebook import Filled
 from tester.instructor.grading.safe_text import cell, csv_text
 from tester.instructor.grading.spreadsheet import SheetRow, read_tables
@@ -111,3 +112,21 @@ def test_an_upload_changes_only_formulas_and_reads_back_the_same(tmp_path):
     rows = rows_in(tmp_path / "a.csv")
     assert [row.written for row in rows] == [("'=a;'=1", text) for text in kept]
     assert rows[0].cells["name"] == "=a;=1"
+
+
+def test_reading_a_workbook_costs_only_the_cells_that_are_read(tmp_path, monkeypatch):
+    book = openpyxl.Workbook()
+    book.active.append(["name", "days_late"])
+    book.active.append(["ann", 1])
+    book.active["XFD1048576"] = "a stray note"
+    other = book.create_sheet("old grades")
+    for _ in range(500):
+        other.append(range(10))
+    book.save(tmp_path / "late.xlsx")
+    read = []
+    monkeypatch.setattr(workbook, "formatted", lambda value, _: read.append(value) or str(value))
+    [table] = read_tables(tmp_path / "late.xlsx", "", lambda columns: "name" in columns, "name")
+    assert len(read) == 6
+    assert [row.written for row in table.rows] == [("ann", "1", ""), ("", "", "a stray note")]
+    assert table.rows[1].where.endswith("line 1048576")
+    assert "column 16384, which has no name, sheet 'old grades'" in table.ignored(tmp_path, bool)[0]

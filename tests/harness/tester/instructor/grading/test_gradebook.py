@@ -252,6 +252,7 @@ def test_a_file_in_the_place_of_the_upload_is_kept(tmp_path):
 
 def test_a_result_that_was_changed_by_hand_is_named_and_kept(tmp_path):
     grades, kept = graded(tmp_path / "g", {"Jane Doe": ""}), {}
+    filled(tmp_path, CANVAS, {"Jane Doe": ""})  # the first gradebook adds its students to the pages
     for edit in ("first", "second", None):
         with Store(grades) as store:
             write(store, COURSE, grades, lambda file, copy: kept.update({copy.name: copy.read_text()}))

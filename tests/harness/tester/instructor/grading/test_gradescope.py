@@ -275,7 +275,8 @@ def test_when_the_time_is_over_what_was_not_run_is_unresolved(autograder: Callab
 )
 def test_a_failure_of_ours_is_said_and_has_no_score(autograder: Callable[..., Path], grade: str, what: str) -> None:
     results, _ = _run(autograder(grade))
-    assert_is_gradescope(results, scored=False)
+    assert_is_gradescope(results)
+    assert "score" not in results
     assert "The autograder itself failed, so there is no score" in results["output"]
     assert results["output"].endswith(what)
     assert SECRET not in json.dumps(results)
@@ -289,14 +290,16 @@ def test_results_say_so_when_not_even_python_runs(autograder: Callable[..., Path
         Path(python).write_text("#!/bin/sh\nkill -9 $$\n")
         Path(python).chmod(0o755)
     results, _ = _run(autograder(GRADES), python)
-    assert_is_gradescope(results, scored=False)
+    assert_is_gradescope(results)
+    assert "score" not in results
     assert "it may have run out of memory or time" in results["output"]
 
 
-def test_a_fault_has_no_score_at_all() -> None:
+def test_a_fault_is_one_failed_test_that_explains_it() -> None:
+    """Gradescope shows a student nothing of results that have neither a score nor tests."""
     fault = fault_json("x")
-    assert "score" not in fault
-    assert "tests" not in fault
+    assert_is_gradescope(fault)
+    assert [(test["max_score"], test["output"]) for test in fault["tests"]] == [(0, fault["output"])]
 
 
 # ---------------------------------------------------------------------- lateness

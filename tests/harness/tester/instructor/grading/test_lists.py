@@ -123,7 +123,7 @@ def test_a_time_with_an_offset_is_read(tmp_path, time):
             "name,timestamp\njdoe,10/2/2026 8:30",
             "line 2: in '10/2/2026 8:30', 10 and 2 may be day or month; write it like",
         ),
-        ("name,timestamp\njdoe,13.10.2026", "'13.10.2026' is not a time with an offset from UTC"),
+        ("name,timestamp\njdoe,13.10.2026", "'13.10.2026' cannot be read as a date and a time"),
         ("name,timestamp,days_late\n", "has both days_late and timestamp, which may differ: remove one"),
         ("name,days_late,Days late\njdoe,1,\n", "has several columns called 'days_late'"),
         ("name,days_late\n,1\n", "line 2: somebody is late, but the line has no name"),

@@ -228,9 +228,11 @@ def test_a_part_keeps_what_lateness_cost_when_it_was_graded(tmp_path: Path) -> N
     ("days", "said"),
     [
         (1.0, "1 day late: 3 "),
-        (1.000012, "1.01 days late: 6 "),
-        (0.0001, "0.01 days late: 3 "),
-        (1.1, "1.1 days late: 6 "),
+        (1.000012, "1 day 1 minute late: 6 "),
+        (0.007638, "11 minutes late: 3 "),
+        (0.25, "6 hours late: 3 "),
+        (1.1, "1 day 2 hours late: 6 "),
+        (1.5, "1.5 days late: 6 "),
     ],
 )
 def test_what_is_said_of_lateness_fits_what_it_costs(tmp_path: Path, days: float, said: str) -> None:
@@ -536,7 +538,7 @@ def test_the_class_page_names_what_stands_out(graded: Path) -> None:
     text = (graded / "index.html").read_text(encoding="utf-8").replace("<wbr>", "")
     sections = {part.partition('"')[0]: part for part in text.split('<h2 id="')[1:]}
     assert set(sections) == {
-        "scores", "parts", "hardest", "verdicts", "unresolved", "refused", "flaky", "submissions", "tests",
+        "unrun", "scores", "parts", "hardest", "verdicts", "unresolved", "refused", "flaky", "submissions", "tests",
     }  # fmt: skip
     hardest = sections["hardest"]
     longest = "test_snapshot_unreliable_recover_concurrent_partition_linearizable"

@@ -22,7 +22,7 @@ from tests.harness.tester.instructor.grading.term.course_systems import (
     time_of,
 )
 from tests.harness.tester.instructor.grading.term.plain_term import Line, PlainTerm, Row, Work
-from tests.harness.tester.instructor.grading.term.quick_commands import QuickCourse
+from tests.harness.tester.instructor.grading.term.quick_commands import FULL, File, QuickCourse
 
 TEAMS = ("team-red", "team-blue", "team-green")
 _CHANGE = re.compile(r"(.+), (\w+): now (\S+) points instead of (\S+) \(.+\); .*")
@@ -89,6 +89,15 @@ class CheckedTerm:
         names = [name for it in said if it.startswith("no submission for") for name in it.split(": ")[1].split("; ")]
         compare("missing", {*map(self._titles.get, names)}, self.seen.keys() - model.upload(part, self.seen).keys())
 
+    def repair(self, row: Row, part: str, number: int, points: Decimal) -> None:
+        """Grades a folder with the name of the student or the team alone, without any list."""
+        name = row if isinstance(row, str) else self.system.id_of(self.seen[row][-1])
+        self._note(f"repair {part} of {name}: {points}")
+        said = self._run((), lambda _: self.course.grade(part, [File(name, points, number)], ""))
+        self.model.repair(row, part, number, points)
+        self._compare_tables()
+        self._compare_changes(said, part)
+
     def upload(self, of: Assignment, *, teams: bool = False, zero: bool = False, after_grading: bool = False) -> None:
         """Fills the gradebook. The flags add --teams and --missing-as-zero."""
         system, book, people = self.system, self.system.gradebook(of), of.people.values()
@@ -101,10 +110,15 @@ class CheckedTerm:
             self._set_teams(of)
         points, column = self.model.upload(of.part, of.people), filled.lines[0].index(system.id_column)
         cells = {system.id_of(it): points.get(it.number, 0) for it in people if zero or it.number in points}
+        cells = {who: grade for who, grade in cells.items() if grade is not None}
+        if self.kind == "Moodle":
+            cells = {who: min(grade, FULL) for who, grade in cells.items()}
         compare("upload", {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column]}, cells)
-        missing = [" ".join(name.split(", ")[::-1]) for name in filled.missing]
-        compare("missing", missing, [it.name for it in people if it.number not in points])
         self._compare_tables()
+        compare("missing", [*map(self._titles.get, filled.missing)], [it for it in of.people if it not in points])
+        if has_reports:
+            reached = {int(name.split("_")[1]) % 10_000 for name in filled.reports}
+            compare("reports", reached, {number for number, grade in points.items() if grade is not None})
         if after_grading:
             self._shown = self.model.points()
         else:
@@ -186,13 +200,18 @@ class CheckedTerm:
         compare(f"students.csv {[*roster]}", sorted(roster.values()), [[it] for it in sorted(self.seen)])
         self._titles = {title: row for title, row in self._titles.items() if title not in roster}
         self._titles |= {title: number for title, [number] in roster.items()}
-        totals: dict[Row, list[Decimal]] = {}
+        totals: dict[Row, list[Decimal | None]] = {}
+        refused = {row for row, _ in self.model.refused()}
         for row in self.course.rows():
+            if row["status"] == "refused":
+                totals.setdefault(self._titles.get(row["student"], row["student"]), []).append(None)
+                continue
             totals.setdefault(self._titles.get(row["student"], row["student"]), []).append(Decimal(row["total"]))
             report = self.course.folder / "grades/submissions" / row["submission"] / "results.json"
             compare(f"the report of {row['student']}", json.loads(report.read_bytes())["score"], float(row["total"]))
         points = self.model.points()
-        compare("class.csv", totals, {row: [sum(points[it] for it in points if it[0] == row)] for row, _ in points})
+        sums = {row: [sum(points[it] for it in points if it[0] == row)] for row, _ in points}
+        compare("class.csv", totals, sums | {row: [None] for row in refused})
 
     def _compare_changes(self, said: Iterable[str], graded: str) -> None:
         """First points in the part that is being `graded` are no change."""

@@ -39,7 +39,7 @@ class Sent:
     author: Row
     sender: int
     number: int
-    points: Decimal
+    points: Decimal | None
     at: int
 
 

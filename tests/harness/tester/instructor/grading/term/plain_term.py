@@ -6,7 +6,7 @@ The model knows who is who: a student is a number. Times and delays are whole mi
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Literal
 
@@ -17,10 +17,10 @@ Row = int | str
 
 @dataclass(frozen=True)
 class Work:
-    """A graded submission. A list gives either its time (`at`), or its delay from the date `due_then`."""
+    """A submission; refused if it has no points. A list gives its time (`at`), or its delay from `due_then`."""
 
     number: int
-    points: Decimal
+    points: Decimal | None
     at: int | None = None
     delay: int = 0
     due_then: int = field(default=0, compare=False)
@@ -49,13 +49,38 @@ class PlainTerm:
     """(student, part) -> the team."""
     shared: set[tuple[Row, str]] = field(default_factory=set)
     """Each (team, part) that was graded with --teams. Other teams have rows of their own."""
+    replaced: dict[tuple[Row, str], set[int]] = field(default_factory=dict)
+    """The numbers of the uploads that do not come back: they were refused, or the instructor has repaired them."""
+
+    def repair(self, row: Row, part: str, number: int, points: Decimal) -> None:
+        """The repair is as late as the upload."""
+        old = self.work[row, part]
+        self.replaced.setdefault((row, part), set()).add(old.number)
+        self.work[row, part] = replace(old, number=number, points=points)
 
     def grade(self, part: str, download: dict[Row, Work], *, only: bool) -> None:
-        """The download that is graded last counts. Grading the same work again changes nothing."""
+        """The download that is graded last counts, but for what was replaced. The same work again changes nothing."""
         for row, its in list(self.work):
             if its == part and row not in download and (only or self.teams.get((row, part)) in download):
                 del self.work[row, part]
-        self.work |= {(row, part): work for row, work in download.items() if work != self.work.get((row, part))}
+                self.replaced.pop((row, part), None)
+        for row, work in download.items():
+            old, gone = self.work.get((row, part)), self.replaced.pop((row, part), set())
+            if work.number in gone:
+                work = replace(work, number=old.number, points=old.points)
+            if old and work.points is not None and (old.number == work.number or old.points is None):
+                self.replaced[row, part] = (gone | {old.number}) - {work.number}
+            if work != old or work.points is None:
+                self.work[row, part] = work
+
+    def refused(self) -> set[tuple[Row, str]]:
+        """Returns each (row, part) whose work is refused, unless it has points by hand."""
+        rows = {row for row, _ in (*self.work, *self.teams)}
+        work = {(row, part): self.work_of(row, part) for row in rows for part in self.graded}
+        return {it for it, its in work.items() if its and its.points is None and not self.values(*it, "points")}
+
+    def work_of(self, row: Row, part: str) -> Work | None:
+        return next((self.work[it, part] for it in self.names(row, part) if (it, part) in self.work), None)
 
     @property
     def graded(self) -> list[str]:
@@ -82,10 +107,12 @@ class PlainTerm:
         for row in {row for row, _ in (*self.work, *self.teams)} | {line.who for line in self.lines}:
             budget = self.slip_days
             for part in self.graded:
-                work = next((self.work[it, part] for it in self.names(row, part) if (it, part) in self.work), None)
+                work = self.work_of(row, part)
                 adjustment = sum(self.values(row, part, "adjustment"))
                 if by_hand := self.values(row, part, "points"):
                     points = Decimal(by_hand[0])
+                elif work and work.points is None:
+                    continue
                 elif work:
                     days = self.late_days(row, part, work)
                     free = min(days, budget)
@@ -99,8 +126,8 @@ class PlainTerm:
                 result[row, part] = max(Decimal(0), points + adjustment)
         return result
 
-    def upload(self, part: str, students: Iterable[int]) -> dict[int, Decimal]:
-        """Returns each student's own points, or else those of the team's row."""
-        points = self.points()
+    def upload(self, part: str, students: Iterable[int]) -> dict[int, Decimal | None]:
+        """Returns each student's own points, or else those of the team's row; None for refused work."""
+        points = self.points() | dict.fromkeys(self.refused())
         rows = ((each, row) for each in students for row in (self.teams.get((each, part), ""), each))
         return {each: points[row, part] for each, row in rows if (row, part) in points}

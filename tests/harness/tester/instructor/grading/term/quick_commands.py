@@ -22,7 +22,7 @@ from labrpc.base.verdict import ASSERTION
 from tester.course.grade import course_rules, grades_database, grading_options
 from tester.course.grade.download_names import Owner, owners_in
 from tester.course.grade.grades_database import Store
-from tester.course.grade.jobs_and_outcomes import Outcome, Status, Submission
+from tester.course.grade.jobs_and_outcomes import Outcome, Refusal, Status, Submission
 from tester.course.grade.one_for_each_student import Taken, one_for_each_student
 from tester.course.grade.read_submissions import digest_of
 from tester.course.grade.submission_names import safe_name
@@ -38,10 +38,13 @@ FULL, PARTIAL = Decimal(100), Decimal("33.35")
 
 @dataclass(frozen=True)
 class File:
-    """A submission in a download. Files of one `version` have the same code. Only Gradescope names `owners`."""
+    """A submission in a download; without `points` it is refused.
+
+    Files of one `version` have the same content. Only Gradescope names `owners`.
+    """
 
     name: str
-    points: Decimal = FULL
+    points: Decimal | None = FULL
     version: int = 0
     owners: tuple[Owner, ...] = ()
 
@@ -63,6 +66,7 @@ def stand_ins() -> Iterator[None]:
         patch.setattr(write_results, "class_workbook", lambda *_: None)
         patch.setattr(write_results, "class_json", lambda *_: {})
         patch.setattr(write_results, "class_page", lambda *_: b"")
+        patch.setattr(write_results, "refusal_page", lambda *_: b"")
         patch.setattr(write_results, "student_page", lambda score, *_: score.original.encode())
         yield
 
@@ -80,14 +84,18 @@ class QuickCourse:
         return self.folder / name
 
     def grade(self, part: str, files: Sequence[File], download: str = "download", **options: Any) -> list[str]:
-        """Grades the folder `download`, and returns the messages. An option that is text is a list's content."""
+        """Grades the folder `download`, or one file alone if it is "". Returns the messages.
+
+        An option that is text is a list's content.
+        """
         said: list[str] = []
         console: Any = SimpleNamespace(print=lambda text, **_: said.append(str(text)))
         paths = {"out": self.folder / "grades", "course": self.folder / "course.toml", "seeds": self.folder / "seeds"}
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(read_class, "take_all", lambda *_, **__: _taken(files, download))
             request = GradeRequest([download], parts=part, **paths | self._with_files(options))
-            assert grade.grade(console, console, request) == 0, said
+            code = grade.grade(console, console, request)
+            assert code == any(line.startswith("refused") for line in said), said
         return said
 
     def upload(self, part: str, gradebook: str, **options: Any) -> Filled:
@@ -128,7 +136,10 @@ def _taken(files: Sequence[File], download: str) -> list[Taken]:
     for each in files:
         code = {f"{package}/work.py": f"{each.points} {each.version}".encode() for package in PACKAGES}
         name = safe_name(each.name)
-        work = Submission(name, digest_of(code), code, original="" if name == each.name else each.name)
+        original = "" if name == each.name else each.name
+        work = Submission(name, digest_of(code), code, original=original)
+        if each.points is None:
+            work = Refusal(name, "it is damaged", original, content=f"upload {each.version}")
         its = each.owners or ((owners[each.name],) if each.name in owners else ())
         read.append(Taken(work, among=download, handed_in=each.name, owners=its))
     return sorted(one_for_each_student(read), key=lambda each: each.result.name)

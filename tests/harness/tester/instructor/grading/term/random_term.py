@@ -19,7 +19,7 @@ DUE = {"2A": 10 * DAY, "2B": 12 * DAY, "2C": 20 * DAY}
 NAMES = (("Wei", "Li"), ("Ann", "Ames"), ("Ann", "Li"), ("Zoë", "Boyd"), ("Cid", "Cole"), ("Dee", "Dunn"))
 STEPS = {
     "grade": 10, "upload": 4, "hand_in": 3, "add_exception": 6, "remove_exception": 1, "enrol": 2, "change_person": 3,
-    "change_team": 1, "move_date": 3, "change_rules": 1, "move_folder": 1,
+    "change_team": 1, "move_date": 3, "change_rules": 1, "move_folder": 1, "repair": 4,
 }  # fmt: skip
 """The methods of `RandomTerm` that are steps, with their weights."""
 
@@ -92,7 +92,8 @@ class RandomTerm:
         author = self.teams[part].get(sender, sender)
         minutes = [30, 90, 750] + [0, 60, 180] * (self.system != "Moodle")  # Moodle rounds, so it has no exact limits
         at = DUE[part] + self.random.randint(-2, 4) * DAY + self.random.choice(minutes)
-        self.sent[part][author] = Sent(author, sender, next(self.numbers), self.random.choice([FULL, PARTIAL]), at)
+        points = self.random.choice([FULL, FULL, PARTIAL, PARTIAL, None])
+        self.sent[part][author] = Sent(author, sender, next(self.numbers), points, at)
         self.downloads[part].append(self.now(part))
 
     # -------------------------------------------------------------- the instructor
@@ -114,6 +115,11 @@ class RandomTerm:
         self.term.grade(of, files, kind, teams=teams, listed=only or self.chance(0.1), only=only)
         self.last_graded[part] = of
         self.known_dates.add((part, due))
+
+    def repair(self, part: str) -> None:
+        """Repairs refused work, or work that has lost points."""
+        if rows := [row for (row, its), work in self.model.work.items() if its == part and work.points != FULL]:
+            self.term.repair(self.random.choice(rows), part, next(self.numbers), self.random.choice([FULL, PARTIAL]))
 
     def upload(self, part: str) -> None:
         if part in self.last_graded:

@@ -16,6 +16,7 @@ from tester.course.grade.scores import SubmissionScore
 from tester.instructor.grading import exceptions_list
 from tester.instructor.grading.term.facts import Facts
 from tester.instructor.grading.term.matching import Matcher
+from tester.instructor.grading.term.repairs import Repairs
 from tester.instructor.grading.term.todays_rules import CourseFile
 from tests.harness.tester.instructor.grading.term.checked_term import Mismatch
 from tests.harness.tester.instructor.grading.term.course_systems import SYSTEMS
@@ -86,6 +87,10 @@ def the_course_has_an_absolute_path(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(CourseFile, "find", lambda self, out: next(filter(Path.is_file, map(Path, self.places[1:])), None))
 
 
+def a_download_undoes_a_repair(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Repairs, "keep", lambda *_: [])
+
+
 @pytest.mark.slow
 @pytest.mark.exhaustive(but=["a_student_is_a_name-Canvas-1"])
 @pytest.mark.parametrize(
@@ -96,6 +101,7 @@ def the_course_has_an_absolute_path(patch: pytest.MonkeyPatch) -> None:
         (lateness_is_stored_in_days, "GitHub", 4),
         (only_the_sum_is_at_least_zero, "Gradescope", 3),
         (the_course_has_an_absolute_path, "Moodle", 1),
+        (a_download_undoes_a_repair, "Canvas", 1),
     ],
 )
 def test_the_model_finds_an_old_fault(

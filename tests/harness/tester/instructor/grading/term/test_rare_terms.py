@@ -29,7 +29,7 @@ def test_a_team_on_canvas_is_timed_by_its_name_or_by_its_sender(course: QuickCou
     course.upload("2B", 'Student,ID,Section,2B\n"Ames, Ann",1,A,', teams="canvas_user_id,team\n1,Team Red")
     course.grade("2C", [File("teamred_LATE_2_93_work.zip")], submitted="name,days_late\nTeam Red,2")
     course.grade("2D", [File("teamred_LATE_1_94_work.zip")], submitted=canvas_list(3))
-    assert course.totals() == {"amesann": 100, "teamred": 90 + 80 + 70}
+    assert course.totals() == {"Ames, Ann": 100, "teamred": 90 + 80 + 70}
 
 
 def test_a_gradebook_joins_a_list_of_ids_and_a_list_of_names(course: QuickCourse) -> None:

@@ -1,0 +1,70 @@
+"""Completes a submission with the given files that it imports but lacks. They come from the skeleton.
+
+    kvraft/server.py  -->  kvraft/server.py, .given/kvraft/__init__.py, …, .given/raft/raft.py
+
+Added files are stored below `GIVEN`, so a part can tell a package that was handed in from one that was added.
+"""
+
+from __future__ import annotations
+
+import functools
+import importlib
+from collections.abc import Mapping
+from pathlib import Path
+
+from raftlab.labs import INSTALLED
+from tester.base.stored_files import load
+from tester.course.grade.imported_modules import imported_modules, module_of
+from tester.parts import LAB_PACKAGES, PACKAGES, course_folder
+
+__all__ = ["GIVEN", "SKELETON", "as_run", "completed", "given_paths", "own_files", "skeleton"]
+
+GIVEN = ".given/"
+SKELETON = "tester/course/grade/skeleton.json"
+"""The file in which students' labs and Gradescope's autograder keep the skeleton: path -> source."""
+
+_MAKER = "tester.instructor.release.skeleton_files"
+"""The module that cuts the skeleton out of the reference. Students do not have it."""
+
+
+def skeleton() -> Mapping[str, bytes]:
+    """Returns path -> source for the packages of all parts, as students are given them."""
+    return _skeleton(course_folder(), tuple(PACKAGES))
+
+
+@functools.cache
+def _skeleton(course: Path | None, packages: tuple[str, ...]) -> Mapping[str, bytes]:
+    """The arguments are the key of the cache: a course's own parts have skeletons too."""
+    stored = INSTALLED / SKELETON
+    if stored.is_file():
+        return {path: source.encode() for path, source in load(stored, dict[str, str]).items()}
+    return dict(importlib.import_module(_MAKER).skeleton_files())
+
+
+def completed(files: Mapping[str, bytes], given: Mapping[str, bytes]) -> dict[str, bytes]:
+    """Returns `files` with those of the skeleton `given` that they need.
+
+    A file that nothing imports is not added: a solution may define the same messages in another module.
+    """
+    own = {*map(module_of, files)}
+    lacking = {path: source for path, source in given.items() if module_of(path) not in own}
+    packages = {path.partition("/")[0] for path in files} & {*PACKAGES}
+    # The tests of a course's own part may name any module of its package.
+    named = [module_of(path) for path in lacking if path.partition("/")[0] in packages - {*LAB_PACKAGES}]
+    used = imported_modules([*packages, *named], {**lacking, **files})
+    return {**files, **{GIVEN + path: source for path, source in lacking.items() if module_of(path) in used}}
+
+
+def own_files(files: Mapping[str, bytes]) -> dict[str, bytes]:
+    """Returns the files that the student has handed in."""
+    return {path: source for path, source in files.items() if not path.startswith(GIVEN)}
+
+
+def given_paths(files: Mapping[str, bytes]) -> list[str]:
+    """Returns the paths of the files that were added from the skeleton."""
+    return sorted(path.removeprefix(GIVEN) for path in files if path.startswith(GIVEN))
+
+
+def as_run(files: Mapping[str, bytes]) -> dict[str, bytes]:
+    """Returns all files under the paths at which the tests import them."""
+    return {path.removeprefix(GIVEN): source for path, source in files.items()}

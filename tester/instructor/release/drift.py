@@ -1,0 +1,112 @@
+"""Compares the lab that students were given with the tests and rules that they are graded by.
+
+A grading runs the installed tests and the course's own, under the instructor's course.toml. It never uses the files in
+the students' lab, so an edit there, or a missed update, gives students other results than they can see.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from labrpc.errors import UsageError
+from raftlab.labs import HARNESS, INSTALLED
+from tester.base.course_parts import FILE, course_files, read_course
+from tester.base.material import LABS, material_root
+from tester.base.shell_words import quoted
+from tester.base.text import some
+from tester.course.grade.course_table import INSTRUCTOR
+from tester.course.update.changed_tests import changed_tests
+from tester.course.update.marker import digest_of, marker_in
+from tester.course.update.same_code import same_code
+from tester.course.update.small_lab import whole_tree
+from tester.course.update.student_tree import read_tree
+from tester.instructor.instructor_table import InstructorTable, has_table
+from tester.instructor.release.secret_tests import without_secret_tests
+from tester.parts import part_of
+
+__all__ = ["drift", "drift_from_course"]
+
+
+def drift(lab: Path, course: Path, parts: Collection[str]) -> list[str]:
+    """Returns a warning with its remedy for each way in which `lab` differs; none if `lab` is no release.
+
+    Args:
+        course: the instructor's file. Its parts must be in use.
+        parts: the parts whose tests are compared.
+    """
+    if marker_in(lab) is None:
+        return []
+    try:
+        tree = read_tree(lab, released=(), student=())
+        given = whole_tree(tree.files)
+    except UsageError as error:
+        return [f"{lab} was not compared with what is graded: {error}"]
+    tests = {f"{LABS}/{file.name}": file for file in (material_root() / LABS).glob("*.py")} | course_files(LABS)
+    tests["tests/conftest.py"] = material_root() / "tests" / "conftest.py"
+    differing = {
+        path: what
+        for path, what in _differing_tests(given, tests).items()
+        if part_of(path) in ("", *parts) and (path in given or part_of(path))
+    }
+    differing |= dict.fromkeys(_differing_harness(given), "")
+    edited = [path for path in differing if path in tree.files and digest_of(given[path]) != tree.base.get(path)]
+    said = [
+        f"{lab / path} was edited{differing.pop(path)}, but the grading does not use that file; make the change "
+        f"{'beside ' + str(course) if path in course_files(LABS) else 'in a clone of raftlab, and install that'}, or "
+        f"undo it: delete the file, and run tester update {quoted(lab)} --restore"
+        for path in edited
+    ]
+    return said + _outdated(lab, course, [path + what for path, what in differing.items()])
+
+
+def drift_from_course(lab: Path) -> list[str]:
+    """Like `drift`, for the rules and own tests of the course in the current folder, if that course names `lab`."""
+    course = Path(FILE)
+    named = has_table(course) and InstructorTable(course).value("lab", (), "")
+    if not named or named.resolve() != lab.resolve():
+        return []
+    tests = course_files(LABS)
+    given = {path: (lab / path).read_bytes() for path in tests if (lab / path).is_file()}
+    return _outdated(named, course, [path + what for path, what in _differing_tests(given, tests).items()])
+
+
+def _outdated(lab: Path, course: Path, files: list[str]) -> list[str]:
+    try:
+        keys = [*_differing_keys(read_course(lab / FILE) if (lab / FILE).exists() else {}, read_course(course))]
+    except UsageError as error:
+        keys = [str(error)]
+    what = [f"{FILE} ({some(keys)})"] * bool(keys) + files
+    remedy = f"run tester update {quoted(lab)} --course {quoted(course)}, and hand out the result"
+    return [f"{lab} differs from what is graded: {some(what)}; {remedy}"] if what else []
+
+
+def _differing_tests(given: Mapping[str, bytes], graded: Mapping[str, Path]) -> dict[str, str]:
+    """Returns path -> a remark such as " (changed test_idle)", for each file of tests whose code differs."""
+    found = {}
+    for path in sorted({*graded, *(each for each in given if each.startswith(f"{LABS}/"))}):
+        ours = without_secret_tests(graded[path]) if path in graded and graded[path].is_file() else b""
+        theirs = given.get(path, b"")
+        if ours != theirs and not same_code(ours, theirs):
+            what = changed_tests(ours, theirs) if path in given else "missing"
+            found[path] = f" ({what})" if what else ""
+    return found
+
+
+def _differing_harness(given: Mapping[str, bytes]) -> Iterator[str]:
+    """Yields the modules of the simulator and the judge whose code differs from the installed one."""
+    for path, theirs in sorted(given.items()):
+        if path.partition("/")[0] in HARNESS and path.endswith(".py"):
+            ours = (INSTALLED / path).read_bytes() if (INSTALLED / path).is_file() else b""
+            if ours != theirs and not same_code(ours, theirs):
+                yield path
+
+
+def _differing_keys(first: Mapping[str, Any], second: Mapping[str, Any], above: str = "") -> Iterator[str]:
+    for key in sorted({*first, *second} - {INSTRUCTOR}):
+        one, other = first.get(key, {}), second.get(key, {})
+        if isinstance(one, dict) and isinstance(other, dict):
+            yield from _differing_keys(one, other, f"{above}{key}.")
+        elif one != other:
+            yield f"{above}{key}"

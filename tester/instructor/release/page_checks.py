@@ -1,0 +1,42 @@
+"""Searches the site and the printed handouts for lines of the solutions, with the search of `tree_checks`."""
+
+from __future__ import annotations
+
+import base64
+import html
+import re
+import zlib
+from collections.abc import Collection, Mapping
+from pathlib import Path
+
+from tester.instructor.release.release_rules import load_manifest
+from tester.instructor.release.tree_checks import leaks, secret_lines
+
+__all__ = ["MOST_QUOTED", "leaks_in_pages"]
+
+MOST_QUOTED = 20
+"""The most lines of the solutions that one page for instructors may quote."""
+
+_PACKED = re.compile(r'<script id="data" type="text/plain">([^<]*)</script>')
+"""The data of a timeline; see `tester.base.pages.document.chart_page`."""
+
+
+def leaks_in_pages(root: Path, files: Mapping[str, bytes], quoting: Collection[str] = ()) -> dict[str, str]:
+    """Returns name -> its first line of a solution, for each of `files` that must not be published.
+
+    Args:
+        root: the checkout with the solutions.
+        quoting: the files that may have up to `MOST_QUOTED` such lines.
+    """
+    secret = secret_lines(load_manifest(root))
+    found = {name: leaks(secret, {name: _text(name, content)}) for name, content in files.items()}
+    return {name: lines[0] for name, lines in found.items() if len(lines) > (MOST_QUOTED if name in quoting else 0)}
+
+
+def _text(name: str, content: bytes) -> bytes:
+    """Returns what a reader can get from a file. Markup splits a highlighted line of code into words."""
+    if not name.endswith((".html", ".svg")):
+        return content
+    page = content.decode("utf-8", "replace")
+    data = (zlib.decompress(base64.b64decode(packed)).replace(b'\\"', b'"') for packed in _PACKED.findall(page))
+    return b"\n".join([html.unescape(re.sub(r"<[^>]*>", "", page)).encode(), *data])

@@ -1,0 +1,48 @@
+"""Cuts the skeletons of all packages out of the reference, and out of the solutions of a course's own parts."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from pathlib import Path
+
+import msgspec
+from msgspec.structs import replace
+
+from tester.base.material import reference_root
+from tester.base.stored_files import load
+from tester.course.grade.commands import on_os_error
+from tester.course.grade.imported_modules import module_of
+from tester.instructor.release.own_parts import own_skeletons
+from tester.instructor.release.release_rules import FILE
+from tester.instructor.release.skeleton import ModuleRules, exported_names, skeleton
+
+__all__ = ["lab_skeletons", "skeleton_files", "skeleton_json"]
+
+
+class _Release(msgspec.Struct):
+    """The part of release.toml that makes skeletons. The rest fails over any file in the checkout that it lacks."""
+
+    modules: dict[str, ModuleRules]
+
+
+def skeleton_files() -> dict[str, bytes]:
+    """Returns path -> source, for the lab's packages and those of the course that is in use."""
+    root = reference_root()
+    rules = {file: replace(its, file=file) for file, its in load(root / FILE, _Release).modules.items()}
+    return lab_skeletons(root, rules) | own_skeletons()
+
+
+def lab_skeletons(root: Path, rules: Mapping[str, ModuleRules]) -> dict[str, bytes]:
+    """Returns path -> source, for the modules of the reference in `root` that have `rules`."""
+    with on_os_error(f"the reference in {root} cannot be read"):
+        sources = {file: (root / file).read_text(encoding="utf-8") for file in rules}
+    exported: dict[str, frozenset[str]] = {}
+    for file in sorted(sources, key=lambda file: file.endswith("__init__.py")):  # packages export names of modules
+        exported[module_of(file)] = exported_names(sources[file], rules[file], exported)
+    return {file: skeleton(source, rules[file], exported).encode() for file, source in sources.items()}
+
+
+def skeleton_json(files: Mapping[str, bytes]) -> bytes:
+    """Returns the content of the file from which a lab without the reference reads its skeleton."""
+    return (json.dumps({path: source.decode() for path, source in sorted(files.items())}, indent=1) + "\n").encode()
