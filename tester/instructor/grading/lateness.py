@@ -108,7 +108,7 @@ def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, d
         said.append(f"{path} gives {some(unchanged)} other days than before; to apply them, grade their work again")
     if unnamed:
         which = plain(unnamed[0]) if len(unnamed) == 1 else f"{len(unnamed)} submissions"
-        said.append(f"{path} does not name {which}, so it counts as on time")
+        said.append(f"{path} does not name {which}, so that work counts as on time")
     said += by_system(
         course, [each for key, each in download.items() if key not in times and isinstance(each.result, Submission)]
     )

@@ -103,7 +103,7 @@ def _import_faults(files: Mapping[str, bytes], packages: Iterable[str]) -> Itera
             waiting += (module, f"{module}.{each.name}")
             is_own = module.partition(".")[0] in known
             if module not in known and (is_own or (each.is_used and not _is_provided(module))):
-                why = REFUSED.get(module) or "it is neither in the submission nor in the standard library"
+                why = REFUSED.get(module) or f"it is not in the submission{' or the standard library' * (not is_own)}"
                 yield f"{path}:{each.line} cannot import {module}: {why}"
 
 

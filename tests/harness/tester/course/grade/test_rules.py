@@ -201,7 +201,7 @@ def test_a_file_says_who_is_late(tmp_path):
     assert days_of(found) == {"ann": 1.5, "bob": 0.0}
     assert strange == [
         f"{path} names zed, but there is no such submission",
-        f"{path} does not name bob, so it counts as on time",
+        f"{path} does not name bob, so that work counts as on time",
     ]
     due = course("due = 2026-10-01T12:00:00+02:00", parts=["2A"])
     path.write_text("email,timestamp,name\nx,2026-10-02T22:00:00Z,ann\ny,2026-09-01T00:00:00Z,bob\n")

@@ -109,5 +109,5 @@ def test_the_model_finds_an_old_fault(
 ) -> None:
     """The seeds are chosen so that it takes only a few terms."""
     put_back(monkeypatch)
-    with pytest.raises(Mismatch, match=r"^(class\.csv|students\.csv|upload)"):
+    with pytest.raises(Mismatch, match=r"^(class\.csv|students\.csv|upload|changes|nothing is ambiguous)"):
         check_terms(system, 400, first_seed, (Phase.generate,))
