@@ -12,13 +12,16 @@ from pathlib import Path
 
 from labrpc.errors import UsageError
 
-__all__ = ["LABS", "MATERIAL", "is_packed", "material_root", "place_of", "reference_root"]
+__all__ = ["LABS", "MATERIAL", "SKELETON", "is_packed", "material_root", "place_of", "reference_root"]
 
 LABS = "tests/labs"
 """The graded tests, seen from `material_root`."""
 
 MATERIAL = "tester/material"
 """The folder for it in a package."""
+
+SKELETON = "tester/course/skeleton.json"
+"""Where students' labs and Gradescope's autograder keep the skeleton: path -> source. A checkout has no such file."""
 
 _INSTALLED = Path(__file__).resolve().parent.with_name("material")
 

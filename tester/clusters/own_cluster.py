@@ -22,6 +22,7 @@ from labrpc.errors import NoEffect, UsageError
 from labrpc.hosts.code.project import import_name
 from labrpc.storage.file_system.disks import DISK_SIZE, Disks
 from labrpc.wire.codec import CodecError, Record, decode, encode
+from labrpc.wire.journal import Printed
 from raftlab.variables import set_by_tests
 from tester.clusters.cluster import Cluster, Server
 from tester.clusters.own.class_model import Asked, Told, class_model
@@ -326,6 +327,11 @@ class OwnCluster(ClassCluster):
     def files(self, host: int | str) -> dict[str, bytes]:
         """The contents of each file of a server or a client, by its absolute path. Also while the host is down."""
         return self._disks.of(self._host(host)).files()
+
+    def output(self, host: int | str) -> list[str]:
+        """The lines that a server or a client has written to its standard output and error, in all its starts."""
+        name = self._host(host)
+        return [event.text for event in self.journal if type(event) is Printed and event.host == name]
 
 
 def _by_name(

@@ -19,7 +19,7 @@ import weakref
 from collections.abc import Callable, Iterator
 from types import FrameType
 
-from labrpc.base import context
+from labrpc.base import context, editor_debugger
 from labrpc.base.verdict import Rule
 from labrpc.virtual.scheduler import Scheduler
 from tester.clusters.run import Run
@@ -103,10 +103,12 @@ def stops_on_sigterm() -> Iterator[None]:
 def limit_wall_time(seconds: float, *, stderr: int | None = None) -> Callable[[], None]:
     """After `seconds` of wall time the test fails; the returned function lifts the limit.
 
+    There is no limit under an editor's debugger, which may stand at a breakpoint for any time.
+
     Args:
         stderr: if given, and native code lets no signal handler run, the process writes its stack there and exits.
     """
-    if stderr is not None:
+    if stderr is not None and not editor_debugger.is_attached():
         faulthandler.dump_traceback_later(seconds + _EXIT_AFTER_S, exit=True, file=stderr)
         _cancel["exit"] = faulthandler.cancel_dump_traceback_later
     return _limit(seconds, "wall time")
@@ -154,6 +156,8 @@ def _limit(seconds: float, kind: str) -> Callable[[], None]:
     def on_alarm(number: int, frame: FrameType | None) -> None:
         nonlocal raised, report_unraisable
         _cancel_exit(kind)
+        if editor_debugger.is_attached():
+            return
         site = _site(frame)
         where = f"; a server was at {site}" if site else ""
         error = TIME_LIMIT.broken(f"the test took more than {seconds:g} s of {kind}{where}", resource=kind).error(

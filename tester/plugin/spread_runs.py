@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from labrpc.base import editor_debugger
 from tester.engine.debugged_run import calls_breakpoint
 from tester.engine.nearest_code import nearest_code
 from tester.engine.worker_count import worker_count
@@ -75,7 +76,7 @@ def may_stop(config: pytest.Config) -> bool:
     """Whether runs may stop in a debugger."""
     option = config.option
     is_asked = option.usepdb or option.trace or getattr(option, "replay_break", None)
-    return bool(is_asked) or _stops_for_a_debugger(config)
+    return bool(is_asked) or editor_debugger.is_attached() or _stops_for_a_debugger(config)
 
 
 def _stops_for_a_debugger(config: pytest.Config) -> bool:

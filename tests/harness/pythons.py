@@ -75,12 +75,12 @@ def interpreter(version: str) -> str | Path:
     return prefix / "bin" / "python"
 
 
-def environment(version: str) -> Path:
-    """Makes or updates the environment for `version`. Returns its Python."""
+def environment(version: str, *packages: str) -> Path:
+    """Makes or updates the environment for `version`, with further `packages`. Returns its Python."""
     uv, python = Path(sys.executable).with_name("uv"), ROOT / f".venv-{version}" / "bin" / "python"
     if not python.exists():
         subprocess.run([uv, "venv", "-q", "--clear", "--python", interpreter(version), python.parents[1]], check=True)
-    install = ["install", "-q", "-c", "constraints.txt", "-e", ".", "hypothesis"]
+    install = ["install", "-q", "-c", "constraints.txt", "-e", ".", "hypothesis", *packages]
     if subprocess.run([uv, "pip", *install, "--python", python], cwd=ROOT).returncode:  # as in `make setup`
         subprocess.run([sys.executable, "-m", "pip", "--python", python, *install], cwd=ROOT, check=True)
     return python

@@ -13,7 +13,15 @@ from collections.abc import Callable, ItemsView, Iterable, Iterator, KeysView
 from enum import Enum
 from typing import Any
 
-__all__ = ["OrderedFrozenSet", "OrderedSet", "is_instance", "set_operators", "stable_hash", "stable_sum"]
+__all__ = [
+    "OrderedFrozenSet",
+    "OrderedSet",
+    "is_instance",
+    "ordering_operators",
+    "set_operators",
+    "stable_hash",
+    "stable_sum",
+]
 
 _VIEWS = (KeysView, ItemsView)
 
@@ -261,17 +269,63 @@ def _set_class(owner: Any, value: Any) -> Any:
     return owner.__base__ if is_plain else owner
 
 
+_NAMES = ("and_", "or_", "xor", "sub", "iand", "ior", "ixor", "isub")
+ordering_operators = {
+    alias: _operator(getattr(operator, name)) for name in _NAMES for alias in (name, f"__{name.rstrip('_')}__")
+}
+"""The functions of a host's `operator` that can make a set of dict views."""
+
+
+def _ordering(method: Any) -> Any:
+    """Returns `method`, such as `keys.__and__`. If it is that of a dict view, its results are ordered."""
+    if isinstance(getattr(method, "__self__", None), _VIEWS):
+        return functools.partial(_operator(lambda _, other: method(other)), method.__self__)
+    is_unbound = issubclass(getattr(method, "__objclass__", object), _VIEWS)
+    return _operator(method) if is_unbound else method
+
+
+class _Target:
+    """Stands for `owner` in `owner.name -= other` and `owner[key] -= other`, so that their sets are ordered."""
+
+    def __init__(self, owner: Any) -> None:
+        object.__setattr__(self, "owner", owner)
+
+    def __getattribute__(self, name: str) -> Any:
+        return _Operand(getattr(object.__getattribute__(self, "owner"), name))
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        setattr(object.__getattribute__(self, "owner"), name, value)
+
+    def __getitem__(self, key: Any) -> Any:
+        return _Operand(object.__getattribute__(self, "owner")[key])
+
+    def __setitem__(self, key: Any, value: Any) -> None:
+        object.__getattribute__(self, "owner")[key] = value
+
+
+class _Operand:
+    def __init__(self, value: Any) -> None:
+        self._value = value
+
+    def __iand__(self, other: Any) -> Any:
+        return ordering_operators["iand"](self._value, other)
+
+    def __ior__(self, other: Any) -> Any:
+        return ordering_operators["ior"](self._value, other)
+
+    def __ixor__(self, other: Any) -> Any:
+        return ordering_operators["ixor"](self._value, other)
+
+    def __isub__(self, other: Any) -> Any:
+        return ordering_operators["isub"](self._value, other)
+
+
 set_operators: dict[str, Callable[..., Any]] = {
     "__ordered_set__": OrderedSet,
+    "__ordering__": _ordering,
+    "__ordering_target__": _Target,
     "__set_class__": _set_class,
-    "__set_and__": _operator(operator.and_),
-    "__set_or__": _operator(operator.or_),
-    "__set_xor__": _operator(operator.xor),
-    "__set_sub__": _operator(operator.sub),
-    "__set_iand__": _operator(operator.iand),
-    "__set_ior__": _operator(operator.ior),
-    "__set_ixor__": _operator(operator.ixor),
-    "__set_isub__": _operator(operator.isub),
+    **{f"__set_{name.rstrip('_')}__": ordering_operators[name] for name in _NAMES},
 }
 """The functions that instrumented code calls for set literals, `&`, `|`, `^`, `-`, `&=`, `|=`, `^=` and `-=`."""
 

@@ -19,11 +19,12 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
+from typing import Any
 
 from labrpc.hosts.code.output_only import OutputOnly, Vocabulary, functions_in, is_annotating, vocabulary_of
 from labrpc.hosts.code.shared_variables import shared_uses
 
-__all__ = ["call_node", "instrument", "order_sets"]
+__all__ = ["call_node", "instrument", "order_sets", "order_targets"]
 
 _NO_STEP = (
     ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Import, ast.ImportFrom, ast.Global, ast.Nonlocal,
@@ -38,6 +39,8 @@ _SET_OPERATORS: dict[type[ast.operator], str] = {
     ast.BitXor: "__set_xor__",
     ast.Sub: "__set_sub__",
 }
+_SET_METHODS = {f"__{side}{name}__" for side in ("", "r") for name in ("and", "or", "xor", "sub")}
+_MAY_MAKE_A_SET = "may_make_a_set"
 
 
 def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Module:
@@ -50,8 +53,19 @@ def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Mo
 
 def order_sets(tree: ast.Module) -> ast.Module:
     """Adds ordered sets, but no preemption points, to the `tree` of library code that runs on a host, in place."""
-    ordered: ast.Module = ast.fix_missing_locations(_OfLibrary(steps=False).visit(tree))
-    return ordered
+    return order_targets(ast.fix_missing_locations(_OfLibrary(steps=False).visit(tree)))
+
+
+def order_targets(tree: ast.Module) -> ast.Module:
+    """Makes statements such as `self.keys -= other` give ordered sets, in place.
+
+    This must come after all passes that look for assignments to attributes, since it hides their objects.
+    """
+    for node in ast.walk(tree):
+        if getattr(node, _MAY_MAKE_A_SET, False):
+            target: Any = node.target  # type: ignore[attr-defined]
+            target.value = call_node("__ordering_target__", target, target.value)
+    return ast.fix_missing_locations(tree)
 
 
 def _evaluated(*nodes: ast.AST) -> Iterator[ast.AST]:
@@ -215,15 +229,24 @@ class _Expressions(ast.NodeTransformer):
     def visit_AugAssign(self, node: ast.AugAssign) -> ast.AST:
         """Replaces operators like `keys &= other.keys()`, which makes a plain set if `keys` is a dict view.
 
-        Only plain names are handled as targets.
+        An attribute or an item as the target is only marked; see `order_targets`.
         """
         self.generic_visit(node)
         helper = _SET_OPERATORS.get(type(node.op))
-        if helper is None or not isinstance(node.target, ast.Name) or _is_number(node.value):
+        if helper is None or _is_number(node.value):
+            return node
+        if not isinstance(node.target, ast.Name):
+            setattr(node, _MAY_MAKE_A_SET, True)
             return node
         old = ast.copy_location(ast.Name(node.target.id, ast.Load()), node.target)
         value = call_node(helper.replace("__set_", "__set_i"), node, old, node.value)
         return ast.copy_location(ast.Assign([node.target], value), node)
+
+    def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
+        """Replaces an operator that is named as a method, such as `keys.__and__`."""
+        self.generic_visit(node)
+        is_operator = node.attr in _SET_METHODS and isinstance(node.ctx, ast.Load)
+        return call_node("__ordering__", node, node) if is_operator else node
 
     def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
         annotation, node.annotation = node.annotation, ast.Constant(None)
@@ -268,8 +291,13 @@ class _OfLibrary(_Expressions):
 
 
 def _is_number(node: ast.expr) -> bool:
+    """Whether `node` is certainly nothing that a dict view could be combined with."""
     if isinstance(node, ast.Constant):
-        return True
+        return not isinstance(node.value, str | bytes)
     if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
-        return node.func.id in ("len", "int", "float", "min", "max", "round", "abs")
-    return isinstance(node, ast.BinOp) and (_is_number(node.left) or _is_number(node.right))
+        is_of_numbers = node.func.id in ("min", "max") and any(map(_is_number, node.args))
+        return is_of_numbers or node.func.id in ("len", "int", "float", "round", "abs")
+    if isinstance(node, ast.BinOp):
+        sides = _is_number(node.left), _is_number(node.right)
+        return all(sides) if isinstance(node.op, ast.Mult | ast.Mod) else any(sides)  # [x] * 2, "%s" % 2
+    return False

@@ -13,15 +13,14 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from raftlab.labs import INSTALLED
+from tester.base.material import SKELETON
 from tester.base.stored_files import load
 from tester.course.grade.imported_modules import imported_modules, module_of
 from tester.parts import LAB_PACKAGES, PACKAGES, course_folder
 
-__all__ = ["GIVEN", "SKELETON", "as_run", "completed", "given_paths", "own_files", "skeleton"]
+__all__ = ["GIVEN", "as_run", "completed", "given_paths", "own_files", "skeleton"]
 
 GIVEN = ".given/"
-SKELETON = "tester/course/grade/skeleton.json"
-"""The file in which students' labs and Gradescope's autograder keep the skeleton: path -> source."""
 
 _MAKER = "tester.instructor.release.skeleton_files"
 """The module that cuts the skeleton out of the reference. Students do not have it."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import sys
 from pathlib import Path
 from typing import Annotated
@@ -11,6 +12,7 @@ import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
+from raftlab.labs import INSTALL
 from tester.base.shell_words import quoted
 from tester.course.grade.commands import say
 
@@ -30,8 +32,8 @@ def new(
 ) -> None:
     """Make a lab with tests, handouts and code to complete.
 
-    The folder is ready: cd into it and run pytest -m 2A. Each test fails at
-    first, and says what to write. The lab runs on the installed harness.
+    The command prints how to set the lab up and run pytest -m 2A. Each test
+    fails at first, and says what to write.
 
     For example: tester new lab
     """
@@ -45,21 +47,32 @@ def new(
     if not is_free(folder):
         raise UsageError(f"{folder} is not empty; name a folder that is empty, or not there yet")
     write_tree(tree, folder)
-    has_environment = Path(sys.prefix).resolve() == (folder / ENVIRONMENT).resolve()
-    activate = rf"{ENVIRONMENT}\Scripts\activate" if os.name == "nt" else f". {ENVIRONMENT}/bin/activate"
-    lines = [
-        f"{folder} is your lab; next:",
-        f"  cd {quoted(folder)}",
-        *[f"  {activate:<22}  also in each new shell"] * has_environment,
-        "  pytest -m 2A            fails, and says what to write first",
-        "  docs/handouts/0.md      takes you to your first passing test",
-    ]
+    lines = [f"{folder} is your lab; next:", f"  cd {quoted(folder)}"]
+    lines += (f"  {command:<22}  {remark}".rstrip() for command, remark in _first_commands(folder / ENVIRONMENT))
+    lines.append("  docs/handouts/0.md      takes you to your first passing test")
     if has_solutions():
         lines.append(
             f"The lab has no solution. The full package in {LAB} has the reference solution, which `tester demo` and "
             "`kvraft serve` need."
         )
-        if not has_environment:
-            lines.append(f"For an environment without it, run: python -m raftlab.new {quoted(folder)}")
     for line in lines:
         say(Console(highlight=False), line)
+
+
+def _first_commands(environment: Path) -> list[tuple[str, str]]:
+    """Returns (command, remark) up to the first test. Under pipx or uvx, this package's pytest is not on the PATH."""
+    first = "pytest -m 2A", "fails, and says what to write first"
+    scripts = rf"{environment.name}\Scripts\activate" if os.name == "nt" else f". {environment.name}/bin/activate"
+    activate = scripts, "also in each new shell"
+    if Path(sys.prefix).resolve() == environment.resolve():
+        return [activate, first]
+    if "UV" in os.environ:  # uv has started this command
+        return [(f"uv run {first[0]}", first[1])]
+    python = getattr(sys, "_base_executable", sys.executable)
+    is_python3 = (found := shutil.which("python3")) and Path(found).resolve() == Path(python).resolve()
+    return [
+        (f"{'python3' if is_python3 else quoted(python)} -m venv {environment.name}", ""),
+        activate,
+        (INSTALL, ""),
+        first,
+    ]

@@ -43,7 +43,8 @@ def report(tree: StudentTree, release: Release, changes: TreeChanges) -> Iterato
         missing = missing_methods(_below(folder, release.files), _below(folder, tree.files))
         lines = [f"{name}  {todo}".rstrip() for name, todo in missing.items()]
         yield from _paragraph(f"tests may need what the release's skeletons have and your {folder}/ does not:", lines)
-    if {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}:
+    added = {*project_in(changes.written).get("dependencies", ())} - {*project_in(tree.files).get("dependencies", ())}
+    if any(not each.startswith("raftlab @") for each in added):
         yield f"the lab needs more packages now: {INSTALL}"
 
 

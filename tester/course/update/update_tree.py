@@ -12,11 +12,11 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
 from tester.base.harness_version import version_in
+from tester.base.material import SKELETON
 from tester.course.grade.commands import say, warn
 from tester.course.grade.course_rules import load_course
-from tester.course.grade.given_files import SKELETON
 from tester.course.update.apply import apply
-from tester.course.update.changes import Release, TreeChanges, decide
+from tester.course.update.changes import Release, TreeChanges, decide, stays_with_setuptools
 from tester.course.update.current_release import LAB, current_release, has_solutions
 from tester.course.update.report import report
 from tester.course.update.small_lab import small_lab, whole_tree
@@ -48,7 +48,8 @@ def update_tree(console: Console, *, folder: Path, dry_run: bool, restore: bool,
         )
     release = current_release(course)
     if is_small(folder):
-        release = small_lab(release)
+        before = read_tree(folder, released=["pyproject.toml"], student=())
+        release = small_lab(release, has_setup=stays_with_setuptools(before.base, before.files))
     tree = read_tree(folder, released=release.files, student=release.student)
     release = _with_own_parts(release, tree)
     _check_version(folder, tree.files, release.files)

@@ -13,7 +13,7 @@ from pathlib import PurePosixPath
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
-from tester.course.grade.given_files import SKELETON
+from tester.base.material import SKELETON
 from tester.course.update.marker import MARKER
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.release_rules import Manifest

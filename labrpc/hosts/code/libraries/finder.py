@@ -7,12 +7,13 @@ import importlib.util
 import os
 import sys
 from collections.abc import Callable
-from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 from labrpc.hosts.code.allowed_modules import ALLOWED, OVERLAYS
+from labrpc.hosts.code.host_modules import adapt_package
 from labrpc.hosts.code.libraries import adapted, real_machine, refused
 from labrpc.hosts.code.project import Project, is_within
 
@@ -22,7 +23,18 @@ _OF_THE_LAB = ("labrpc", "raftlab", "tester")
 _SHARED = {*ALLOWED, "_collections_abc", "_strptime", "gettext", "importlib", "linecache", "locale", "pkgutil",
            "sysconfig", "zipimport", "zoneinfo"} - {"posixpath", "xml"}  # fmt: skip
 """Modules that only compute or read the installation. All hosts use the process's copy."""
-_ONLY_COMPUTE = ("_brotli", "mmh3", "msgspec", "orjson", "pydantic_core", "regex", "rpds", "ujson", "xxhash")
+_ONLY_COMPUTE = (
+    "_brotli",
+    "backports",
+    "mmh3",
+    "msgspec",
+    "orjson",
+    "pydantic_core",
+    "regex",
+    "rpds",
+    "ujson",
+    "xxhash",
+)
 
 
 class Libraries:
@@ -99,7 +111,10 @@ class Libraries:
 
     def real(self, full: str) -> ModuleType:
         sys.path += [folder for folder in self._project.search_path if folder not in sys.path]  # in a child process
-        return importlib.import_module(full)
+        module, top = importlib.import_module(full), full.partition(".")[0]
+        if top not in sys.stdlib_module_names and top not in _OF_THE_LAB and not self.is_real(full):
+            adapt_package(top)
+        return module
 
     def load(self, full: str) -> ModuleType:
         top, modules = full.partition(".")[0], self._host.loader.modules
@@ -118,13 +133,15 @@ class Libraries:
                 return self.real(full)
             self._native.add(top)
             raise ModuleNotFoundError(f"{full} is native code; add {top} to raftlab_imports to allow it", name=full)
+        if spec.origin and _is_compiled_too(spec.origin):  # the source may only be meant for other platforms
+            self._native.add(top)
         if spec.origin and full == top:
             self._places.update(spec.submodule_search_locations or ())
         module = modules[full] = importlib.util.module_from_spec(spec)
         try:
             spec.loader.exec_module(module)  # type: ignore[union-attr]
         except BaseException:
-            modules.pop(full, None)
+            self._host.loader.forget(full)
             raise
         return modules.get(full, module)  # type: ignore[no-any-return]
 
@@ -168,6 +185,11 @@ def _classified(file: str, folders: tuple[str, ...]) -> tuple[str, bool]:
     path = Path(file).resolve()
     is_own = any(map(path.is_relative_to, folders)) and not real_machine.is_library(file)
     return str(path) if is_own else file, is_own
+
+
+@functools.cache
+def _is_compiled_too(source: str) -> bool:
+    return any(os.path.exists(source.removesuffix(".py") + suffix) for suffix in EXTENSION_SUFFIXES)
 
 
 @functools.lru_cache(maxsize=8192)

@@ -13,9 +13,8 @@ import operator
 import sys
 import typing
 import weakref
-from collections import ChainMap
 from collections.abc import Callable, Mapping, MutableMapping
-from types import FunctionType, ModuleType, SimpleNamespace
+from types import ModuleType, SimpleNamespace
 from typing import Any
 
 from labrpc.errors import UsageError
@@ -122,7 +121,7 @@ class WeakSet(weakref.WeakSet[Any]):
 def _typing_extensions(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
     """The host's `typing`, with those names of newer versions that have no effect at run time."""
     newer = {"override": lambda method: method, "deprecated": lambda *args, **kwargs: lambda thing: thing}
-    return {"TypeIs": typing.TypeGuard, "ReadOnly": typing.Required, **_typing(host, modules, module), **newer}
+    return {"TypeIs": typing.TypeGuard, "ReadOnly": typing.Required, **vars(typing), **newer}
 
 
 def _no_pool(name: str) -> Fill:
@@ -146,15 +145,6 @@ def _missing(reason: str) -> Fill:
         raise ImportError(reason)
 
     return fill
-
-
-def _typing(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """The real `typing`, except that `get_type_hints` looks for a class's module among the host's modules first."""
-    host_sys = SimpleNamespace(modules=ChainMap(modules, sys.modules))
-    real = typing.get_type_hints
-    hints = FunctionType(real.__code__, {**vars(typing), "sys": host_sys}, real.__name__, real.__defaults__)
-    hints.__kwdefaults__ = real.__kwdefaults__
-    return {**vars(typing), "get_type_hints": hints}
 
 
 _FILLS: dict[str, Fill] = {
@@ -191,7 +181,7 @@ _FILLS: dict[str, Fill] = {
     "sys": os_and_sys.sys_namespace,
     "tempfile": lambda host, modules, module: file_modules.tempfile_namespace(module),
     "traceback": lambda host, modules, module: printing.traceback_namespace(),
-    "typing": _typing,
+    "typing": lambda host, modules, module: dict(vars(typing)),
     "typing_extensions": _typing_extensions,
     "weakref": lambda host, modules, module: {**vars(weakref), "WeakSet": WeakSet},
 }  # fmt: skip

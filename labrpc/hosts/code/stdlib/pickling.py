@@ -30,6 +30,16 @@ class Pickler(pickle.Pickler):
     def __init__(self, file: Any, protocol: int | None = None, **options: Any) -> None:
         super().__init__(file, _PROTOCOL if protocol is None else protocol, **options)
 
+    def __init_subclass__(cls) -> None:
+        """A subclass such as cloudpickle's leaves to Python what it can import, but Python cannot see a host's code."""
+        if (first := vars(cls).get("reducer_override")) is not None:
+
+            def reducer_override(self: Pickler, obj: Any) -> Any:
+                reduced = NotImplemented if obj is _own else first(self, obj)
+                return Pickler.reducer_override(self, obj) if reduced is NotImplemented else reduced
+
+            setattr(cls, "reducer_override", reducer_override)
+
     def dump(self, obj: Any, /) -> None:
         super().dump(obj)  # called from here, it imports as the lab does
 

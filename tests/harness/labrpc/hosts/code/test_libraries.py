@@ -5,10 +5,13 @@ import gc
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
 from labrpc.errors import CodeFault
+from labrpc.hosts.code import host_modules
+from labrpc.hosts.code.libraries.finder import _SHARED
 from tester.clusters.own.find_project import ProjectSettings
 from tester.clusters.own_cluster import OwnCluster, Script
 from tester.clusters.run import Options, Run
@@ -22,6 +25,9 @@ LIBRARIES = {
     "spaced/inner/leaf.py": "name = __name__",
     "swapping.py": "import sys; sys.modules[__name__] = range(3)",
     "typed_set.py": "import typing\nclass Bag(typing.Set[int]):\n def put(self, x): set.add(self, x); return len(self)",
+    "halfway/__init__.py": "",
+    "halfway/fast/__init__.py": "import halfway.fast.core as core",
+    "halfway/fast/core.py": "import halfway.fast\nimport absent",
     "writing.py": "def write(path):\n with open(path, 'w') as file: file.write('real')",
 }
 PROJECT = {
@@ -56,6 +62,27 @@ answer = [os.path.getsize(name) for name in 'abc']""",
     "threads": """import _thread, queue; from multiprocessing.pool import ThreadPool
 box = queue.Queue(); _thread.start_new_thread(box.put, (1,))
 with ThreadPool(2) as pool: answer = box.get(), pool.map(abs, [-2, -3])""",
+    "global enum": """import enum
+@enum.global_enum
+class Phase(enum.IntEnum): HEAD = 1
+answer = int(HEAD)""",
+    "own module from shared ones": """import functools, inspect, sys, typing
+class Entry: following: 'Entry'
+@functools.singledispatch
+def size(value): return 0
+@size.register
+def _(value: 'Entry'): return 1
+answer = typing.get_type_hints(Entry) == {'following': Entry}, inspect.getmodule(Entry) is sys.modules[__name__]
+answer += size(Entry()), inspect.get_annotations(Entry, eval_str=True)['following'] is Entry""",
+    "failed import": """answer = []
+for _ in range(2):
+    try: from halfway import fast
+    except ImportError as error: answer.append(error.name)""",
+    "subclass of the pickler": """import io, pickle
+class Entry: pass
+class Mine(pickle.Pickler):
+    def reducer_override(self, obj): return NotImplemented
+file = io.BytesIO(); Mine(file).dump(Entry); answer = pickle.loads(file.getvalue()) is Entry""",
     "repr of builtins": "answer = repr(license)",
     "patched traceback": """from traceback import TracebackException as it
 answer = hasattr(it, 'patched'); it.patched = True""",
@@ -249,3 +276,37 @@ def test_a_use_is_refused_at_its_line_even_if_the_error_is_caught(answers, tmp_p
 def test_only_a_module_that_is_allowed_as_it_is_writes_real_files(answers, tmp_path, imports):
     answers("import writing; answer = writing.write('made')", imports)
     assert (tmp_path / "made").exists() == bool(imports)
+
+
+# These use `sys.modules` to import, or to name themselves. A host has its own imports.
+NO_LOOK_UPS = {"collections", "decimal", "importlib", "sysconfig", "zipimport"}
+
+
+def test_every_shared_standard_module_that_looks_up_modules_is_adapted():
+    library = Path(os.__file__).parent
+    sources = {name: [*library.glob(f"{name}.py"), *library.glob(f"{name}/**/*.py")] for name in {*_SHARED, "typing"}}
+    looking = {name for name, files in sources.items() if any(b"sys.modules" in file.read_bytes() for file in files)}
+    assert looking - NO_LOOK_UPS == {*host_modules.STANDARD}
+
+
+WAYS = {
+    "operator": "made = operator.and_(names.keys(), other.keys())",
+    "reduce": "made = functools.reduce(operator.or_, [names.keys(), other.keys()])",
+    "in place by name": "made = operator.__isub__(names.keys(), ['a'])",
+    "attribute": "box.keys = names.keys(); box.keys -= {'a'}; made = box.keys",
+    "item": "items = [names.items()]; items[0] ^= other.items(); made = items[0]",
+    "method": "made = names.keys().__rand__(other)",
+    "method of the class": "made = type(names.keys()).__or__(names.keys(), other)",
+    "text": "made = names.keys() - 'ab'",
+    "longest": "made = names.keys() - max(['a'], ['b', 'c'], key=len)",
+    "repeated list": "made = names.keys() - ['a'] * 2",
+}
+
+
+@pytest.mark.parametrize("races", ["off", "fail"])
+def test_a_set_that_is_made_of_dict_views_is_ordered_however_it_is_made(answers, races):
+    start = "import functools, operator, types\nnames = dict.fromkeys('qwertyuiopasdfghjkl', 0)\n"
+    start += "other, box = dict.fromkeys(names, 1), types.SimpleNamespace()\n"
+    end = "\nanswer = ''.join(dict.fromkeys(each[0] for each in made))[:10]"
+    found = answers({f"way{at}.py": start + way + end for at, way in enumerate(WAYS.values())}, races=races)
+    assert dict(zip(WAYS, found, strict=True)) == dict.fromkeys(WAYS, "'qwertyuiop'")

@@ -2,6 +2,7 @@
 
 import contextlib
 import gc
+import re
 from pathlib import Path
 
 import pytest
@@ -332,9 +333,9 @@ if __name__ == "__main__":
 @pytest.mark.parametrize(
     ("then", "warning"),
     [
-        ("threading.Timer(1, print).start()", "it exits with status 0"),
-        ("try: 1 / 0\nexcept Exception: sys.exit(3)", "it exits with status 3 after ZeroDivisionError"),
-        ("try: {}[1]\nexcept Exception: os._exit(4)", "it exits with status 4 after KeyError"),
+        ("threading.Timer(1, print).start()", "server 0: it exits with status 0; its last line: hello ann glad typed"),
+        ("try: 1 / 0\nexcept Exception: sys.exit(3)", "server 0: it exits with status 3 after ZeroDivisionError"),
+        ("try: {}[1]\nexcept Exception: os._exit(4)", "server 0: it exits with status 4 after KeyError"),
         ("[][0]", "thread MainThread died: IndexError"),
     ],
 )
@@ -348,7 +349,15 @@ def test_a_script_runs_as_its_author_starts_it_and_its_end_is_a_crash(build, tmp
     assert cluster.server(0).is_up, cluster.coordinator.warnings
     cluster.server(0).type("typed")
     cluster.sleep(2)
-    assert "hello ann glad typed" in [note.text for note in read(cluster.journal).notes]
+    assert cluster.output(0)[0] == "hello ann glad typed"
     assert not cluster.server(0).is_up
     assert cluster.coordinator.warnings[0].startswith(warning)
     cluster.start(0)
+
+
+def test_each_script_that_ends_gets_a_warning_of_its_own(build, tmp_path):
+    (tmp_path / "node.py").write_text("import argparse\nargparse.ArgumentParser().parse_args()")
+    cluster = build({name: Script("node.py", f"--{name}") for name in ("north", "south")}, root=tmp_path)
+    cluster.sleep(1)
+    for name, warning in zip(("north", "south"), sorted(cluster.coordinator.warnings), strict=True):
+        assert re.fullmatch(rf".*{name}: it exits with status 2; its last line: .* arguments: --{name}", warning)

@@ -1,0 +1,25 @@
+"""Recognises an editor's debugger: pydevd, on which the debuggers of VS Code (debugpy) and PyCharm are built."""
+
+from __future__ import annotations
+
+import sys
+import traceback
+
+__all__ = ["is_attached", "is_evaluating"]
+
+_MODULES = ("pydevd", "_pydevd_")
+
+
+def is_attached() -> bool:
+    """Whether such a debugger runs in this process."""
+    current = getattr(sys.modules.get("pydevd"), "get_global_debugger", None)
+    return current is not None and current() is not None
+
+
+def is_evaluating() -> bool:
+    """Whether the debugger has called the running code, as it does to show a value.
+
+    PyCharm's debugger also starts the program, but that is on another stack than a host's threads have.
+    """
+    frames = traceback.walk_stack(sys._getframe())
+    return any(str(frame.f_globals.get("__name__")).startswith(_MODULES) for frame, _ in frames)

@@ -1,0 +1,223 @@
+"""A lab works with the real tools of students: an editor's debugger, uv, pip, ruff and coverage."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tomllib
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+import tomli_w
+from rich.console import Console
+from typer.testing import CliRunner
+
+from tester.cli import app
+from tester.course.update.current_release import current_release
+from tester.course.update.small_lab import small_lab
+from tester.course.update.update_tree import update_tree
+from tester.course.update.write_tree import write_tree
+from tests.harness.conftest import ROOT
+from tests.harness.own_pytest import outside_of_pytest
+from tests.harness.pythons import environment
+from tests.harness.raftlab.editor import debugged
+
+pytestmark = pytest.mark.slow
+
+BIN = Path(sys.executable).parent
+
+
+def run(*command: str | Path, folder: Path, expected: int = 0) -> str:
+    variables = outside_of_pytest("PYTHONPATH", "VIRTUAL_ENV") | {"UV_PYTHON": sys.executable}
+    done = subprocess.run(command, cwd=folder, env=variables, capture_output=True, text=True, check=False)
+    assert done.returncode == expected, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+@pytest.fixture(scope="module")
+def release():
+    return current_release()
+
+
+@pytest.fixture
+def lab(release, tmp_path) -> Path:
+    write_tree(small_lab(release).with_marker(), tmp_path / "my lab")
+    return tmp_path / "my lab"
+
+
+# ------------------------------------------------------------------ a debugger
+
+MORE = """
+
+class Raft(Raft):
+    def __init__(self, *args):
+        super().__init__(*args)
+        pass  # a breakpoint
+
+    def __repr__(self):
+        return f"Raft {sum(self.me for _ in range(5000)) // 5000}"
+"""
+
+
+def with_raft(lab: Path, more: str = MORE) -> int:
+    """Gives the lab a Raft. Returns the line that has a breakpoint."""
+    shutil.copytree(ROOT / "raft", lab / "raft", dirs_exist_ok=True)
+    source = (ROOT / "raft" / "raft.py").read_text() + more
+    (lab / "raft" / "raft.py").write_text(source)
+    return source.partition("# a breakpoint")[0].count("\n") + 1
+
+
+@pytest.mark.parametrize("version", ["", pytest.param("3.15", marks=pytest.mark.exhaustive)], ids=["this", "newest"])
+def test_a_debugger_stops_only_at_breakpoints_and_changes_nothing(lab, version):
+    python = environment(version, "debugpy") if version else sys.executable
+    line, test = with_raft(lab), "tests/labs/test_2c_persistence.py::test_persist_basic"
+    arguments = [test, "--seed", "1", "--junitxml"]
+    run(python, "-m", "pytest", *arguments, "plain.xml", folder=lab)
+    session = debugged(python, lab, [*arguments, "debugged.xml", "--timeout", "1"], [line], pause_s=1.5)
+    assert "1 passed" in session.output
+    assert len(session.stops) > 3, "the servers are restarted"
+    assert set(session.stops) == {("breakpoint", "raft.py", line)}
+    assert session.values[:3] == ["Raft 0", "Raft 1", "Raft 2"]
+    plain, seen = (
+        re.findall(r'"journal.hash" value="(\w+)', (lab / it).read_text()) for it in ("plain.xml", "debugged.xml")
+    )
+    assert plain == seen != []
+
+
+def test_a_run_that_fails_meets_each_breakpoint_once(lab):
+    line = with_raft(lab, MORE + "\n    def get_state(self):\n        return 0, False\n")
+    session = debugged(sys.executable, lab, ["-k", "test_initial_election", "--seed", "1"], [line])
+    assert "1 failed" in session.output
+    assert session.stops == [("breakpoint", "raft.py", line)] * 4, "three servers, and the judge's own"
+
+
+# ------------------------------------------------------------------ linters and coverage
+
+
+@pytest.mark.parametrize("is_small", [True, False], ids=["small lab", "course's tree"])
+def test_a_fresh_lab_is_clean(release, tmp_path, is_small):
+    write_tree((small_lab(release) if is_small else release).with_marker(), tmp_path)
+    run(BIN / "ruff", "check", "--no-cache", folder=tmp_path)
+    run(BIN / "ruff", "format", "--check", "--no-cache", folder=tmp_path)
+    if is_small:
+        usual, of_root = (
+            run(BIN / "pytest", "--co", "-q", *it, folder=tmp_path).split("\n\n")[0] for it in ([], ["."])
+        )
+        assert usual == of_root
+
+
+@pytest.mark.parametrize("version", ["", pytest.param("3.15", marks=pytest.mark.exhaustive)], ids=["this", "newest"])
+def test_coverage_has_the_lines_that_ran_and_no_others(lab, version):
+    python = environment(version, "pytest-cov") if version else sys.executable
+    line = with_raft(lab, MORE + "\n\ndef never_called():\n" + "    print()\n" * 300)
+    run(python, "-m", "pytest", "-k", "test_re_election", "--cov=raft", "--cov-report=json", "--seed", "1", folder=lab)
+    whole = json.loads((lab / "coverage.json").read_text())["files"]["raft/raft.py"]
+    covered = whole["functions"]
+    assert covered["never_called"]["executed_lines"] == covered["Raft.install_snapshot"]["executed_lines"] == []
+    assert line in whole["executed_lines"]
+    assert covered["Raft.request_vote"]["summary"]["percent_covered"] > 80
+
+
+# ------------------------------------------------------------------ uv and pip
+
+IS_CORRECTED = "from labrpc.errors import IS_CORRECTED"
+
+
+def update(lab: Path, release, monkeypatch: pytest.MonkeyPatch) -> None:
+    corrected = {**release.files, "labrpc/errors.py": release.files["labrpc/errors.py"] + b"IS_CORRECTED = True\n"}
+    monkeypatch.setattr("tester.course.update.update_tree.current_release", lambda _: replace(release, files=corrected))
+    update_tree(Console(quiet=True), folder=lab, dry_run=False, restore=False)
+
+
+def with_setuptools(release):
+    """Returns a small lab as version 0.3.0 made it."""
+    lab = small_lab(release, has_setup=True)
+    settings = tomllib.loads(lab.files["pyproject.toml"].decode())
+    settings["project"]["dynamic"] = [settings["project"].pop("dependencies") and "dependencies"]
+    settings["build-system"] = {"requires": ["setuptools>=77"], "build-backend": "setuptools.build_meta"}
+    settings["tool"] = {"setuptools": {"packages": []}, "pytest": settings["tool"]["pytest"]}
+    return replace(lab, files={**lab.files, "pyproject.toml": tomli_w.dumps(settings).encode()})
+
+
+def written(release, folder: Path, is_old: bool, is_edited: bool) -> Path:
+    write_tree((with_setuptools if is_old else small_lab)(release).with_marker(), folder)
+    with (folder / "pyproject.toml").open("a") as file:
+        file.write("\n[tool.mine]\nedited = true\n" * is_edited)
+    return folder
+
+
+KINDS = pytest.mark.parametrize(
+    ("is_old", "is_edited"),
+    [(False, False), (False, True), (True, False), (True, True)],
+    ids=["new", "new and edited", "old", "old and edited"],
+)
+
+
+@KINDS
+def test_an_update_names_the_new_wheel_and_keeps_an_edit(release, tmp_path, monkeypatch, is_old, is_edited):
+    lab = written(release, tmp_path / "lab", is_old, is_edited)
+    update(lab, release, monkeypatch)
+    [wheel], keeps_setup = lab.glob(".harness/*.whl"), is_old and is_edited
+    assert (lab / "setup.py").exists() == (lab / "pyproject.toml.new").exists() == keeps_setup
+    assert (
+        re.findall(r"raftlab-.*\.whl", (lab / ("setup.py" if keeps_setup else "pyproject.toml")).read_text())[-1]
+        == wheel.name
+    )
+    assert ("edited = true" in (lab / "pyproject.toml").read_text()) == is_edited
+
+
+@KINDS
+@pytest.mark.exhaustive
+def test_uv_runs_the_lab_after_an_update_and_in_a_partners_clone(release, tmp_path, monkeypatch, is_old, is_edited):
+    lab = written(release, tmp_path / "my lab", is_old, is_edited)
+    said = run(BIN / "uv", "run", "-v", "pytest", "-k", "test_initial_election", folder=lab, expected=1)
+    assert "is-implemented" in said
+    assert not re.search(r"/simple/(my-)?raftlab", said)
+    update(lab, release, monkeypatch)
+    run(BIN / "uv", "run", "python", "-c", IS_CORRECTED, folder=lab)
+    clone = shutil.copytree(lab, tmp_path / "clone", ignore=shutil.ignore_patterns(".venv", "*.egg-info"))
+    shutil.rmtree(lab)
+    run(BIN / "uv", "run", *["--locked"] * (not (is_old and is_edited)), "python", "-c", IS_CORRECTED, folder=clone)
+
+
+@KINDS
+@pytest.mark.exhaustive
+def test_pip_installs_the_updated_lab_without_asking_for_its_name(release, tmp_path, monkeypatch, is_old, is_edited):
+    lab = written(release, tmp_path / "my lab", is_old, is_edited)
+    update(lab, release, monkeypatch)
+    run(BIN / "uv", "venv", folder=lab)
+    python = lab / ".venv" / "bin" / "python"
+    said = run(
+        BIN / "pip",
+        "--python",
+        python,
+        "install",
+        "-vv",
+        "--no-compile",
+        "-c",
+        "constraints.txt",
+        "-e",
+        ".",
+        folder=lab,
+    )
+    assert "/simple/pytest" in said
+    assert not re.search(r"/simple/(my-)?raftlab", said)
+    run(python, "-c", IS_CORRECTED, folder=lab)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("by_uv", [False, True], ids=["as under pipx", "as under uvx"])
+def test_the_commands_that_tester_new_advises_work_without_its_environment(tmp_path, monkeypatch, by_uv):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin" / "uv").symlink_to(BIN / "uv")
+    monkeypatch.setenv("PATH", os.pathsep.join([*[str(tmp_path / "bin")] * by_uv, os.defpath]))
+    monkeypatch.setenv("UV", "uv") if by_uv else monkeypatch.delenv("UV", raising=False)
+    lines = CliRunner().invoke(app, ["new", "lab"]).output.splitlines()
+    commands = [line.strip().split("  ")[0] for line in lines if line.startswith("  ") and ".md" not in line]
+    assert "is-implemented" in run("bash", "-ec", "\n".join(commands) + " -x", folder=tmp_path, expected=1)
