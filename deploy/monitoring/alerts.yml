@@ -1,16 +1,27 @@
 # docs/metrics.md, "Alerts", says what each alert means and what to do.
+#
+# A cluster is the targets that share the labels `job` and `cluster`, so every aggregation keeps both.
+# A node is a target of the job "kvraft", or any target that has shown raft_role within a day.
 groups:
   - name: kvraft
     rules:
       - alert: KvraftNoLeader
-        expr: absent(raft_role{role="leader"} == 1)
+        # The three cases: no node of a cluster leads; none of one cluster is seen; none of any cluster is seen.
+        expr: >-
+          max by (job, cluster) (raft_role{role="leader"}) == 0
+          or (
+            max by (job, cluster) (up{job="kvraft"} or up and on (job, cluster, instance) last_over_time(raft_role[1d]))
+            unless on (job, cluster) raft_role
+            and on () raft_role{job!=""}
+          )
+          or absent(raft_role)
         for: 10s
         labels: {severity: critical}
         annotations:
           summary: No node leads, so nothing is read or written.
 
       - alert: KvraftNodeDown
-        expr: up{job="kvraft"} == 0
+        expr: (up{job="kvraft"} or up and on (job, cluster, instance) last_over_time(raft_role[1d])) == 0
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -31,7 +42,7 @@ groups:
           summary: Node {{ $labels.peer }} lacks {{ $value }} entries of the leader's log.
 
       - alert: KvraftLearnerStuck
-        expr: max by (peer) (max_over_time(raft_member_is_learner[30s])) == 1  # the 30 s bridge an election
+        expr: max by (job, cluster, peer) (max_over_time(raft_member_is_learner[30s])) == 1  # the 30 s bridge an election
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -45,7 +56,7 @@ groups:
           summary: Node {{ $labels.node }} has {{ $value }} committed entries still to apply.
 
       - alert: KvraftDiskSlow
-        expr: histogram_quantile(0.99, sum by (node, le) (rate(raft_fsync_duration_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (job, cluster, node, le) (rate(raft_fsync_duration_seconds_bucket[5m]))) > 0.1
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -58,13 +69,14 @@ groups:
           summary: Writes do not become durable on node {{ $labels.node }} (reason {{ $labels.reason }}); see its log.
 
       - alert: KvraftFailovers
-        expr: round(sum(increase(raft_leader_elected_total[10m]))) > 3  # increase() extrapolates, and so returns a bit more
+        # increase() extrapolates, and so returns a bit more than the count.
+        expr: round(sum by (job, cluster) (increase(raft_leader_elected_total[10m]))) > 3
         labels: {severity: warning}
         annotations:
           summary: The leadership has changed {{ $value | humanize }} times in ten minutes.
 
       - alert: KvraftBusy
-        expr: sum by (instance) (rate(kv_ops_total{reason="busy"}[1m])) > 0
+        expr: sum by (job, cluster, instance) (rate(kv_ops_total{reason="busy"}[1m])) > 0
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -72,8 +84,8 @@ groups:
 
       - alert: KvraftRequestsFail
         expr: >-
-          sum(rate(kv_client_failures_total{reason=~"unavailable|refused"}[1m]))
-          / sum(rate(kv_client_requests_total[1m])) > 0.01
+          sum by (job, cluster) (rate(kv_client_failures_total{reason=~"unavailable|refused"}[1m]))
+          / sum by (job, cluster) (rate(kv_client_requests_total[1m])) > 0.01
         for: 1m
         labels: {severity: critical}
         annotations:

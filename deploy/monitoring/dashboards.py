@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -21,6 +22,10 @@ KEYS = {
 }
 
 
+SERIES = re.compile(r"\b((?:raft|kv|process|python_gc)_\w+)(?:\{([^}]*)\})?")
+CLIENT_SERIES = ("kv_client_", "kv_request_", "kv_observed_")
+
+
 def dashboards() -> dict[str, dict[str, Any]]:
     """The dashboards by name, in Grafana's JSON model."""
     described = tomllib.loads(SOURCE.read_text())
@@ -30,6 +35,19 @@ def dashboards() -> dict[str, dict[str, Any]]:
 def text_of(dashboard: dict[str, Any]) -> str:
     """The text of a dashboard's file."""
     return json.dumps(dashboard, indent=2, ensure_ascii=False) + "\n"
+
+
+def _of_chosen_cluster(expression: str) -> str:
+    """Restricts each series in `expression` to the cluster that is chosen at the top of the dashboard."""
+
+    def restrict(series: re.Match[str]) -> str:
+        jobs = 'job=~"$clients"' if series[1].startswith(CLIENT_SERIES) else 'job="$job"'
+        if series[1].startswith("kv_failover_"):  # both nodes and clients have it
+            jobs = 'job=~"$job|$clients"'
+        matchers = [jobs, 'cluster="$cluster"', series[2]]
+        return f"{series[1]}{{{','.join(filter(None, matchers))}}}"
+
+    return SERIES.sub(restrict, expression)
 
 
 def _dashboard(described: dict[str, Any]) -> dict[str, Any]:
@@ -74,7 +92,7 @@ def _elections() -> dict[str, Any]:
         "enable": True,
         "hide": False,
         "iconColor": "orange",
-        "expr": "increase(raft_leader_elected_total[$__rate_interval]) > 0",
+        "expr": _of_chosen_cluster("increase(raft_leader_elected_total[$__rate_interval]) > 0"),
         "step": "5s",
         "titleFormat": "node {{node}} was elected",
     }
@@ -98,6 +116,9 @@ def _variables() -> list[dict[str, Any]]:
             "hide": hide,
         }
 
+    def one_of(name: str, title: str, query: str) -> dict[str, Any]:
+        return {**labels(name, title, query, 0, None), "multi": False, "includeAll": False, "current": {}}
+
     datasource = {
         "name": "datasource",
         "label": "Prometheus",
@@ -113,8 +134,18 @@ def _variables() -> list[dict[str, Any]]:
     # Series of the store have no label `node`. Those of the chosen nodes are selected by their Prometheus instance.
     return [
         datasource,
-        labels("node", "Node", "label_values(raft_current_term,node)", 0, ".*"),
-        labels("instance", "Instance", 'label_values(raft_current_term{node=~"$node"},instance)', 2, None),
+        one_of("job", "Job", "label_values(raft_current_term,job)"),
+        # Without the label `cluster` this variable is empty, which matches the series that lack the label.
+        one_of("cluster", "Cluster", 'label_values(raft_current_term{job="$job"},cluster)'),
+        labels("node", "Node", _of_chosen_cluster("label_values(raft_current_term,node)"), 0, ".*"),
+        labels(
+            "instance",
+            "Instance",
+            _of_chosen_cluster('label_values(raft_current_term{node=~"$node"},instance)'),
+            2,
+            None,
+        ),
+        labels("clients", "Clients' job", 'label_values(kv_client_requests_total{cluster="$cluster"},job)', 0, None),
     ]
 
 
@@ -183,7 +214,7 @@ def _target(number: int, query: dict[str, Any], kind: str) -> dict[str, Any]:
         "refId": "ABCDEFGH"[number],
         "datasource": DATASOURCE,
         "editorMode": "code",
-        "expr": query["expr"],
+        "expr": _of_chosen_cluster(query["expr"]),
         "legendFormat": query["legend"],
         "range": kind != "stat",
         "instant": kind == "stat",

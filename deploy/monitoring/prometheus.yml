@@ -1,4 +1,5 @@
 # Prometheus for `kvraft cluster --nodes 3 --metrics-port 9100` on the same machine. More nodes: more targets.
+# For several clusters, give the targets of each, and of its clients, `labels: {cluster: NAME}`.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

@@ -14,6 +14,7 @@ from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import choose_encoder
 
 from kvraft.service.metrics.node_gauges import NotReadable
+from kvraft.service.net.listening import NotYet, is_passing
 from labrpc.errors import UsageError
 
 __all__ = ["MetricsEndpoint"]
@@ -40,7 +41,8 @@ class MetricsEndpoint:
             self._server = _Server(host, port, handler)
         except (OSError, OverflowError) as error:
             reason = getattr(error, "strerror", None) or error
-            raise UsageError(
+            kind = NotYet if is_passing(error, host, port) else UsageError
+            raise kind(
                 f"cannot show metrics on {host}:{port}: {reason}; choose another port (ss -ltnp shows who has "
                 f"this one) or host"
             ) from None

@@ -130,7 +130,7 @@ class Administration:
                     # The call itself may take long, so a node that hangs is found out first.
                     status = await self._unary("Status", pb.StatusRequest(), stub, min(route.patience, seconds))
                     route.learn(status.members)  # a leader that removes itself cannot name its successor
-                    answer = await call(stub, seconds)
+                    answer = await call(stub, max(deadline - time.monotonic(), 0.0))
             except (grpc.aio.AioRpcError, TimeoutError) as error:
                 if isinstance(error, grpc.aio.AioRpcError):
                     raise_if_final(error)

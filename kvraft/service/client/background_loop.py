@@ -9,12 +9,17 @@ import asyncio
 import atexit
 import concurrent.futures
 import contextlib
+import os
 import queue
 import threading
+import time
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
+from kvraft.service.client.calls import Unavailable
+from kvraft.service.client.forks import check_not_forked, forked_error
 from kvraft.service.process.event_loop import new_event_loop
+from labrpc.errors import UsageError
 
 __all__ = ["BackgroundLoop", "Outcome", "background_loop"]
 
@@ -22,6 +27,10 @@ T = TypeVar("T")
 
 LONGEST_SLEEP_SECONDS = 0.5
 """A thread that waits for an outcome wakes up so often to see whether a signal has come."""
+
+
+GRACE_SECONDS = 1.0
+"""A thread waits this much longer than its timeout for the loop, which knows why there is no answer."""
 
 
 class Outcome(Generic[T]):
@@ -42,12 +51,23 @@ class Outcome(Generic[T]):
             error = done.exception()
             self._told.put((error, None if error else done.result()))
 
-    def wait(self) -> T:
-        """Waits for the result and returns it, or raises the exception."""
+    def wait(self, loop: BackgroundLoop, timeout: float | None = None) -> T:
+        """Waits for the result from `loop` and returns it, or raises the exception.
+
+        Raises:
+            Unavailable: the loop should have ended the work after `timeout` seconds, but is blocked.
+            UsageError: the loop has stopped.
+        """
+        began = time.monotonic()
         while True:
             with contextlib.suppress(queue.Empty):
                 error, result = self._told.get(timeout=LONGEST_SLEEP_SECONDS)
                 break
+            loop.check_usable()
+            if isinstance(timeout, int | float) and time.monotonic() - began > timeout + GRACE_SECONDS:
+                raise Unavailable(
+                    "no answer in time: the clients' event loop is blocked, perhaps by a future's callback"
+                )
         if error is not None:
             raise error
         return result  # type: ignore[no-any-return]
@@ -58,12 +78,34 @@ class BackgroundLoop:
 
     def __init__(self) -> None:
         self.loop = new_event_loop()
+        self.process = os.getpid()
         self._mu = threading.Lock()
         # Calls that the loop has not seen yet. The first one wakes it up, for all that come until it runs.
         self._submitted: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
-        self._thread = threading.Thread(target=self.loop.run_forever, name="kvraft client", daemon=True)
+        # Not `Thread.is_alive`: if Ctrl-C interrupts that call, Python 3.11 marks the running thread as ended.
+        self._has_ended = False
+        self._thread = threading.Thread(target=self._run_forever, name="kvraft client", daemon=True)
         self._thread.start()
         atexit.register(self._stop)
+
+    @property
+    def is_running(self) -> bool:
+        """False in a forked child, and once the program is exiting."""
+        return self.process == os.getpid() and not self._has_ended
+
+    @property
+    def is_calling(self) -> bool:
+        """Whether the caller runs on the loop's thread, as the callback of a future does."""
+        return threading.get_ident() == self._thread.ident
+
+    def check_usable(self, *, will_wait: bool = True) -> None:
+        """Raises: UsageError: the loop would never get to the caller's work."""
+        if self.process != os.getpid():
+            raise forked_error(f"this client was created before, in process {self.process}")
+        if self._has_ended:
+            raise UsageError("the clients' event loop has stopped, since the program is exiting; make the call earlier")
+        if will_wait and self.is_calling:
+            raise UsageError("a callback runs on the clients' event loop, and cannot wait; use put_later or get_later")
 
     def submit(self, function: Callable[..., None], arguments: tuple[Any, ...]) -> None:
         """Has the loop call `function` soon. Any thread may call this."""
@@ -72,18 +114,26 @@ class BackgroundLoop:
                 self.loop.call_soon_threadsafe(self._call_submitted)
             self._submitted.append((function, arguments))
 
-    def run(self, work: Callable[[], Coroutine[Any, Any, T]]) -> T:
+    def run(self, work: Callable[[], Coroutine[Any, Any, T]], timeout: float | None = None) -> T:
         """Runs `work` on the loop, and returns its result. Any thread but the loop's may call this.
 
         What the thread has begun with `later` begins before it: a client that is closed knows its operations.
+        `timeout` is that of `Outcome.wait`.
         """
+        self.check_usable()
         outcome = Outcome[T]()
         self.loop.call_soon_threadsafe(lambda: self.loop.create_task(work()).add_done_callback(outcome.tell))
-        return outcome.wait()
+        return outcome.wait(self, timeout)
 
     def later(self, work: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
         """Begins `work` on the loop. Any thread may call this."""
         return asyncio.run_coroutine_threadsafe(work, self.loop)
+
+    def _run_forever(self) -> None:
+        try:
+            self.loop.run_forever()
+        finally:
+            self._has_ended = True
 
     def _call_submitted(self) -> None:
         with self._mu:
@@ -92,18 +142,21 @@ class BackgroundLoop:
             function(*arguments)
 
     def _stop(self) -> None:
-        self.loop.call_soon_threadsafe(self.loop.stop)
-        self._thread.join(1.0)
+        if self.is_running:
+            self.loop.call_soon_threadsafe(self.loop.stop)
+            self._thread.join(1.0)
 
 
-_loop: BackgroundLoop | None = None
-_loop_mu = threading.Lock()
+# By process id: a forked child inherits the parent's entries, whose threads it does not have.
+_loops: dict[int, BackgroundLoop] = {}
+_locks: dict[int, threading.Lock] = {}
 
 
 def background_loop() -> BackgroundLoop:
-    """The loop of this process, which the first call starts."""
-    global _loop
-    with _loop_mu:
-        if _loop is None:
-            _loop = BackgroundLoop()
-        return _loop
+    """Returns the loop of this process, which the first call starts. Raises: UsageError: see `check_not_forked`."""
+    check_not_forked()
+    process = os.getpid()
+    with _locks.setdefault(process, threading.Lock()):
+        if process not in _loops:
+            _loops[process] = BackgroundLoop()
+        return _loops[process]

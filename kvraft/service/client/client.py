@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import contextlib
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Generator, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +26,8 @@ __all__ = ["Client"]
 class Client:
     """An `AsyncClient` for threads, any number of which may share it. Close it, or use it in a `with` statement.
 
-    The arguments are those of `AsyncClient`.
+    The arguments are those of `AsyncClient`. A call raises `UsageError` instead of waiting for ever: after a fork, in
+    the callback of a future, and in an `atexit` function that was registered before the first client was created.
     """
 
     def __init__(self, nodes: Sequence[str], **options: Any) -> None:
@@ -46,12 +47,14 @@ class Client:
         self, key: str, value: str, version: int, *, timeout: float | None = None
     ) -> concurrent.futures.Future[Err]:
         """Begins a put. The future gets what `put` returns."""
+        self._loop.check_usable(will_wait=False)
         return self._loop.later(self._client.put(key, value, version, timeout=timeout))
 
     def get_later(
         self, key: str, *, reads: str | None = None, timeout: float | None = None
     ) -> concurrent.futures.Future[tuple[str, int, Err]]:
         """Begins a get. The future gets what `get` returns."""
+        self._loop.check_usable(will_wait=False)
         return self._loop.later(self._client.get(key, reads=reads, timeout=timeout))
 
     def watch(self, key: str, *, prefix: bool = False, timeout: float | None = None) -> Iterator[Watched]:
@@ -84,19 +87,19 @@ class Client:
         except StopAsyncIteration:
             return
         finally:
-            self._loop.run(end)
+            self._clean_up(end)
 
     def status(self, node: str, *, timeout: float = 1.0) -> Any:
         """See `AsyncClient.status`."""
-        return self._loop.run(lambda: self._client.status(node, timeout=timeout))
+        return self._loop.run(lambda: self._client.status(node, timeout=timeout), timeout)
 
     def transfer_leadership(self, node: str, to: int, *, timeout: float = 1.0) -> bool:
         """See `AsyncClient.transfer_leadership`."""
-        return self._loop.run(lambda: self._client.transfer_leadership(node, to, timeout=timeout))
+        return self._loop.run(lambda: self._client.transfer_leadership(node, to, timeout=timeout), timeout)
 
     def change_members(self, *, remove: int | None = None, add: str = "") -> list[Member]:
         """See `AsyncClient.change_members`."""
-        return self._loop.run(lambda: self._client.change_members(remove=remove, add=add))
+        return self._loop.run(lambda: self._client.change_members(remove=remove, add=add), self._client.timeout)
 
     def backup(self, file: Path | str) -> int:
         """See `AsyncClient.backup`."""
@@ -108,7 +111,7 @@ class Client:
 
     def close(self) -> None:
         """See `AsyncClient.close`."""
-        self._loop.run(self._client.close)
+        self._clean_up(self._client.close)
 
     def __enter__(self) -> Client:
         return self
@@ -116,12 +119,20 @@ class Client:
     def __exit__(self, *raised: object) -> None:
         self.close()
 
-    def _ask(self, *arguments: Any) -> Answer:
+    def _clean_up(self, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        """Runs `work` where that is possible. After a fork or the end of the loop there is nothing left to close."""
+        if self._loop.is_running and self._loop.is_calling:
+            self._loop.later(work())
+        elif self._loop.is_running:
+            self._loop.run(work)
+
+    def _ask(self, key: str, value: str | None, version: int, reads: str | None, timeout: float | None) -> Answer:
+        self._loop.check_usable()
         outcome = Outcome[Answer]()
         done: concurrent.futures.Future[Answer] = concurrent.futures.Future()
         done.add_done_callback(outcome.tell)
-        self._loop.submit(self._client.submit, (*arguments, done))
-        return outcome.wait()
+        self._loop.submit(self._client.submit, (key, value, version, reads, timeout, done))
+        return outcome.wait(self._loop, self._client.timeout if timeout is None else timeout)
 
 
 async def _make(nodes: Sequence[str], options: dict[str, Any]) -> AsyncClient:

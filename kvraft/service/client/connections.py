@@ -12,6 +12,7 @@ import grpc
 import grpc.aio
 
 from kvraft.service.client.calls import Refused
+from kvraft.service.client.forks import record_close, record_use
 from kvraft.service.net.channels import channel_options, is_loopback, proxy_advice, tls_advice
 from kvraft.service.node.settings import check_pem_files
 from labrpc.errors import UsageError
@@ -25,15 +26,17 @@ class Connections:
     Args:
         dial: the address to connect to instead of a node's own, by the node's own: a proxy's, for instance.
         credentials: for TLS; None: no TLS.
+        has_certificate: whether the credentials hold a certificate of the client.
     """
 
-    def __init__(self, dial: dict[str, str], credentials: Any) -> None:
+    def __init__(self, dial: dict[str, str], credentials: Any, *, has_certificate: bool = False) -> None:
         self._dial = dial
-        self.credentials = credentials
+        self.credentials, self.has_certificate = credentials, has_certificate
         self._idle: dict[str, grpc.aio.Channel] = {}
 
     def open(self, node: str) -> grpc.aio.Channel:
         """Opens a connection to `node`."""
+        record_use(self)
         address = self.address_of(node)
         options = channel_options(may_use_proxy=not is_loopback(address))
         if self.credentials is None:
@@ -49,8 +52,8 @@ class Connections:
         detail = str(error.details()) if isinstance(error, grpc.aio.AioRpcError) else "it does not answer"
         if is_over_limit(error):
             return detail
-        advice = tls_advice(detail, has_tls=self.credentials is not None), proxy_advice(self.address_of(node))
-        return "; ".join(filter(None, (detail, *advice)))
+        advice = tls_advice(detail, has_tls=self.credentials is not None, has_certificate=self.has_certificate)
+        return "; ".join(filter(None, (detail, advice, proxy_advice(self.address_of(node)))))
 
     def take(self, node: str) -> grpc.aio.Channel:
         """An idle connection to `node`, or a new one."""
@@ -67,6 +70,7 @@ class Connections:
         """Closes the idle connections."""
         while self._idle:
             await self._idle.popitem()[1].close()
+        record_close(self)
 
 
 def credentials(authority: Path | None, certificate: Path | None, key: Path | None) -> Any:

@@ -62,7 +62,10 @@ async def watch(
                         if has_warned:
                             log.warning("the watch is up to date again, at %s", node)
                         is_served, has_warned = True, False
-                    first = await call.read()
+                    async with asyncio.timeout(
+                        None if is_served else timeout
+                    ):  # a node may hang among the first values
+                        first = await call.read()
         except grpc.aio.AioRpcError as error:
             raise_if_final(error)
             reason = client.connections.explain(node, error)

@@ -67,23 +67,23 @@ class SnapshotFile(NamedTuple):
     def __len__(self) -> int:
         return self.ref.length
 
-    def pieces(self) -> Iterable[bytes]:
-        """Yields the contents, one megabyte at a time. They may be trusted only once the last has been read.
+    def pieces(self, size: int = _PIECE) -> Iterable[bytes]:
+        """Yields the contents, `size` bytes at a time. They may be trusted only once the last has been read.
 
         Raises:
             wal.DiskCorruption: the file is missing, or does not hold what was written.
             OSError: of the file system.
         """
-        return checked_snapshot(self.path, self.ref, self._read())
+        return checked_snapshot(self.path, self.ref, self._read(size))
 
     def check(self) -> None:
         """Reads the whole file. Raises: as `pieces`."""
         for _ in self.pieces():
             pass
 
-    def _read(self) -> Iterator[bytes]:
+    def _read(self, size: int) -> Iterator[bytes]:
         with open(self.path, "rb") as file:
-            while piece := file.read(_PIECE):
+            while piece := file.read(size):
                 yield piece
 
 

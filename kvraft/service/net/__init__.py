@@ -9,6 +9,8 @@ pauses.py           the longest pause of the event loop
 readiness.py        whether the node serves: for health checks, watches and status
 administration.py   changes of members, backup, restore
 channels.py         options of connections, and advice when one fails
+listening.py        why an address cannot be listened on
+outages.py          logs a lasting failure to reach a peer, and its end
 warnings.py         warnings that are logged once
 authentication.py   who may call
 streams.py          open streams, and the outbox of a peer's

@@ -26,6 +26,8 @@ PINGS = [
 _TLS_ADVICE = {
     "WRONG_VERSION_NUMBER": "that node has no TLS: leave out --tls-ca, or start it with --tls-cert and --tls-key",
     "certificate has expired": "the node's certificate has expired: start it with a new --tls-cert",
+    "certificate is not yet valid": "the node's certificate is not valid yet: compare the clocks of both machines",
+    "certificate purpose": "the node's --tls-cert must allow serverAuth in its extendedKeyUsage",
     "CERTIFICATE_VERIFY_FAILED": "--tls-ca must name the authority that signed the node's certificate",
     "Hostname Verification": "the node's --tls-cert must have this host in its subjectAltName",
     "is not in peer certificate": "the node's --tls-cert must have this host in its subjectAltName",
@@ -66,13 +68,18 @@ def proxy_advice(address: str) -> str:
     return f"{names[0]} is set: to connect without the proxy, have {address.rpartition(':')[0]} in no_proxy"
 
 
-def tls_advice(detail: str, *, has_tls: bool) -> str:
+def tls_advice(detail: str, *, has_tls: bool, has_certificate: bool = False) -> str:
     """The option that helps with the error that gRPC describes by `detail`; "" if TLS is not to blame."""
     for sign, advice in _TLS_ADVICE.items():
         if sign in detail:
             return advice
     if not any(sign in detail for sign in _HUNG_UP):
         return ""
+    if has_certificate:
+        return (
+            "the node hangs up: it may have reached its --max-connections, or refuse this certificate, which its "
+            "--tls-ca must have signed, and which must allow clientAuth"
+        )
     if has_tls:
         return "the node hangs up: it may want --tls-cert and --tls-key of its authority, or have no TLS (no --tls-ca)"
     return "the node hangs up: it may want TLS (--tls-ca), or have reached its --max-connections"

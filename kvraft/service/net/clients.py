@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import copy
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -14,6 +15,7 @@ from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.events import Listener
 from kvraft.service.net.administration import Administration
 from kvraft.service.net.authentication import Admission
+from kvraft.service.net.links import Links
 from kvraft.service.net.readiness import Readiness
 from kvraft.service.net.streams import Streams, greet
 from kvraft.service.node import Node, Operation
@@ -40,6 +42,19 @@ class Clients(Administration, Listener):
         self.readiness = Readiness(node)
         self._running_watches: set[Watch] = set()
         self._hear_of_members: set[Callable[[Any], None]] = set()
+        # Translates a member's address for the clients of this port; None: they get the addresses as they are.
+        self._translate: Callable[[str], str] | None = None
+
+    def on_client_port(self) -> Clients:
+        """Returns the servicer for --client-listen, which shares all state with this one.
+
+        It sends clients to the other nodes' ports for clients. Otherwise they would end up on the leader's port for
+        peers, and use up its connections.
+        """
+        servicer = copy.copy(self)
+        if isinstance(links := self.node.transport, Links):
+            servicer._translate = links.address_for_clients
+        return servicer
 
     def end_stale_watches(self) -> None:
         """If the node is stale, ends its watches, so that their clients turn to another node."""
@@ -56,13 +71,21 @@ class Clients(Administration, Listener):
     @contextlib.contextmanager
     def _telling_members(self, tell: Callable[[Any], None]) -> Iterator[None]:
         """Calls `tell` with the `Members` if they are not the founders, and whenever they change."""
+
+        def send(members: Any) -> None:
+            if self._translate is not None:
+                members = copy.deepcopy(members)
+                for member in members.members:
+                    member.address = member.address and self._translate(member.address)
+            tell(members)
+
         if self.node.members.have_changed:
-            tell(self.node.members.as_message())
-        self._hear_of_members.add(tell)
+            send(self.node.members.as_message())
+        self._hear_of_members.add(send)
         try:
             yield
         finally:
-            self._hear_of_members.remove(tell)
+            self._hear_of_members.remove(send)
 
     async def Get(self, request: Any, context: Any) -> Any:
         await self.admission.admit_client(context)
@@ -92,7 +115,10 @@ class Clients(Administration, Listener):
                 done.set_result(result)
 
         self.node.submit(Operation(finish, key, value, version, reads, defer=finish))
-        return await done
+        result = await done
+        if self._translate is not None and result is not None and result.leader:
+            result.leader = self._translate(result.leader)
+        return result
 
     async def _long_value(self, key: str, context: Any) -> Any:
         """The `GetResponse` of a deferred get. It holds its room until gRPC has sent it."""
@@ -112,7 +138,7 @@ class Clients(Administration, Listener):
     async def Pipeline(self, _requests: Any, context: Any) -> None:
         await self.admission.admit_client(context)
         await self._admit_one_more(self.streams, "clients are connected", context, is_final=self.node.is_leading)
-        pipeline = Pipeline(self.node, self.callers.account(context))
+        pipeline = Pipeline(self.node, self.callers.account(context), self._translate)
         try:
             with self.streams.one(), contextlib.ExitStack() as stack:
                 await greet(context, (ADMITTED, "yes"))

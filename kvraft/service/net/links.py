@@ -10,7 +10,6 @@ in a network that drops all packets, and would notice only seconds after the end
 from __future__ import annotations
 
 import asyncio
-import logging
 import random
 from typing import TYPE_CHECKING, Any
 
@@ -22,7 +21,8 @@ from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.consensus.event_raft import EventRaft
 from kvraft.service.consensus.events import Listener
 from kvraft.service.consensus.log_store import SnapshotFile
-from kvraft.service.net.channels import REMOVED, channel_options, tls_advice
+from kvraft.service.net.channels import REMOVED, channel_options, is_loopback, tls_advice
+from kvraft.service.net.outages import Outage
 from kvraft.service.net.warnings import Warnings
 from kvraft.service.node.seen import lost_its_directory
 from kvraft.service.node.settings import Settings
@@ -35,8 +35,6 @@ if TYPE_CHECKING:
 
 __all__ = ["Links"]
 
-log = logging.getLogger("kvraft")
-
 CONNECT_SECONDS = 0.5, 4.0
 """A new stream may take so long to open, at first and at most. One whose packets are dropped is soon given up. On a
 machine that is so busy that no stream opens in time, each attempt may take twice as long as the one before.
@@ -45,8 +43,8 @@ machine that is so busy that no stream opens in time, each attempt may take twic
 PAUSE_SECONDS = (0.02, 0.3)
 """The shortest and the longest pause before a new stream."""
 
-MOST_HANG_UPS = 10
-"""A peer that takes so many connections in a row and ends them is not just going down."""
+STABLE_SECONDS = 1.0
+"""A stream that stays open this long ends an outage. One that breaks sooner is a part of the outage."""
 
 SNAPSHOT_SECONDS = 120.0
 """Sending a snapshot may take so long, and one second more for each `SNAPSHOT_BYTES`."""
@@ -63,6 +61,8 @@ class Links(Listener):
         self._tasks: set[asyncio.Task[None]] = set()
         self._is_closed = False
         self.warnings = Warnings()
+        if settings.tls is not None and len(settings.peers) > 1:
+            settings.tls.check_uses()
         self._credentials = None if settings.tls is None else settings.tls.channel_credentials()
 
     def start(self, node: Node) -> None:
@@ -98,6 +98,16 @@ class Links(Listener):
     def is_twin(self, peer: int, run: str | None) -> bool:
         """Whether another process than `run` answers at the address of `peer`. None: a program too old to tell."""
         return run is not None and self.is_connected(peer) and self._links[peer].run not in (None, run)
+
+    def address_for_clients(self, listed: str) -> str:
+        """Returns the --client-listen address of the member at `listed`, or `listed` if others can reach none."""
+        ports = {peer: link.client_listen for peer, link in self._links.items()}
+        ports[self.settings.id] = self.settings.client_listen
+        address = next((ports[node] for node in ports if self.node.members.address_of(node) == listed), None) or ""
+        host, _, port = address.rpartition(":")
+        if host in ("0.0.0.0", "[::]"):
+            return f"{listed.rpartition(':')[0]}:{port}"
+        return address if port.isdigit() and (is_loopback(listed) or not is_loopback(address)) else listed
 
     def send(self, peer: int, sequence: int, payload: bytes) -> None:
         if peer in self._links:
@@ -146,10 +156,12 @@ class Link:
         self.is_connected = False
         # Which process answers: see `Seen.metadata`.
         self.run: str | None = None
+        self.client_listen: str | None = None
         self._outbox: list[Any] = []
         self._wake = asyncio.Event()
         self._call: Any = None
-        self._hang_ups = 0
+        self._outage = Outage(f"node {peer} is reached again, at {address}")
+        self._snapshot_outage = Outage(f"a snapshot for node {peer} has arrived")
         self._patience = CONNECT_SECONDS[0]
         self.task = asyncio.get_running_loop().create_task(self._run())
 
@@ -173,32 +185,35 @@ class Link:
 
     async def send_snapshot(self, request: InstallSnapshotArgs, snapshot: SnapshotFile) -> None:
         """Sends a snapshot over a connection of its own, and gives Raft the reply, or None."""
-        payload, pool = None, self.links.node.intake.budget.peers
-        held = min(len(snapshot), SNAPSHOT_BYTES)  # one piece at a time, in the place of this peer's appends
+        budget = self.links.node.intake.budget
+        payload, pool, piece = None, budget.peers, budget.snapshot_piece(len(self.raft.others))
+        held = min(len(snapshot), piece)  # one piece at a time
         pool.held += held
         try:
             async with self.links.connect(self.address) as channel:
                 stub = rpc.RaftStub(channel)
-                frames = self._frames(encode(request), snapshot)
+                frames = self._frames(encode(request), snapshot, piece)
                 metadata = (*self.links.metadata(self.peer), ("crc", str(snapshot.ref.crc)))
                 seconds = SNAPSHOT_SECONDS + len(snapshot) / SNAPSHOT_BYTES
                 reply = await stub.InstallSnapshot(frames, timeout=seconds, metadata=metadata)
                 payload = reply.payload
+            self._snapshot_outage.end()
         except (grpc.RpcError, OSError, TimeoutError, asyncio.CancelledError) as error:
             # A cancelled call raises the same as a cancelled task.
             this = asyncio.current_task()
             if this is None or this.cancelling():
                 raise
-            self.links.warnings.warn(f"a snapshot for node {self.peer} did not arrive: {_reason(error)}")
+            cause, reason = self._describe(error)
+            self._snapshot_outage.failed(cause, f"a snapshot for node {self.peer} did not arrive: {reason}")
             await asyncio.sleep(PAUSE_SECONDS[1])
         finally:
             pool.held -= held
         self.raft.on_snapshot_sent(self.peer, request, payload)
 
-    async def _frames(self, head: bytes, snapshot: SnapshotFile) -> Any:
+    async def _frames(self, head: bytes, snapshot: SnapshotFile, piece_bytes: int) -> Any:
         yield pb.Frame(payload=head)
         try:
-            async for piece in self.links.node.health.calls.reading(snapshot.pieces()):
+            async for piece in self.links.node.health.calls.reading(snapshot.pieces(piece_bytes)):
                 yield pb.Frame(payload=piece)
         except (DiskCorruption, OSError) as error:
             self.links.node.cannot_read(snapshot, error)
@@ -213,13 +228,15 @@ class Link:
             try:
                 async with self.links.connect(self.address) as channel:
                     await self._exchange(channel)
-            except (grpc.RpcError, TimeoutError, asyncio.CancelledError) as error:
+            except (grpc.RpcError, ConnectionError, TimeoutError, asyncio.CancelledError) as error:
                 self.links.node.members.outdated.discard(self.peer)
-                self._complain(error)
+                if not this.cancelling():
+                    self._failed(error)
                 if isinstance(error, TimeoutError):
                     self._patience = min(2 * self._patience, CONNECT_SECONDS[1])
             except Exception:  # raised by Raft: the frame held no reply of its own
-                log.exception("node %d answers what this node does not understand", self.peer)
+                message = f"node {self.peer} answers what this node does not understand"
+                self._outage.failed_for_good(message, with_traceback=True)
                 self._disconnected()
                 pause = PAUSE_SECONDS[1]
             # A cancelled call raises the same as a cancelled task. If this task was cancelled, gRPC or the wait_for of
@@ -240,6 +257,7 @@ class Link:
         """Opens a stream, and passes replies to Raft until it ends."""
         call = self._call = rpc.RaftStub(channel).Exchange(metadata=self.links.metadata(self.peer))
         writer: asyncio.Task[None] | None = None
+        stable: asyncio.TimerHandle | None = None
         try:
             async with asyncio.timeout(self._patience):
                 shown = dict(await call.initial_metadata() or ())
@@ -247,33 +265,36 @@ class Link:
                     await asyncio.sleep(PAUSE_SECONDS[0])
             if call.done():
                 await call.read()  # raises what ended it
-                return
+                raise ConnectionError("it ends the stream")
             if not self._can_read_our_log(is_outdated="format" not in shown):
                 return
             if not self.links.node.meets(self.peer, shown.get("directory")):
-                self.links.warnings.warn(f"node {self.peer} is not called: {lost_its_directory(self.peer)}")
+                self._outage.failed_for_good(f"node {self.peer} is not called: {lost_its_directory(self.peer)}")
                 return
-            self.run = shown.get("run")
+            self.run, self.client_listen = shown.get("run"), shown.get("client-listen")
             self._outbox.clear()
             self._patience = CONNECT_SECONDS[0]
             self.is_connected = True
-            self._hang_ups = 0
+            stable = asyncio.get_running_loop().call_later(STABLE_SECONDS, self._outage.end)
             writer = asyncio.get_running_loop().create_task(self._write(call))
             self.raft.on_connected(self.peer)
             while (frame := await call.read()) is not grpc.aio.EOF:
                 self.raft.on_reply(self.peer, frame.sequence, frame.payload)
             await call.code()
+            raise ConnectionError("it ends the stream")
         finally:
             self._call = None
             call.cancel()
-            if writer is not None:
-                writer.cancel()
+            for pending in (writer, stable):
+                if pending is not None:
+                    pending.cancel()
 
     def _can_read_our_log(self, *, is_outdated: bool) -> bool:
         node = self.links.node
         (node.members.outdated.add if is_outdated else node.members.outdated.discard)(self.peer)
         if is_outdated and node.format > 1:
-            self.links.warnings.warn(f"node {self.peer} runs a version that cannot read this cluster's log; upgrade it")
+            message = f"node {self.peer} runs a version that cannot read this cluster's log; upgrade it"
+            self._outage.failed_for_good(message)
             return False
         return True
 
@@ -288,26 +309,28 @@ class Link:
         except (grpc.RpcError, asyncio.InvalidStateError):
             pass  # the reader finds out too
 
-    def _complain(self, error: BaseException) -> None:
-        """Logs once why the peer refuses a stream, if the settings are to blame. A peer that is down is not logged."""
+    def _failed(self, error: BaseException) -> None:
+        """Records why a stream has ended or was not opened, and acts on what the peer says about this node."""
+        node = self.links.node
+        if isinstance(error, grpc.aio.AioRpcError):
+            trailers = dict(iter(error.trailing_metadata() or ()))
+            if "lost-says" in trailers:
+                node.learn_of_loss(self.peer, str(trailers["lost-says"]))
+            if error.code() is grpc.StatusCode.NOT_FOUND and error.details() == REMOVED.format(node.settings.id):
+                node.members.learn_of_removal(self.peer)
+                return
+        cause, reason = self._describe(error)
+        self._outage.failed(cause, f"cannot reach node {self.peer} at {self.address}: {reason}")
+
+    def _describe(self, error: BaseException) -> tuple[str, str]:
+        """Returns a name for the cause of `error` that is the same at each attempt, and the full reason."""
+        if isinstance(error, TimeoutError | asyncio.CancelledError):
+            return "silence", "it does not answer: it hangs, a firewall drops packets, or its name resolves slowly"
         if not isinstance(error, grpc.aio.AioRpcError):
-            return
-        links, reason = self.links, _reason(error)
-        advice = tls_advice(reason, has_tls=links.settings.tls is not None)
-        self._hang_ups = self._hang_ups + 1 if advice else 0
-        told = dict(iter(error.trailing_metadata() or ()))
-        if "lost-says" in told:
-            links.node.learn_of_loss(self.peer, str(told["lost-says"]))
-        if error.code() is grpc.StatusCode.NOT_FOUND:
-            if reason == REMOVED.format(links.settings.id):
-                links.node.members.learn_of_removal(self.peer)
-            else:
-                links.warnings.warn(f"what answers at {self.address} is not node {self.peer}: NOT_FOUND, {reason}")
-        elif error.code().name in ("FAILED_PRECONDITION", "UNAUTHENTICATED", "UNIMPLEMENTED"):
-            links.warnings.warn(f"node {self.peer} refuses this node: {reason}")
-        elif self._hang_ups >= MOST_HANG_UPS:
-            links.warnings.warn(f"cannot connect to node {self.peer} at {self.address}: {advice}")
-
-
-def _reason(error: BaseException) -> str:
-    return str(error.details()) if isinstance(error, grpc.aio.AioRpcError) else f"{type(error).__name__}: {error}"
+            return type(error).__name__, str(error)
+        reason, has_tls = f"{error.code().name}: {error.details()}", self.links.settings.tls is not None
+        if error.code() is grpc.StatusCode.FAILED_PRECONDITION:  # the peer's own words
+            return reason, reason
+        # gRPC's words vary between attempts, so they are no part of the cause.
+        advice = tls_advice(reason, has_tls=has_tls, has_certificate=has_tls)
+        return error.code().name + advice, f"{reason}; {advice}" if advice else reason

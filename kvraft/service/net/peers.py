@@ -19,7 +19,7 @@ import grpc.aio
 
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service.consensus.events import Listener
-from kvraft.service.net.authentication import Admission, host_of
+from kvraft.service.net.authentication import Admission
 from kvraft.service.net.streams import Outbox, Streams, greet
 from kvraft.service.net.warnings import Warnings
 from kvraft.service.node import Node
@@ -29,9 +29,6 @@ from labrpc.wire.codec import CodecError
 from raft.messages import InstallSnapshotArgs
 
 __all__ = ["Peers"]
-
-CALL_BACK_SECONDS = 6.0
-"""A peer whose stream has been open so long should have been reached, too."""
 
 
 class Peers(Listener):
@@ -55,23 +52,14 @@ class Peers(Listener):
         for key in [key for key in self._streams_of if self.admission.is_twin(*key)]:
             self._streams_of.pop(key).end()
 
-    def _check_way_back(self, peer: int, host: str) -> None:
-        node = self.node
-        is_due = peer in node.raft.others and peer not in node.members.outdated and node.members.address_of(peer)
-        if is_due and not node.transport.is_connected(peer):
-            address = node.settings.address_of(peer, node.members.address_of(peer))
-            self._warnings.warn(
-                f"node {peer} calls from {host}, but cannot be called at {address}: "
-                f"compare --peers and --listen of both nodes, and look for a firewall"
-            )
-
     async def Exchange(self, _requests: Any, context: Any) -> None:
         peer = await self.admission.admit_peer(context)
         outbox = Outbox(context)
-        check = self.node.raft.loop.call_later(CALL_BACK_SECONDS, self._check_way_back, peer, host_of(context))
+        client_listen = self.node.settings.client_listen or ""
+        for_clients = [("client-listen", client_listen)] if client_listen and client_listen.isascii() else []
         try:
             with self.streams.one(), self._streams_of[peer, _shown(context, "run")].one():
-                await greet(context, ("format", str(FORMAT)), *self.node.seen.metadata)
+                await greet(context, ("format", str(FORMAT)), *self.node.seen.metadata, *for_clients)
                 while (frame := await context.read()) is not grpc.aio.EOF:
                     try:
                         self.node.raft.on_request(
@@ -80,7 +68,6 @@ class Peers(Listener):
                     except (CodecError, KeyError, AttributeError) as error:
                         await context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"no message of Raft's: {error}")
         finally:
-            check.cancel()
             outbox.close()
 
     async def InstallSnapshot(self, _requests: Any, context: Any) -> Any:
@@ -94,9 +81,8 @@ class Peers(Listener):
             self.node.receive_snapshot(peer, args, _until_none(pieces))  # type: ignore[arg-type]
         )
         length, crc, is_whole = 0, 0, False
-        pool = self.node.intake.budget.peers
-        held = pool.limit - pool.largest  # what appends leave free
-        pool.held += held
+        budget, held = self.node.intake.budget, 0
+        pool = budget.peers
         try:
             # If the task is done while pieces are still to come, it has failed, and nobody takes them.
             while not (is_whole or installing.done()):
@@ -113,7 +99,13 @@ class Peers(Listener):
                     await context.abort(grpc.StatusCode.DATA_LOSS, problem)
                 else:
                     is_whole = frame.sequence == length
-                while pieces.qsize() * len(frame.payload) > held // 2 and not installing.done():
+                while size := len(frame.payload):
+                    waiting = pieces.qsize()
+                    pool.held -= held
+                    held = (waiting + 1) * size  # one more is being written
+                    pool.held += held
+                    if not waiting or budget.may_read_ahead(size) or installing.done():
+                        break
                     await asyncio.sleep(0.005)  # the disk is slower than the network
         finally:
             pool.held -= held

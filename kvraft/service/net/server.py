@@ -1,8 +1,10 @@
-"""The gRPC server of a node, with its services for clients and peers, health and reflection.
+"""The gRPC servers of a node, with its services for clients and peers, health and reflection.
 
 KV        for clients, and for anyone with grpcurl: reflection tells what there is (clients.py)
 Raft      for the other nodes (peers.py)
 grpc.health.v1.Health   "" serves until the node begins to stop; "kvraft.KV" while it has no problem (readiness.py)
+
+`client_listen` gets a gRPC server of its own, because gRPC limits the connections of a whole server.
 """
 
 from __future__ import annotations
@@ -19,10 +21,10 @@ from kvraft.service import kvraft_pb2_grpc as rpc
 from kvraft.service.net.authentication import Admission
 from kvraft.service.net.channels import MESSAGE_BYTES, PINGS
 from kvraft.service.net.clients import Clients
+from kvraft.service.net.listening import why_not
 from kvraft.service.net.pauses import Pauses
 from kvraft.service.net.peers import Peers
 from kvraft.service.node import Node
-from labrpc.errors import UsageError
 
 __all__ = ["Server"]
 
@@ -34,17 +36,24 @@ class Server:
     """Listens for `node`.
 
     Raises (start):
-        UsageError: the port is taken, or the address or a certificate is bad.
+        UsageError: the port is taken, or a certificate is bad. It is a `NotYet` if the cause may pass.
     """
 
     def __init__(self, node: Node) -> None:
         self.node = node
-        limits = node.settings.limits
         self.admission = Admission(node)
         self.health = health.aio.HealthServicer()
         self.pauses = Pauses()
         self._tasks: list[asyncio.Task[None]] = []
-        self._server = grpc.aio.server(
+        self.clients = Clients(node, self.admission)
+        self.peers = Peers(node, self.admission)
+        self._servers = [self._grpc_server(self.clients)]
+        if node.settings.client_listen:
+            self._servers.append(self._grpc_server(self.clients.on_client_port()))
+
+    def _grpc_server(self, clients: Clients) -> grpc.aio.Server:
+        limits = self.node.settings.limits
+        server = grpc.aio.server(
             options=[
                 ("grpc.so_reuseport", 0),
                 # gRPC has one limit for both services. `Clients` enforces that for clients, which is smaller.
@@ -60,27 +69,24 @@ class Server:
                 *PINGS,
             ]
         )
-        self.clients = Clients(node, self.admission)
-        self.peers = Peers(node, self.admission)
-        rpc.add_KVServicer_to_server(self.clients, self._server)
-        rpc.add_RaftServicer_to_server(self.peers, self._server)
-        health_pb2_grpc.add_HealthServicer_to_server(self.health, self._server)
-        names = (_KV, _RAFT, health.SERVICE_NAME, reflection.SERVICE_NAME)
-        reflection.enable_server_reflection(names, self._server)
+        rpc.add_KVServicer_to_server(clients, server)
+        rpc.add_RaftServicer_to_server(self.peers, server)
+        health_pb2_grpc.add_HealthServicer_to_server(self.health, server)
+        reflection.enable_server_reflection((_KV, _RAFT, health.SERVICE_NAME, reflection.SERVICE_NAME), server)
+        return server
 
     async def start(self) -> None:
         """Begins to listen."""
         settings = self.node.settings
-        self._listen(settings.address, asks_for_certificate=True)
+        self._listen(self._servers[0], settings.address, asks_for_certificate=True)
         if settings.client_listen:
-            self._listen(settings.client_listen, asks_for_certificate=False)
+            self._listen(self._servers[1], settings.client_listen, asks_for_certificate=False)
         await self.health.set(_KV, health_pb2.HealthCheckResponse.NOT_SERVING)
-        await self._server.start()
+        for server in self._servers:
+            await server.start()
         for listener in (self.clients.readiness, self.clients, self.peers):
             self.node.listeners.append(listener)
-        self._tasks = [asyncio.create_task(self._report_readiness())]
-        if settings.metrics_port:
-            self._tasks.append(asyncio.create_task(self.pauses.run()))
+        self._tasks = [asyncio.create_task(self._report_readiness()), asyncio.create_task(self.pauses.run())]
 
     async def announce_stop(self) -> None:
         """Sets all services to NOT_SERVING for good. Call it before the node drains, for load balancers."""
@@ -94,7 +100,7 @@ class Server:
         self.clients.streams.end()
         self.clients.watches.end()
         self.peers.streams.end()
-        await self._server.stop(grace)
+        await asyncio.gather(*(server.stop(grace) for server in self._servers))
 
     async def _report_readiness(self) -> None:
         """Once a heartbeat, passes the node's readiness on to its watches and to the health service."""
@@ -107,18 +113,15 @@ class Server:
                 await self.health.set(_KV, state.SERVING if is_serving else state.NOT_SERVING)
             await asyncio.sleep(self.node.settings.timing.heartbeat)
 
-    def _listen(self, address: str, *, asks_for_certificate: bool) -> None:
+    def _listen(self, server: grpc.aio.Server, address: str, *, asks_for_certificate: bool) -> None:
         settings = self.node.settings
         try:
             if settings.tls is None:
-                self._server.add_insecure_port(address)
+                server.add_insecure_port(address)
                 return
             certificate, key, authority = settings.tls.read()
             mutual = asks_for_certificate and authority is not None
             credentials = grpc.ssl_server_credentials([(key, certificate)], authority if mutual else None, mutual)
-            self._server.add_secure_port(address, credentials)
-        except RuntimeError as error:
-            raise UsageError(
-                f"cannot listen on {address}: the port is taken, the address is not this machine's, or the certificate "
-                f"is bad; another program may have it (ss -ltnp shows which), or this node runs already ({error})"
-            ) from None
+            server.add_secure_port(address, credentials)
+        except RuntimeError:
+            raise why_not(address) from None

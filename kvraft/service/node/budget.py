@@ -34,6 +34,9 @@ SHARED_LENGTH = 256
 STALL_SECONDS, SLOWEST_RATE = 1.0, 1 << 20
 """A write has stalled after so long, plus the time that its message takes at so many bytes a second."""
 
+PIECE_BYTES = 4 << 10, 1 << 20
+"""The smallest and the largest size of the pieces in which a snapshot is sent."""
+
 SPARED_SECONDS = 60.0
 """The oldest of several writes may take so long. Otherwise readers on slow links could keep displacing each other."""
 
@@ -86,6 +89,19 @@ class Budget:
         """The bytes in each pool."""
         peers = self.peers.held + self.in_flight()
         return {"requests": self.requests.held, "replies": self.replies.held, "peers": peers, "backlog": self.backlog}
+
+    def snapshot_piece(self, peers: int) -> int:
+        """Returns the size of the pieces in which a node with so many `peers` sends snapshots.
+
+        Snapshots have the part of the pool that appends leave free. No snapshot waits for another one: there is room
+        for one piece to each peer, and for two from each.
+        """
+        share = (self.peers.limit - self.peers.largest) // (3 * max(peers, 1))
+        return min(max(share, PIECE_BYTES[0]), PIECE_BYTES[1])
+
+    def may_read_ahead(self, size: int) -> bool:
+        """Whether a further piece of an incoming snapshot may be read while others wait for the disk."""
+        return self.peers.held + size <= (self.peers.limit - self.peers.largest) // 3
 
     def take(self, pool: Pool, size: int, own: int = 0) -> bool:
         """Takes `size` bytes if they fit, and returns whether they did. See `Pool.fits`."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import functools
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import islice, repeat
 from typing import Any
 
@@ -38,9 +38,14 @@ GETS_A_GROUP = 1024
 
 
 class Pipeline:
-    """Submits operations to `node`, and sends their answers through `account`, those that wait together at once."""
+    """Submits operations to `node`, and sends their answers through `account`, those that wait together at once.
 
-    def __init__(self, node: Node, account: Account) -> None:
+    Args:
+        translate: returns the address at which this client is to call the leader, given the leader's own.
+    """
+
+    def __init__(self, node: Node, account: Account, translate: Callable[[str], str] | None = None) -> None:
+        self._translate = translate
         self._node, self._account, self._pool = node, account, account.budget.requests
         # Answers to be sent: (a `Result` or a `Got`, how many operations it answers, the bytes taken for each).
         self._short: deque[tuple[Any, int, int]] = deque()
@@ -156,6 +161,10 @@ class Pipeline:
             self._sent.set()
 
     async def _send(self, batch: Any, count: int, cost: int) -> None:
+        if self._translate is not None:
+            for result in batch.results[:]:
+                if result.leader:
+                    result.leader = self._translate(result.leader)
         if self._node.listeners.hear("client_bytes"):
             self._node.listeners.tell("client_bytes", 0, batch.ByteSize())
         await self._account.send(batch)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -10,7 +11,7 @@ from typing import Any
 from kvraft.service.consensus.timing import Timing
 from labrpc.errors import UsageError
 
-__all__ = ["Limits", "Settings", "Tls", "check_pem_files", "check_reads", "parse_peers", "read_token"]
+__all__ = ["Limits", "Settings", "Tls", "check_header", "check_pem_files", "check_reads", "parse_peers", "read_token"]
 
 ADMITTED = "admitted"
 """The key of the metadata by which a node admits a client's stream. Other metadata may come before a refusal."""
@@ -36,7 +37,7 @@ class Limits:
         message_bytes: the length of one message of a client.
         operations: how many may be under way at once, of all clients together. More are answered BUSY.
         streams: how many streams of clients may be open at once, and as many watches.
-        connections: how many connections of clients and nodes may be open at once.
+        connections: how many connections may be open at once, on each address that the node listens on.
         idle_seconds: after which a connection is closed on which nothing is under way.
         watch_events: how many may wait for one watcher.
         waiting_bytes: the node's budget for all that waits: requests, replies, watches, backups, messages to peers.
@@ -88,12 +89,49 @@ class Tls:
         authority = self.authority.read_bytes() if self.authority else None
         return self.certificate.read_bytes(), self.key.read_bytes(), authority
 
+    def check_uses(self) -> None:
+        """Checks that the certificate can serve a node that has peers. Raises: UsageError: no peer would accept it."""
+        check_pem_files(self.certificate, self.key, self.authority)
+        for use in ("serverAuth", "clientAuth") if self.authority else ("serverAuth",):
+            code = _verify_code(self, as_client=use == "clientAuth")
+            if code == _EXPIRED:
+                raise UsageError(f"--tls-cert {self.certificate} has expired; get a new certificate")
+            if code == _WRONG_PURPOSE:
+                raise UsageError(
+                    f"--tls-cert {self.certificate} does not allow {use}. A node answers its peers and calls them, so "
+                    f"its certificate needs extendedKeyUsage=serverAuth,clientAuth"
+                )
+
     def channel_credentials(self) -> Any:
         """The credentials with which this node calls another."""
         import grpc  # here, so that a node on another transport runs without it
 
         certificate, key, authority = self.read()
         return grpc.ssl_channel_credentials(authority, key, certificate)
+
+
+_EXPIRED, _WRONG_PURPOSE = 10, 26  # OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED and X509_V_ERR_INVALID_PURPOSE
+
+
+def _verify_code(tls: Tls, *, as_client: bool) -> int:
+    """Shows the certificate in a handshake in memory, to a side that trusts it. Returns OpenSSL's objection, or 0."""
+    import ssl
+
+    server, client = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    client.check_hostname, client.verify_mode = False, ssl.CERT_NONE
+    verifier = server if as_client else client
+    verifier.verify_mode, verifier.verify_flags = ssl.CERT_REQUIRED, ssl.VERIFY_X509_PARTIAL_CHAIN
+    forth, back = ssl.MemoryBIO(), ssl.MemoryBIO()
+    try:
+        verifier.load_verify_locations(tls.certificate)
+        for context in (server, client):
+            context.load_cert_chain(tls.certificate, tls.key)
+        for side in [client.wrap_bio(back, forth), server.wrap_bio(forth, back, server_side=True)] * 3:
+            with contextlib.suppress(ssl.SSLWantReadError):
+                side.do_handshake()
+    except ssl.SSLError as error:  # gRPC judges everything else, such as the strength of the key
+        return getattr(error, "verify_code", 0)
+    return 0
 
 
 def check_pem_files(certificate: Path | None, key: Path | None, authority: Path | None) -> None:
@@ -131,7 +169,8 @@ class Settings:
         data: the node's directory.
         cluster: the cluster's name. Nodes of a cluster with another name are refused.
         listen: the address to listen on, if it is not the node's own in `peers`.
-        client_listen: a second address to listen on, for clients, who need no certificate there.
+        client_listen: a second address to listen on, for clients. It has its own limit of connections, and asks for
+            no certificate.
         dial: where to connect instead, by a peer's number or address: to a proxy, for instance.
         reads: how a get is answered that does not say how: index, lease or log.
         token: what clients, and other nodes, must show; None: nothing.
@@ -172,6 +211,15 @@ class Settings:
                 raise UsageError(f"dial names peer {peer}, which is not in 0..{len(self.peers) - 1}")
         if self.snapshot_bytes < 1 or self.batches < 1:
             raise UsageError("snapshot_bytes and batches must be at least 1")
+        for option, address in (("--listen", self.listen), ("--client-listen", self.client_listen)):
+            if address and not address.startswith("unix") and not address.endswith(":0"):
+                try:
+                    parse_peers(address)
+                except UsageError as error:
+                    raise UsageError(f"{option}: {error}") from None
+        if len(self.peers) > 1:
+            check_header("--cluster", self.cluster)
+        check_header("the token", self.token or "")
         if not 0 <= self.metrics_port < 65536:
             raise UsageError(f"metrics_port {self.metrics_port} is not in 0..65535; 0 is for no metrics")
 
@@ -199,6 +247,12 @@ class Settings:
     def log_folder(self) -> Path:
         """The folder in `data` that holds the log and its snapshots."""
         return self.data / "raft"
+
+
+def check_header(name: str, text: str) -> None:
+    """Raises: UsageError: gRPC cannot send `text`, the value of the setting `name`, as metadata."""
+    if not (text.isascii() and text.isprintable()):
+        raise UsageError(f"{name} may have only printable ASCII characters, and no line end: it is sent as a header")
 
 
 def check_reads(reads: str) -> None:

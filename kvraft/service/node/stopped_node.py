@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import os
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
@@ -19,10 +20,11 @@ from kvraft.service.node.identity import read_identity
 from kvraft.service.node.operations import decode_entry
 from kvraft.service.node.seen import read_seen
 from kvraft.service.node.service_store import ServiceStore
+from kvraft.service.node.settings import Settings
 from labrpc.errors import UsageError
 from labrpc.storage import wal
 
-__all__ = ["StoppedNode", "read_stopped_node"]
+__all__ = ["StoppedNode", "read_stopped_node", "runs_already"]
 
 
 class StoppedNode(NamedTuple):
@@ -79,6 +81,23 @@ async def read_stopped_node(data: Path) -> StoppedNode:
         datetime.fromtimestamp(int(path.stat().st_mtime), UTC),
         seen is not None and seen.records > records[-1].sequence + 1,
     )
+
+
+def runs_already(settings: Settings) -> bool:
+    """Whether the data directory is that of this node, and another process has locked it."""
+    try:
+        identity = read_identity(settings.data) or {}
+    except (OSError, UsageError):
+        return False
+    if (identity.get("cluster"), identity.get("id")) != (settings.cluster, settings.id):
+        return False
+    try:
+        with _unused(settings.log_folder):
+            return False
+    except OSError:
+        return False
+    except UsageError:
+        return (settings.log_folder / "lock").read_text().strip() != str(os.getpid())
 
 
 @contextlib.contextmanager

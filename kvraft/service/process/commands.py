@@ -96,7 +96,7 @@ def serve(
     listen: Annotated[str | None, typer.Option(help="Address to listen on, if not the one in --peers.")] = None,
     client_listen: Annotated[
         str | None,
-        typer.Option(help="Second address, for clients. They need no certificate there, even with --tls-ca."),
+        typer.Option(help="Second address, for clients, with a limit of its own. They need no certificate there."),
     ] = None,
     dial: Annotated[
         list[str] | None,
@@ -118,7 +118,9 @@ def serve(
     max_clients: Annotated[
         int, typer.Option(help="Most clients' streams open at once, and most watches.")
     ] = Limits.streams,
-    max_connections: Annotated[int, typer.Option(help="Most connections open at once.")] = Limits.connections,
+    max_connections: Annotated[
+        int, typer.Option(help="Most connections open at once, on each address.")
+    ] = Limits.connections,
     max_idle: Annotated[
         float, typer.Option(help="Seconds after which an idle connection is closed.")
     ] = Limits.idle_seconds,
@@ -148,8 +150,9 @@ def serve(
 
         kvraft serve --id 0 --peers a:7000,b:7000,c:7000 --data /var/lib/kvraft
 
-    Exit codes: 0 ended by a signal, or removed; 1 failed: a full disk, damaged
-    data; 2 misuse: a taken port, another node's data.
+    Exit codes: 0 ended by a signal, or removed; 1 failed, or cannot start yet:
+    a full disk, a name that does not resolve; 2 a wrong setting, which a
+    restart does not mend: another program's port, another node's data.
     """
     log_to_stderr(verbose=verbose)
     if attached:

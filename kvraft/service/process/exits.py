@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterator
 
 from kvraft.service.client import Refused, Unavailable
+from kvraft.service.net.listening import NotYet
 from labrpc.errors import HarnessError, UsageError
 
 __all__ = ["DONE", "FAILED", "INTERRUPTED", "MISUSE", "NOT_DONE", "one_line_errors"]
@@ -20,6 +21,8 @@ def one_line_errors(*, failure_code: int = FAILED, failure_prefix: str = "") -> 
     """Turns an exception into one line on stderr and an exit code. The options are for errors other than misuse."""
     try:
         yield
+    except NotYet as error:
+        _complain(str(error), failure_code)
     except (UsageError, ValueError) as error:
         _complain(str(error), MISUSE)
     except (Unavailable, Refused, HarnessError, OSError) as error:

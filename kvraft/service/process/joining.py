@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from kvraft.service.client import AsyncClient, Unavailable
+from kvraft.service.client import AsyncClient, Refused, Unavailable
 from kvraft.service.node.identity import joined_with
 from kvraft.service.node.settings import Tls
 from labrpc.errors import UsageError
@@ -19,14 +19,18 @@ log = logging.getLogger("kvraft")
 QUIET_SECONDS, JOIN_SECONDS = 2.0, 60.0
 
 
+class _JoinRefused(UsageError, Refused):
+    """A restart with the same options would be refused again."""
+
+
 async def join(
     id: int, nodes: Sequence[str], data: Path, cluster: str, token: str | None = None, tls: Tls | None = None
 ) -> tuple[list[str], int]:
     """The `peers` and `founders` of the `Settings` of node `id`. Only at its first start is one of `nodes` asked.
 
     Raises:
-        UsageError: the cluster waits for no such node, or `data` is another node's.
-        Unavailable, Refused: as `AsyncClient.change_members`.
+        UsageError: the cluster waits for no such node or refuses its credentials, or `data` is another node's.
+        Unavailable: the cluster does not answer.
     """
     if (known := joined_with(data)) is not None:
         if id >= len(known[0]):
@@ -34,8 +38,11 @@ async def join(
         return known
     async with AsyncClient(nodes, token=token) as client:
         if tls is not None:
-            client.connections.credentials = tls.channel_credentials()
-        found = await _members(client)
+            client.connections.credentials, client.connections.has_certificate = tls.channel_credentials(), True
+        try:
+            found = await _members(client)
+        except Refused as error:
+            raise _JoinRefused(f"--join is refused: {error}") from None
     member = next((each for each in found.members if each.id == id), None)
     if found.cluster != cluster:
         raise UsageError(f"--join leads to cluster {found.cluster!r}, and --cluster says {cluster!r}")

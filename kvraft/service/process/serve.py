@@ -13,9 +13,11 @@ from pathlib import Path
 from typing import Any
 
 from kvraft.service.net.links import Links
+from kvraft.service.net.listening import NotYet
 from kvraft.service.net.server import Server
 from kvraft.service.node.node import Node
 from kvraft.service.node.settings import Settings
+from kvraft.service.node.stopped_node import runs_already
 from kvraft.service.process.event_loop import run
 from kvraft.service.process.garbage_collection import exempt_from_collection
 from labrpc.errors import UsageError
@@ -49,6 +51,12 @@ def serve_as_process(settings: Settings) -> int:
     async def main() -> int:
         try:
             return await serve(settings)
+        except (PermissionError, NotADirectoryError, FileExistsError) as error:
+            raise UsageError(f"{error}; --data must name a directory that this user may write") from None
+        except UsageError as error:
+            if runs_already(settings):  # it holds the ports and the directory, and may be about to end
+                raise NotYet(f"{error}. This node runs already, or is still stopping") from None
+            raise
         finally:
             last_resort.start()
 

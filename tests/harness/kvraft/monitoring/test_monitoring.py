@@ -175,14 +175,83 @@ def test_each_alert_fires_when_it_should_and_only_then(tmp_path):
     assert all((tmp_path / "alerts_test.yml").read_text().count(name) >= 2 for name in names), "one was forgotten"
 
 
+def series_of(case: str, labels: str) -> list[dict[str, str]]:
+    """The input series of a case in alerts_test.yml, as the targets with `labels` would have them."""
+    text = Path(__file__).with_name("alerts_test.yml").read_text().split(f"- name: {case}\n")[1].split("- name:")[0]
+    found = re.findall(r"""series: '(\w+)\{(.*)\}', values: "(.*)\"""", text)
+    own = re.compile(r'(job|instance)="[^"]*",?')
+    return [
+        {"series": f'{name}{{{labels},instance="a:1",{own.sub("", rest)}}}', "values": values}
+        for name, rest, values in found
+    ]
+
+
+@needs_prometheus
+@pytest.mark.parametrize(
+    ("well", "ill"),
+    [
+        ('job="kvraft",cluster="a"', 'job="kvraft",cluster="b"'),
+        ('job="kvraft"', 'job="trial"'),
+        ('job="live",cluster="a"', 'job="trial",cluster="a"'),
+    ],
+)
+def test_each_alert_names_the_one_of_two_clusters_that_is_ill(tmp_path, well, ill):
+    names = re.findall(r"- alert: (\w+)", (MONITORING / "alerts.yml").read_text())
+    learner = {"series": f'raft_member_is_learner{{{ill},leader="0",peer="1"}}', "values": "1x120"}
+    gone = [
+        {"series": f'up{{{ill},instance="a:1"}}', "values": "1x10 0x110"},
+        {"series": f'raft_role{{{ill},instance="a:1",role="leader"}}', "values": "1x10 stale"},
+    ]
+    removed = [{**each, "values": "1x10 stale"} for each in gone]
+    cases = [
+        ([*series_of("all is wrong", ill), learner], names),
+        (gone, ["KvraftNoLeader", "KvraftNodeDown"]),
+        (removed, []),
+        (series_of("a healthy cluster", ill), []),
+    ]
+    tests = [
+        {
+            "interval": "5s",
+            "input_series": series_of("a healthy cluster", well) + series,
+            "promql_expr_test": [
+                {
+                    "expr": 'count by (alertname, job, cluster) (ALERTS{alertstate="firing"})',
+                    "eval_time": "9m",
+                    "exp_samples": [{"labels": f'{{alertname="{name}",{ill}}}', "value": 1} for name in firing],
+                }
+            ],
+        }
+        for series, firing in cases
+    ]
+    rules = {"rule_files": [str(MONITORING / "alerts.yml")], "evaluation_interval": "15s", "tests": tests}
+    (tmp_path / "two.yml").write_text(json.dumps(rules))
+    done = subprocess.run(
+        ["promtool", "test", "rules", tmp_path / "two.yml"], capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("name", ["raft", "store"])
+def test_each_series_of_a_dashboard_is_of_the_chosen_cluster(name):
+    for query in (target["expr"] for panel in panels(name) for target in panel["targets"]):
+        selectors = re.findall(r"\b[a-z]+_\w+\b(?!\()(\{[^}]*\})?", query)
+        assert selectors, query
+        assert all("job=" in selector and 'cluster="$cluster"' in selector for selector in selectors), query
+
+
 @needs_prometheus
 def test_only_elections_are_marked_as_such_and_no_starts(tmp_path):
     (elections,) = json.loads((DASHBOARDS / "raft.json").read_text())["annotations"]["list"]
-    marks = f"count({elections['expr'].replace('$__rate_interval', '1m')})"
+    marks = f"count({elections['expr'].replace('$__rate_interval', '1m')})".replace("$job", "kv").replace(
+        "$cluster", "a"
+    )
     wanted = {"2m": [], "3m": [{"labels": "{}", "value": 1}]}
     told = {
         "interval": "15s",
-        "input_series": [{"series": "raft_leader_elected_total", "values": "1x5 0x4 1x5"}],
+        "input_series": [
+            {"series": 'raft_leader_elected_total{job="kv",cluster="a"}', "values": "1x5 0x4 1x5"},
+            {"series": 'raft_leader_elected_total{job="kv",cluster="b"}', "values": "0+1x15"},
+        ],
         "promql_expr_test": [{"expr": marks, "eval_time": at, "exp_samples": each} for at, each in wanted.items()],
     }
     (tmp_path / "marks.yml").write_text(json.dumps({"tests": [told]}))
@@ -316,6 +385,9 @@ def prometheus_sees(prometheus: Prometheus, query: str, least: float) -> bool:
 def assert_everything_is_found(prometheus: Prometheus, began: float) -> None:
     instances = {each["metric"]["instance"] for each in prometheus.get("query", query="raft_current_term")["result"]}
     chosen = {
+        "$job": "kvraft",
+        "$cluster": "",
+        "$clients": "kvraft-clients",
         "$node": ".*",
         "$instance": "|".join(map(re.escape, sorted(instances))).replace("\\", "\\\\"),
         "$__rate_interval": "4s",

@@ -21,15 +21,17 @@ def make_authority(folder: Path, name: str = "ca") -> Path:
     return certificate
 
 
-def make_certificate(authority: Path, name: str) -> tuple[Path, Path]:
+def make_certificate(
+    authority: Path, name: str, *, hosts: str = "DNS:localhost,IP:127.0.0.1", uses: str = "", days: int = 2
+) -> tuple[Path, Path]:
     """Makes a certificate for `name` on this machine, signed by `authority`. Returns its file and that of its key."""
     folder = authority.parent
     request, certificate, key = (folder / f"{name}.{kind}" for kind in ("csr", "pem", "key"))
     _openssl("req", *_NEW_KEY, "-subj", f"/CN={name}", "-keyout", str(key), "-out", str(request))
     extensions = folder / f"{name}.ext"
-    extensions.write_text("subjectAltName=DNS:localhost,IP:127.0.0.1\n")
+    extensions.write_text(f"subjectAltName={hosts}\n" + (f"extendedKeyUsage={uses}\n" if uses else ""))
     _openssl(
-        *("x509", "-req", "-in", str(request), "-days", "2", "-CA", str(authority), "-CAcreateserial"),
+        *("x509", "-req", "-in", str(request), "-days", str(days), "-CA", str(authority), "-CAcreateserial"),
         *("-CAkey", str(authority.with_suffix(".key")), "-extfile", str(extensions), "-out", str(certificate)),
     )
     return certificate, key

@@ -12,6 +12,7 @@ from kvraft.rpc import Err
 from kvraft.service import Limits, Operation
 from kvraft.service import kvraft_pb2 as pb
 from kvraft.service import kvraft_pb2_grpc as rpc
+from kvraft.service.client.background_loop import background_loop
 from kvraft.service.net.channels import channel_options
 from tests.harness.kvraft.conftest import kvraft, on_loop
 from tests.harness.waiting import eventually
@@ -121,10 +122,37 @@ def test_a_budget_that_is_too_small_for_a_value_is_refused(tmp_path, unused_addr
     assert "(--max-waiting) must be at least 16842752" in done.stderr
 
 
-def test_a_pause_of_the_event_loop_is_measured(local, unused_port):
+def test_a_pause_of_the_event_loop_is_measured_also_without_a_port_for_metrics(local):
     async def block():
         time.sleep(0.2)
 
-    cluster = local(1, metrics_port=unused_port())
+    cluster = local(1)
     on_loop(block())
     eventually(lambda: cluster.running[0][1].pauses.longest >= 0.17, 10)
+
+
+@pytest.mark.slow
+def test_snapshots_to_several_peers_stay_within_a_small_budget(local):
+    limits = Limits(key_bytes=100, value_bytes=50_000, waiting_bytes=1 << 20)
+    cluster = local(5, limits=limits, snapshot_bytes=100_000)
+    leader, away = cluster.leader(), cluster.followers()[:2]
+    for number in away:
+        cluster.stop(number)
+    with cluster.client(timeout=60) as client:
+        for number in range(60):
+            client.put(str(number), "x" * 50_000, 0)
+    eventually(lambda: cluster.node(leader).raft.log.last_included_index > 40)
+    held = []
+
+    async def sample():
+        while True:
+            held.extend(node.intake.budget.peers.held for node, _ in list(cluster.running.values()))
+            await asyncio.sleep(0)
+
+    sampling = background_loop().later(sample())
+    for number in away:
+        cluster.start(number)
+    eventually(lambda: all(cluster.node(number).store.index > 60 for number in away))
+    sampling.cancel()
+    pool = cluster.node(leader).intake.budget.peers
+    assert 0 < max(held) <= pool.limit - pool.largest

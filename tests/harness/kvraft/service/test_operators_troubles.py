@@ -54,23 +54,18 @@ def test_watches_and_peers_leave_a_node_that_hangs(processes):
         watch.close()
 
 
-def test_a_wrong_id_and_a_peer_that_cannot_be_called_back_are_logged_once(local, caplog, monkeypatch):
+def test_a_node_logs_once_that_it_refuses_a_peer(local, caplog):
     class Refusals(Listener):
         count = 0
 
         def call_refused(self, caller, code):
             self.count += 1
 
-    monkeypatch.setattr("kvraft.service.net.peers.CALL_BACK_SECONDS", 0.1)
     cluster, refusals = local(2), Refusals()
     cluster.stop(1)
     cluster.start(1, id=0, listen=cluster.peers[1], data=cluster.folder / "other", listeners=[refusals])
     eventually(lambda: refusals.count > 8)
-    cluster.stop(1)
-    cluster.start(1, listen=cluster.spare_address())
-    told = f"node 1 calls from 127.0.0.1, but cannot be called at {cluster.peers[1]}"
-    eventually(lambda: told in caplog.text)
-    assert caplog.text.count("refused a peer") == caplog.text.count(told) == 1
+    assert caplog.text.count("refused a peer") == 1
 
 
 @pytest.mark.slow

@@ -361,11 +361,11 @@ def test_a_snapshot_that_is_replaced_before_it_is_sent_is_not_the_last(local, mo
     cluster = local(snapshot_bytes=20_000)
     frames, late = Link._frames, []
 
-    async def frames_later(self: Link, head: bytes, snapshot: SnapshotFile) -> Any:
+    async def frames_later(self: Link, head: bytes, snapshot: SnapshotFile, piece_bytes: int) -> Any:
         while not late and Path(snapshot.path).exists():
             await asyncio.sleep(0.01)
         late.append(snapshot)
-        async for frame in frames(self, head, snapshot):
+        async for frame in frames(self, head, snapshot, piece_bytes):
             yield frame
 
     monkeypatch.setattr(Link, "_frames", frames_later)

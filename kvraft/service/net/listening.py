@@ -1,0 +1,64 @@
+"""Explains why an address cannot be listened on, and whether a later attempt may succeed."""
+
+from __future__ import annotations
+
+import errno
+import socket
+
+from labrpc.errors import UsageError
+
+__all__ = ["NotYet", "is_passing", "why_not"]
+
+
+class NotYet(UsageError):
+    """The node cannot start now, but the same command may work later."""
+
+
+def is_passing(error: BaseException, host: str, port: int) -> bool:
+    """Whether the cause of `error`, which binding to the address has raised, may pass by itself.
+
+    At boot a name may not resolve yet, and an interface may lack its address. A port that nobody listens on is held
+    only by an outgoing connection, which will end.
+    """
+    if isinstance(error, socket.gaierror):
+        return True
+    number = getattr(error, "errno", None)
+    if number == errno.EADDRINUSE:
+        return not _has_listener(host, port)
+    return number == errno.EADDRNOTAVAIL
+
+
+def why_not(address: str) -> UsageError:
+    """Returns the error for an `address` that gRPC could not listen on. gRPC gives no reason, so this tries again."""
+    host, _, port = address.rpartition(":")
+    host, start = host.strip("[]"), f"cannot listen on {address}"
+    if not port.isdigit():
+        return UsageError(f"{start}: check that the socket's directory exists, and may be written")
+    try:
+        family, _, _, _, place = socket.getaddrinfo(host, int(port), type=socket.SOCK_STREAM)[0]
+        socket.create_server(place, family=family).close()
+    except (OSError, UnicodeError) as error:
+        kind = NotYet if is_passing(error, host, int(port)) else UsageError
+        return kind(f"{start}: {_describe(error, host)}")
+    return NotYet(f"{start}: the port was taken a moment ago, or gRPC does not accept --tls-cert and --tls-key")
+
+
+def _describe(error: BaseException, host: str) -> str:
+    if isinstance(error, socket.gaierror):
+        return f"the name {host} does not resolve ({error.strerror}); correct it, or start again once it does"
+    remedies = {
+        errno.EADDRINUSE: "the port is taken; ss -tnap shows by which program",
+        errno.EADDRNOTAVAIL: "this machine does not have that address; correct it, or give --listen",
+        errno.EACCES: "this user may not use that port; choose one above 1023",
+    }
+    return remedies.get(getattr(error, "errno", 0), str(error))
+
+
+def _has_listener(host: str, port: int) -> bool:
+    try:
+        socket.create_connection((host or "localhost", port), timeout=1.0).close()
+    except ConnectionRefusedError:
+        return False
+    except OSError:  # a listener whose backlog is full does not answer
+        pass
+    return True

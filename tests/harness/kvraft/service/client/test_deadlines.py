@@ -1,0 +1,107 @@
+"""Every call of a client ends by its deadline, with an answer or with an error that names the cause."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import queue
+import subprocess
+import sys
+import threading
+
+import pytest
+
+from kvraft.service import AsyncClient, Client, Unavailable
+from kvraft.service.client.background_loop import background_loop
+from labrpc.errors import UsageError
+from tests.harness.kvraft.conftest import environment
+
+PROGRAM = """
+import asyncio, atexit, os, signal, sys
+from kvraft.service import AsyncClient, Client
+
+nodes = sys.argv[1:]
+
+async def get():
+    async with AsyncClient(nodes, timeout=60) as client:
+        return await client.get("k")
+
+def attempt(call):
+    signal.alarm(90)
+    try:
+        print("answer", call(), flush=True)
+    except Exception as error:
+        print(type(error).__name__, error, flush=True)
+
+def fork(call):
+    if not os.fork():
+        attempt(call)
+        sys.exit()
+    assert os.wait()[1] == 0
+"""
+USED = "client = Client(nodes, timeout=60); client.get('k')"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("program", "printed"),
+    [
+        (f"{USED}; client.close(); fork(lambda: Client(nodes))", "UsageError this process was forked"),
+        (f"{USED}; fork(lambda: client.get('k'))", "UsageError this process was forked"),
+        (f"{USED}; fork(lambda: client.put_later('k', '', 0))", "UsageError this process was forked"),
+        (f"{USED}; fork(lambda: next(client.watch('k')))", "UsageError this process was forked"),
+        (f"{USED}; fork(lambda: asyncio.run(get()))", "UsageError this process was forked"),
+        (f"{USED}; fork(client.close); client.get('k')", "answer None"),
+        ("Client(nodes); fork(lambda: Client(nodes, timeout=60).get('k'))", "answer ('', 0"),
+        ("asyncio.run(get()); fork(lambda: asyncio.run(get()))", "answer ('', 0"),
+        (f"atexit.register(attempt, lambda: client.get('k')); {USED}", "UsageError the clients' event loop has stop"),
+        (f"atexit.register(attempt, lambda: client.close()); {USED}", "answer None"),
+    ],
+)
+def test_a_call_after_a_fork_or_at_the_exit_ends(local, program, printed):
+    command = [sys.executable, "-c", PROGRAM + program, *local(1).peers]
+    done = subprocess.run(command, capture_output=True, text=True, env=environment(), timeout=200, check=False)
+    assert (done.returncode, done.stdout[: len(printed)]) == (0, printed), done.stdout + done.stderr
+
+
+def test_a_callback_that_waits_for_the_loop_is_refused(unused_address):
+    errors = queue.SimpleQueue()
+
+    def call():
+        try:
+            client.get("k")
+        except UsageError as error:
+            errors.put(error)
+
+    with Client([unused_address()]) as client:
+        background_loop().submit(call, ())
+        assert "use put_later or get_later" in str(errors.get(timeout=60))
+
+
+def test_a_blocked_loop_does_not_keep_a_thread_past_its_deadline(unused_address, monkeypatch):
+    monkeypatch.setattr("kvraft.service.client.background_loop.GRACE_SECONDS", 0)
+    monkeypatch.setattr("kvraft.service.client.background_loop.LONGEST_SLEEP_SECONDS", 0.01)
+    released = threading.Event()
+    with Client([unused_address()]) as client:
+        background_loop().submit(released.wait, (60,))
+        with pytest.raises(Unavailable, match="event loop is blocked"):
+            client.get("k", timeout=0.01)
+        released.set()
+
+
+def test_what_would_never_end_is_refused(unused_address):
+    nodes = [unused_address()]
+
+    async def create():
+        return AsyncClient(nodes)
+
+    with pytest.raises(UsageError, match="another event loop"):
+        asyncio.run(asyncio.run(create()).get("k"))
+    with pytest.raises(UsageError, match="the token may have only printable"):
+        Client(nodes, token="secret\n")
+    with pytest.raises(UsageError, match="not nan"):
+        Client(nodes, timeout=math.nan)
+    with Client(nodes) as client:
+        for call in (client.get, client.status, lambda key, timeout: next(client.watch(key, timeout=timeout))):
+            with pytest.raises(UsageError, match="not nan"):
+                call("k", timeout=math.nan)
