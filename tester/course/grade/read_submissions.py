@@ -32,7 +32,7 @@ from tester.course.grade.folders_and_archives import (
     plain_name,
 )
 from tester.course.grade.git_repositories import GitSource, git_folder
-from tester.course.grade.given_files import completed, given_paths, own_files, skeleton
+from tester.course.grade.given_files import completed, given_paths, own_files
 from tester.course.grade.graded_files import (
     MOST_FILES,
     OTHER_ARCHIVES,
@@ -46,6 +46,7 @@ from tester.course.grade.imported_modules import imported_modules, module_of
 from tester.course.grade.jobs_and_outcomes import Refusal, Submission
 from tester.course.grade.limited_process import Overrun, apart
 from tester.course.grade.one_for_each_student import Taken, one_for_each_student, one_of
+from tester.course.grade.skeleton import skeleton
 from tester.course.grade.submission_names import PACKAGES, folder_list, readable, safe_name
 from tester.course.grade.upload_hash import upload_hash
 from tester.parts import packages_of

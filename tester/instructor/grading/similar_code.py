@@ -17,10 +17,10 @@ from labrpc.hosts.code.project import modules_in
 from tester.base.shell_words import command_line
 from tester.clusters.options import reference_root
 from tester.course.grade.commands import on_os_error
-from tester.course.grade.given_files import skeleton
 from tester.course.grade.grades_database import Store
 from tester.course.grade.imported_modules import imported_modules, module_of
 from tester.course.grade.jobs_and_outcomes import Submission
+from tester.course.grade.skeleton import skeleton
 from tester.course.grade.submission_names import safe_name
 from tester.instructor.grading.fingerprints import Function, Index, functions_in
 from tester.instructor.grading.safe_text import plain

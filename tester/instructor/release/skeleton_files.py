@@ -9,7 +9,7 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
-from tester.base.material import reference_root
+from raftlab.labs import INSTALLED
 from tester.base.stored_files import load
 from tester.course.grade.commands import on_os_error
 from tester.course.grade.imported_modules import module_of
@@ -28,9 +28,9 @@ class _Release(msgspec.Struct):
 
 def skeleton_files() -> dict[str, bytes]:
     """Returns path -> source, for the lab's packages and those of the course that is in use."""
-    root = reference_root()
-    rules = {file: replace(its, file=file) for file, its in load(root / FILE, _Release).modules.items()}
-    return lab_skeletons(root, rules) | own_skeletons()
+    # Not `reference_root`: in a student's lab, `raft` is the student's own package.
+    rules = {file: replace(its, file=file) for file, its in load(INSTALLED / FILE, _Release).modules.items()}
+    return lab_skeletons(INSTALLED, rules) | own_skeletons()
 
 
 def lab_skeletons(root: Path, rules: Mapping[str, ModuleRules]) -> dict[str, bytes]:

@@ -277,7 +277,7 @@ def test_a_failure_of_ours_is_said_and_has_no_score(autograder: Callable[..., Pa
     results, _ = _run(autograder(grade))
     assert_is_gradescope(results)
     assert "score" not in results
-    assert "The autograder itself failed, so there is no score" in results["output"]
+    assert "The autograder itself failed, so this 0 is not your score" in results["output"]
     assert results["output"].endswith(what)
     assert SECRET not in json.dumps(results)
 

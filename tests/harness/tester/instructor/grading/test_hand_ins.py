@@ -15,10 +15,11 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tester.course.grade.given_files import as_run, given_paths, own_files, skeleton
+from tester.course.grade.given_files import as_run, given_paths, own_files
 from tester.course.grade.hand_in import write_hand_in
 from tester.course.grade.imported_modules import imported_modules, module_of
 from tester.course.grade.read_submissions import take_all, take_folder, uncommitted
+from tester.course.grade.skeleton import skeleton
 from tester.instructor.grading.gradescope_zip import AutograderSettings, autograder_zip
 from tester.parts import LAB_PARTS, packages_of
 from tests.harness.conftest import ROOT

@@ -8,7 +8,7 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tester.course.grade.given_files import skeleton
+from tester.course.grade.skeleton import skeleton
 from tests.harness.conftest import ROOT
 from tests.harness.tester.course.grade import short_parts
 from tests.harness.tester.course.grade.handed_in import make_folder

@@ -367,7 +367,7 @@ def test_dependencies_are_ours_and_pinned_as_ours(tree):
     assert "pytester" in ours["tool"]["pytest"]["ini_options"]["addopts"]
     assert "optional-dependencies" not in made["project"]
     assert "pytester" not in made["tool"]["pytest"]["ini_options"]["addopts"]
-    assert made["tool"].keys() == {"hatch", "pytest", "mypy", "pyright"}
+    assert made["tool"].keys() == {"hatch", "pytest", "mypy", "pyright", "ruff", "coverage"}
     pins = tree["constraints.txt"].decode().splitlines()[1:]
     assert set(pins) < set((ROOT / "constraints.txt").read_text().splitlines())
     names = {pin.partition("==")[0].lower() for pin in pins}
@@ -382,7 +382,9 @@ def test_toml_that_is_written_says_what_was_read():
     ours += 'addopts = ["-q", "-x"]\n[tool.hatch.build]\nonly-include = ["a", "a.py", "b", "c.py"]\n'
     ours += '[tool.hatch.build.targets.wheel]\ndev-mode-dirs = ["."]\nforce-include = {x = "y"}\n'
     rules = {"tables": ["project", "tool"], "without": ["project.keywords"], "addopts_without": ["-x"]}
-    assert tomllib.loads(pyproject(ours, rules, ["a/x.py", "bc/x.py", "c.py"])) == {
+    made = tomllib.loads(pyproject(ours, rules, ["a/x.py", "bc/x.py", "c.py"]))
+    assert "docs" in made["tool"]["pytest"]["ini_options"].pop("norecursedirs")
+    assert made == {
         "project": {"name": 'ä "x"', "urls": {"a b": "c"}},
         "tool": {
             "pytest": {"ini_options": {"addopts": ["-q"]}},

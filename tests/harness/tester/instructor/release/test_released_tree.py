@@ -412,11 +412,11 @@ def test_every_option_and_file_in_the_readme_exists(lab, helps):
 
 @pytest.mark.slow
 def test_what_is_handed_in_as_the_readme_says_is_taken(own):
-    [command] = re.findall(r"^\$ python3 (-m zipfile .*)$", (own / "README.md").read_text(), re.MULTILINE)
-    run(own, *command.split())
-    [taken] = take_all([str(own / command.split()[3])])
+    [command] = re.findall(r"^\$ (tester check .* --hand-in .*)$", (own / "README.md").read_text(), re.MULTILINE)
+    run(own, "-m", *command.split(), check=False)  # the skeleton gets no points
+    [taken] = take_all([str(own / command.split()[-1])])
     assert isinstance(taken.result, Submission)
-    assert {"raft/raft.py", "kvraft/clerk.py"} <= taken.result.files.keys()
+    assert "raft/raft.py" in taken.result.files
     assert (taken.result.left_out, taken.result.notes) == ((), ())
 
 

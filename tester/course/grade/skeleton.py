@@ -1,0 +1,32 @@
+"""Finds the skeleton of this lab: stored in a release, or cut from the reference in the full package."""
+
+from __future__ import annotations
+
+import functools
+import importlib
+from collections.abc import Mapping
+from pathlib import Path
+
+from raftlab.labs import INSTALLED
+from tester.base.material import SKELETON
+from tester.base.stored_files import load
+from tester.parts import PACKAGES, course_folder
+
+__all__ = ["skeleton"]
+
+_MAKER = "tester.instructor.release.skeleton_files"
+"""The module that cuts the skeleton out of the reference. Students do not have it."""
+
+
+def skeleton() -> Mapping[str, bytes]:
+    """Returns path -> source for the packages of all parts, as students are given them."""
+    return _skeleton(course_folder(), tuple(PACKAGES))
+
+
+@functools.cache
+def _skeleton(course: Path | None, packages: tuple[str, ...]) -> Mapping[str, bytes]:
+    """The arguments are the key of the cache: a course's own parts have skeletons too."""
+    stored = INSTALLED / SKELETON
+    if stored.is_file():
+        return {path: source.encode() for path, source in load(stored, dict[str, str]).items()}
+    return dict(importlib.import_module(_MAKER).skeleton_files())
