@@ -26,8 +26,8 @@ from pathlib import Path
 
 from rich.console import Console
 
-from tests.harness.tester.course.grade.a_class import ROOT, make_class
-from tests.harness.tester.instructor.grading.dask_cluster import DaskCluster
+from tests.harness.tester.course.a_class import ROOT, make_class
+from tests.harness.tester.instructor.dask_cluster import DaskCluster
 
 _SECRET = "a secret of this benchmark"
 _KEPT = "grades.sqlite"

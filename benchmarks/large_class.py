@@ -13,13 +13,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest import mock
 
-from tester.instructor.grading import grade
-from tester.instructor.grading.term.facts import Facts, open_grading, stored_course
-from tester.instructor.grading.term.points import Points, derive
+from tester.instructor import grade
+from tester.instructor.term.facts import Facts, open_grading, stored_course
+from tester.instructor.term.points import Points, derive
 from tester.parts import PARTS
-from tests.harness.tester.instructor.grading.term.course_systems import Assignment, Canvas, Person, Sent, table, time_of
-from tests.harness.tester.instructor.grading.term.plain_term import DAY
-from tests.harness.tester.instructor.grading.term.quick_commands import FULL, PARTIAL, QuickCourse, stand_ins
+from tests.harness.tester.instructor.term.course_systems import Assignment, Canvas, Person, Sent, table, time_of
+from tests.harness.tester.instructor.term.plain_term import DAY
+from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL, QuickCourse, stand_ins
 
 SIZES = 200, 2000
 GRADED = [*PARTS][:14]

@@ -26,7 +26,7 @@ SECTIONS = {
     "Clerks and stores": ("tester.clusters.clerks", "tester.judge.clerk_rules", "tester.judge.linearizability"),
     "Shards": ("tester.judge.shard_rules",),
     "What single tests check": ("tester.clusters.subjects", "tester.judge.graded_rules"),
-    "Other failures": ("labrpc.base.verdict", "tester.course.grade.run_jobs", "tester.judge.old_verdicts"),
+    "Other failures": ("labrpc.base.verdict", "tester.course.runs.run_jobs", "tester.judge.old_verdicts"),
 }
 """Heading -> the modules that declare its rules."""
 

@@ -23,7 +23,7 @@ import msgspec
 
 from kvraft.load import ANSWERS, Histogram, Recorded
 from kvraft.load.histogram import merged
-from tester.judge.histories.history_file import Line, header
+from tester.histories.history_file import Line, header
 
 __all__ = ["Acknowledged", "Recording", "Second"]
 

@@ -19,7 +19,7 @@ from typing import Any
 
 import msgspec
 
-from tester.judge.histories.history_file import Line
+from tester.histories.history_file import Line
 from tester.porcupine import (
     CheckResult,
     KvInput,

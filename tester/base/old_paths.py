@@ -10,7 +10,7 @@ __all__ = ["MOVED", "install"]
 
 _GROUPS = {
     "base": ("course_parts material old_paths pages shell_words stored_files terminal_encoding terminal_excerpt text"),
-    "judge": "histories old_verdicts trace",
+    "judge": "old_verdicts trace",
     "clusters": (
         "clerks cluster cluster_table kv_traffic mapreduce_cluster options own own_cluster "
         "raft_cluster service_cluster shard_cluster shard_traffic solution_cluster storm txn_cluster txn_traffic"
@@ -18,7 +18,7 @@ _GROUPS = {
     "engine": "sandboxed",
     "report": "clues failures timeline",
     "tools": "hunt play replay shrink",
-    "course": "grade update",
+    "course": "update",
 }
 """Package -> those of its members that version 0.2.0 had directly in `tester`."""
 
@@ -43,8 +43,6 @@ MOVED = {
     "tester.failures.likeness": "tester.report.failures.failure_kinds",
     "tester.failures.pytest_report": "tester.plugin.report",
     "tester.failures.report": "tester.report.failures.old_evidence",
-    "tester.grade.text_files": "tester.base.stored_files",
-    "tester.grade.worker_messages": "tester.course.grade.jobs_and_outcomes",
     "tester.judge.payload_decoding": "tester.judge.trace.payload_decoding",
     "tester.judge.shard_moves": "tester.judge.trace.shard_moves",
     "tester.replay.plugin": "tester.plugin.replay",

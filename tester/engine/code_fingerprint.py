@@ -34,7 +34,7 @@ def with_tests(*entries: str) -> str:
     """The hash of the graded tests, and of all code that decides their runs.
 
     Args:
-        entries: the names of the modules that make the runs, as "tester.course.grade.worker".
+        entries: the names of the modules that make the runs, as "tester.course.runs.worker".
     """
     return _with_tests(entries, _files_in_labs())
 

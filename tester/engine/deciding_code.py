@@ -39,16 +39,16 @@ LEFT_OUT = frozenset(
         "raftlab",
         # They choose which runs to make, store them, or look them up.
         "tester.engine.code_fingerprint",
-        "tester.course.grade.course_rules",
-        "tester.course.grade.grades_database",
-        "tester.course.grade.needed_runs",
+        "tester.course.rules.course_rules",
+        "tester.course.runs.grades_database",
+        "tester.course.runs.needed_runs",
         # They make the report and the page of a run, after its verdict is known.
         "labrpc.analysis.recording",
         "tester.base.pages",
         "tester.porcupine.visualize",
         "tester.report.clues.find_clues",
         *(f"tester.report.failures.{name}" for name in ("report", "report_page", "report_text", "second_run")),
-        *(f"tester.course.grade.artefacts.{name}" for name in ("artefacts_of", "_page", "_report")),
+        *(f"tester.course.runs.artefacts.{name}" for name in ("artefacts_of", "_page", "_report")),
     }
 )
 """The packages, modules and functions that a worker imports, but that cannot decide a run."""

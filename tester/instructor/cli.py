@@ -5,17 +5,13 @@ from __future__ import annotations
 import typer
 
 from tester.base.command_groups import add_group
-from tester.instructor import demo_command, plant_command
+from tester.instructor import demo_command, grade_command, plant_command
+from tester.instructor.autograders import classroom_command, gradescope_command
 from tester.instructor.gallery import gallery_command
-from tester.instructor.grading import (
-    classroom_command,
-    grade_command,
-    gradebook_command,
-    gradescope_command,
-    similar_command,
-)
 from tester.instructor.matrix import false_alarms_command, mutants_command, tune_runs_command
 from tester.instructor.release import release_command
+from tester.instructor.results import gradebook_command
+from tester.instructor.similar import command as similar_command
 
 __all__ = ["register"]
 

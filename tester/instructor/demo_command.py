@@ -16,7 +16,7 @@ from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.code.disk_cache import cache_folder
 from tester.base.material import LABS, material_root
 from tester.clusters.run import reference_root
-from tester.course.grade.commands import say
+from tester.course.commands import say
 from tester.engine.pytest_command import run_pytest
 from tester.engine.worker_count import worker_count
 

@@ -16,7 +16,7 @@ import tomli_w
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import read_course, use_course
-from tester.course.grade.course_table import INSTRUCTOR, CourseTable
+from tester.course.rules.course_table import INSTRUCTOR, CourseTable
 from tester.parts import PARTS
 
 __all__ = ["KEYS", "InstructorTable", "alternatives_of", "has_table", "without_table"]

@@ -10,7 +10,7 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.shell_words import quoted, relative
-from tester.course.grade.commands import on_os_error, say
+from tester.course.commands import on_os_error, say
 from tester.parts import PACKAGES
 
 __all__ = ["register"]

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import grpc
 import psutil
 
-from tester.course.grade.limited_process import forking
+from tester.course.submission.limited_process import forking
 
 
 def threads_of_a_forked_child() -> int:

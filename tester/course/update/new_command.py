@@ -14,7 +14,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from raftlab.labs import INSTALL
 from tester.base.shell_words import quoted
-from tester.course.grade.commands import say
+from tester.course.commands import say
 
 __all__ = ["register"]
 

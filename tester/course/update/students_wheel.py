@@ -24,7 +24,7 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from raftlab.labs import HARNESS
 from tester.base.material import MATERIAL
-from tester.course.grade.commands import on_os_error
+from tester.course.commands import on_os_error
 from tester.course.update.marker import marker_of
 from tester.parts import LAB_PACKAGES
 

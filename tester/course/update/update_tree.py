@@ -13,8 +13,8 @@ from labrpc.errors import UsageError
 from tester.base.course_parts import FILE as COURSE
 from tester.base.harness_version import version_in
 from tester.base.material import SKELETON
-from tester.course.grade.commands import say, warn
-from tester.course.grade.course_rules import load_course
+from tester.course.commands import say, warn
+from tester.course.rules.course_rules import load_course
 from tester.course.update.apply import apply
 from tester.course.update.changes import Release, TreeChanges, decide, stays_with_setuptools
 from tester.course.update.current_release import LAB, current_release, has_solutions

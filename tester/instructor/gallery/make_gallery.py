@@ -11,7 +11,7 @@ from tempfile import TemporaryDirectory
 from rich.console import Console
 
 from labrpc.errors import HarnessError, UsageError
-from tester.course.grade.commands import on_os_error, say
+from tester.course.commands import on_os_error, say
 from tester.engine.progress_line import ProgressLine
 from tester.instructor import mutants
 from tester.instructor.gallery.entries import GalleryEntry, chosen, load_entries

@@ -21,7 +21,7 @@ from rich.table import Table
 
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, reference_root
-from tester.course.grade.commands import say
+from tester.course.commands import say
 from tester.engine.graded import graded_tests
 from tester.engine.interrupts import STOPPED
 from tester.engine.run_spec import RunSpec

@@ -5,7 +5,7 @@ from __future__ import annotations
 import typer
 from rich.console import Console
 
-from tester.course.grade.commands import as_command
+from tester.course.commands import as_command
 from tester.instructor.matrix.false_alarms_request import FalseAlarmsRequest
 
 __all__ = ["register"]

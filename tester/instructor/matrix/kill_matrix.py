@@ -13,7 +13,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from labrpc.simulation.disturbance import SCHEDULES, check_schedule
 from tester.clusters.run import Options, reference_root
-from tester.course.grade.commands import say
+from tester.course.commands import say
 from tester.engine.graded import graded_tests
 from tester.engine.interrupts import STOPPED
 from tester.instructor import mutants

@@ -18,9 +18,9 @@ from msgspec.structs import asdict
 from rich.console import Console
 
 from labrpc.errors import HarnessError, UsageError
-from tester.course.grade.commands import say
-from tester.course.grade.jobs_and_outcomes import Job
-from tester.course.grade.worker_pool import Limits, LocalPool, Lost, Task, Worker
+from tester.course.commands import say
+from tester.course.runs.jobs_and_outcomes import Job
+from tester.course.runs.worker_pool import Limits, LocalPool, Lost, Task, Worker
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.progress_line import ProgressLine
 from tester.instructor.matrix.kept_results import Known, Results, StoredRun

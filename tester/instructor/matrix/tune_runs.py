@@ -18,9 +18,9 @@ from rich.table import Table
 
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, reference_root
-from tester.course.grade.commands import on_os_error, say
-from tester.course.grade.grading_options import graded_here
-from tester.course.grade.run_counts import DEFAULT_RUNS, TunedPart, TunedTest
+from tester.course.commands import on_os_error, say
+from tester.course.rules.grading_options import graded_here
+from tester.course.rules.run_counts import DEFAULT_RUNS, TunedPart, TunedTest
 from tester.engine.interrupts import STOPPED
 from tester.instructor import correct_designs, mutants
 from tester.instructor.matrix.failure_rates import Rate, RateRuns
@@ -46,7 +46,7 @@ _HELD_OUT_SEEDS = range(1001, 1001 + DEFAULT_RUNS)
 _TIMED_SEED = 1
 _COMPARED_RUNS = (3, 5, DEFAULT_RUNS)
 
-_SANDBOXED_WORKER = "tester.course.grade.worker"
+_SANDBOXED_WORKER = "tester.course.runs.worker"
 _FILES = {WORKER: RESULTS, _SANDBOXED_WORKER: RESULTS.with_name("sandboxed.jsonl")}
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import typer
 from rich.console import Console
 
-from tester.course.grade.commands import as_command
+from tester.course.commands import as_command
 from tester.instructor.matrix.tune_runs_request import TuneRunsRequest
 
 __all__ = ["register"]

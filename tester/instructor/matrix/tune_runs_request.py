@@ -29,7 +29,7 @@ class TuneRunsRequest:
     All parts take about 40 CPU minutes. Results are kept in .raftlab/mutants:
     stop with Ctrl-C, and the same command continues from there.
 
-    For example: tester tune-runs --out tester/course/grade/tuned-ours.toml
+    For example: tester tune-runs --out tester/course/rules/tuned-ours.toml
     writes the table for runs = "tuned-ours" in course.toml.
     """
 

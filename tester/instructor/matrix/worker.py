@@ -1,6 +1,6 @@
 """A worker process for solutions of our own.
 
-It answers the same questions as `tester.course.grade.worker`. But servers are threads of this process, without a
+It answers the same questions as `tester.course.runs.worker`. But servers are threads of this process, without a
 sandbox: the code can be trusted, and a run takes less CPU time.
 """
 
@@ -9,8 +9,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from tester.clusters.run import Options
-from tester.course.grade.jobs_and_outcomes import Task
-from tester.course.grade.worker import run_worker
+from tester.course.runs.jobs_and_outcomes import Task
+from tester.course.runs.worker import run_worker
 from tester.engine.attempt import execute
 from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec

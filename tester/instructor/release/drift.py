@@ -16,7 +16,7 @@ from tester.base.course_parts import FILE, course_files, read_course
 from tester.base.material import LABS, material_root
 from tester.base.shell_words import quoted
 from tester.base.text import some
-from tester.course.grade.course_table import INSTRUCTOR
+from tester.course.rules.course_table import INSTRUCTOR
 from tester.course.update.changed_tests import changed_tests
 from tester.course.update.marker import digest_of, marker_in
 from tester.course.update.same_code import same_code

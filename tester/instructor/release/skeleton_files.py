@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from raftlab.labs import INSTALLED
 from tester.base.stored_files import load
-from tester.course.grade.commands import on_os_error
-from tester.course.grade.imported_modules import module_of
+from tester.course.commands import on_os_error
+from tester.course.submission.imported_modules import module_of
 from tester.instructor.release.own_parts import own_skeletons
 from tester.instructor.release.release_rules import FILE
 from tester.instructor.release.skeleton import ModuleRules, exported_names, skeleton

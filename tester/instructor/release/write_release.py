@@ -15,7 +15,7 @@ from tester.base.course_parts import files_of_tests, use_course
 from tester.base.shell_words import quoted
 from tester.base.text import some
 from tester.clusters.run import reference_root
-from tester.course.grade.commands import on_os_error, say
+from tester.course.commands import on_os_error, say
 from tester.course.update.changes import WORKFLOWS
 from tester.course.update.marker import MARKER, digest_of, marker_in
 from tester.course.update.small_lab import whole_tree

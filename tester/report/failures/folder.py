@@ -36,7 +36,7 @@ from tester.base.pages.markup import Markup, join, tag
 from tester.base.stored_files import load
 from tester.clusters.service_cluster import WithClerks
 from tester.engine.result import storable
-from tester.judge.histories.history_file import save_history
+from tester.histories.history_file import save_history
 from tester.judge.old_verdicts import read_old_verdict
 from tester.parts import PACKAGES
 from tester.porcupine import visualize

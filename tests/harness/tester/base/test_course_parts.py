@@ -11,8 +11,8 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course, use_nearest_course
 from tester.clusters.run import Options, Run
-from tester.course.grade.course_rules import Course, load_course
-from tester.course.grade.read_submissions import take_folder
+from tester.course.rules.course_rules import Course, load_course
+from tester.course.submission.read_submissions import take_folder
 from tester.course.update.update_tree import update_tree
 from tester.engine import code_fingerprint, graded
 from tester.engine.attempt import attempt
@@ -109,7 +109,7 @@ def test_only_the_packages_of_a_submission_are_taken_whatever_it_declares(course
 def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
     def fingerprint() -> str:
         code_fingerprint.forget()
-        return code_fingerprint.with_tests("tester.course.grade.worker")
+        return code_fingerprint.with_tests("tester.course.runs.worker")
 
     use_course(course / "course.toml")
     first = fingerprint()
@@ -121,7 +121,7 @@ def test_the_fingerprint_covers_the_courses_tests_but_not_its_solution(course):
 
 @pytest.mark.parametrize("course_first", [True, False])
 def test_the_fingerprint_follows_the_course_in_use(course, course_first):
-    change(course / TESTS, "class Register", "import tester.instructor.grading.fingerprints\nclass Register")
+    change(course / TESTS, "class Register", "import tester.instructor.similar.fingerprints\nclass Register")
     found = []
     for has_course in (course_first, not course_first, course_first):
         use_course(course / "course.toml" if has_course else None)

@@ -95,6 +95,6 @@ def test_what_the_encoding_has_is_shown():
 
 @pytest.mark.slow
 def test_json_keeps_every_character(tmp_path):
-    history = ROOT / "tests" / "harness" / "tester" / "judge" / "histories" / "data" / "kv.jsonl"
+    history = ROOT / "tests" / "harness" / "tester" / "histories" / "data" / "kv.jsonl"
     _, lines = run(tmp_path, "ascii", "tester", "check-history", str(history), "--json", "--html", "é.html")
     assert json.loads(lines[0])["html"] == "é.html"

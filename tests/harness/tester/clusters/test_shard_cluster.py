@@ -11,7 +11,7 @@ from labrpc.base.verdict import ASSERTION, Verdict
 from tester.clusters.run import Options, Run
 from tester.clusters.shard_cluster import ShardCluster
 from tester.clusters.shard_traffic import Keys
-from tester.course.grade.course_rules import load_course
+from tester.course.rules.course_rules import load_course
 from tester.engine.sandboxed import sandboxed_run
 from tester.instructor.planted_changes import ChangedSolution, Replacement
 from tester.judge.clerk_rules import CERTAIN_VERSION

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tester.course.grade.grading_options import ENTRIES, suite_digest
+from tester.course.rules.grading_options import ENTRIES, suite_digest
 from tester.engine import code_fingerprint as fingerprint
 from tester.engine.canonical_code import canonical
 from tester.engine.deciding_code import LEFT_OUT, Source, deciding_code, is_left_out, modules_named, own_sources
@@ -115,7 +115,7 @@ def test_hashes_of_solutions_and_tests_are_fixed_because_records_hold_them(tmp_p
 
 @pytest.fixture
 def hash_of(monkeypatch, tmp_path):
-    """Hashes a small project: module name -> code. Its entry is tester.course.grade.worker."""
+    """Hashes a small project: module name -> code. Its entry is tester.course.runs.worker."""
     labs = tmp_path / "tests" / "labs"
     labs.mkdir(parents=True)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
@@ -127,7 +127,7 @@ def hash_of(monkeypatch, tmp_path):
         for name in ("test_a.py", "shared.py"):
             (labs / name).write_text(project[name])
         fingerprint.forget()
-        return fingerprint.with_tests("tester.course.grade.worker")
+        return fingerprint.with_tests("tester.course.runs.worker")
 
     return hashed
 
@@ -136,16 +136,16 @@ PROJECT = {
     "test_a.py": "import tester.of_a_test",
     "shared.py": "",
     "tester": "",
-    "tester.course.grade.worker": (
+    "tester.course.runs.worker": (
         '"""tester.cli is not named by a docstring."""\n'
         "from tester import direct\n"
         "from labrpc.real.clock import RealClock\n"
         "from ...relative import x\n"
         "PROGRAM = 'tester.by_name:build'\n"
         "def run():\n    import tester.lazy\n"
-        "import tester.course.grade.artefacts\n"
+        "import tester.course.runs.artefacts\n"
     ),
-    "tester.course.grade.artefacts": "def _report():\n    return 'text'\n",
+    "tester.course.runs.artefacts": "def _report():\n    return 'text'\n",
     "tester.direct": "from labrpc.indirect import x",
     **dict.fromkeys(("labrpc.indirect", "tester.relative", "tester.by_name", "tester.lazy", "tester.of_a_test"), ""),
     **dict.fromkeys(("tester.programs.server", "tester.cli", "labrpc.real.clock"), ""),
@@ -171,7 +171,7 @@ def test_what_is_left_out_of_a_module_does_not_count(hash_of, before, after, is_
 def test_threads_may_ask_for_it_at_once(hash_of, monkeypatch, tmp_path):
     hash_of(PROJECT)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "empty"))
-    entries = ["tester.direct", "tester.course.grade.worker"] * 4
+    entries = ["tester.direct", "tester.course.runs.worker"] * 4
     with ThreadPoolExecutor(4) as pool:
         found = list(pool.map(fingerprint.without_tests, entries))
     assert found == [fingerprint.without_tests(entry) for entry in entries]
@@ -220,7 +220,7 @@ def test_help_texts_prompts_pages_the_debugger_and_the_real_clock_do_not_count(c
 
 @pytest.mark.parametrize(
     ("name", "function", "is_same"),
-    [("tester.course.grade.artefacts", "_page", True), ("tester.report.failures.evidence", "verdict", False)],
+    [("tester.course.runs.artefacts", "_page", True), ("tester.report.failures.evidence", "verdict", False)],
 )
 def test_a_verdict_counts_and_its_page_does_not(name, function, is_same):
     code = own_sources()[name].code
@@ -240,11 +240,12 @@ def test_all_that_is_left_out_exists():
 TRACE = """
 import json, sys
 from pathlib import Path
-from tester.course.grade import grading_options, worker
-from tester.course.grade.jobs_and_outcomes import Job
-from tester.course.grade.run_jobs import outcome_of
+from tester.course.rules import grading_options
+from tester.course.runs import worker
+from tester.course.runs.jobs_and_outcomes import Job
+from tester.course.runs.run_jobs import outcome_of
 from tester.instructor.matrix import worker as matrix_worker
-from tester.course.grade.jobs_and_outcomes import Task
+from tester.course.runs.jobs_and_outcomes import Task
 from tester.parts import PARTS
 
 called = set()

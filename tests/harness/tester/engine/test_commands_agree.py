@@ -12,10 +12,10 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
-from tester.course.grade.grading_options import graded_here
-from tester.course.grade.jobs_and_outcomes import Job, Task
-from tester.course.grade.run_jobs import outcome_of
-from tester.course.grade.worker import answer_of
+from tester.course.rules.grading_options import graded_here
+from tester.course.runs.jobs_and_outcomes import Job, Task
+from tester.course.runs.run_jobs import outcome_of
+from tester.course.runs.worker import answer_of
 from tester.engine.graded import graded_tests
 from tester.engine.sandboxed import sandboxed_run
 from tester.instructor.matrix import worker as matrix_worker

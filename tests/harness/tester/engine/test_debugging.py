@@ -15,7 +15,7 @@ import pytest
 
 from labrpc.base import context
 from tester.clusters.run import Run
-from tester.course.grade.limited_process import forking
+from tester.course.submission.limited_process import forking
 from tester.engine import interrupts
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import changed_reference, plant_mutant

@@ -13,10 +13,11 @@ from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
 from tester.cli import app
-from tester.course.grade.course_rules import load_course
-from tester.instructor.grading import grade, gradebook
+from tester.course.rules.course_rules import load_course
+from tester.instructor import grade
 from tester.instructor.instructor_table import KEYS, without_table
 from tester.instructor.release import write_release
+from tester.instructor.results import gradebook
 from tests.harness.conftest import ROOT
 
 EXAMPLE = re.sub(

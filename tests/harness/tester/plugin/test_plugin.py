@@ -13,7 +13,7 @@ import pytest
 
 from labrpc.wire.journal import Controlled, Journal
 from tester.engine.graded import graded_tests
-from tester.judge.histories.history_file import load_history
+from tester.histories.history_file import load_history
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.solutions import changed_reference, plant_mutant

@@ -7,10 +7,10 @@ import pytest
 from labrpc.errors import UsageError
 from tester.base.course_parts import use_course
 from tester.clusters.run import Options
-from tester.course.grade import grading_options
-from tester.course.grade.course_rules import load_course
-from tester.course.grade.jobs_and_outcomes import Job
-from tester.course.grade.worker import answer_of
+from tester.course.rules import grading_options
+from tester.course.rules.course_rules import load_course
+from tester.course.runs.jobs_and_outcomes import Job
+from tester.course.runs.worker import answer_of
 from tester.engine.attempt import execute
 from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tester.judge.histories.history_file import load_history, save_history
+from tester.histories.history_file import load_history, save_history
 from tester.porcupine import (
     CheckResult,
     HistoryError,

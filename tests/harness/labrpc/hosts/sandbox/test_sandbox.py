@@ -21,7 +21,7 @@ from labrpc.hosts.sandbox import bubblewrap, own_user, seccomp
 from labrpc.hosts.sandbox.audit_hook import FORBIDDEN, operation_in
 from labrpc.hosts.sandbox.confinement import PROTECTIONS
 from tester.clusters.run import Options, protections
-from tester.course.grade.grading_options import sandbox
+from tester.course.rules.grading_options import sandbox
 from tester.engine.sandboxed import require_protections, sandboxed_run
 from tests.harness.conftest import ROOT, Lab
 

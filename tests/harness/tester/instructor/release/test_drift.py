@@ -12,7 +12,7 @@ import pytest
 from typer.testing import CliRunner
 
 from tester.cli import app
-from tests.harness.tester.course.grade.handed_in import make_folder
+from tests.harness.tester.course.handed_in import make_folder
 from tests.harness.tester.instructor.release.a_tree import copy_bytecode
 
 pytestmark = pytest.mark.slow

@@ -16,8 +16,8 @@ import pytest
 
 from labrpc.base.code_rules import IS_IMPLEMENTED
 from labrpc.base.verdict import Verdict
-from tester.course.grade.jobs_and_outcomes import Submission
-from tester.course.grade.read_submissions import take_all
+from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.read_submissions import take_all
 from tester.course.update.marker import MARKER, Marker, digest_of, marker_in
 from tester.engine.graded import graded_tests
 from tester.parts import PARTS

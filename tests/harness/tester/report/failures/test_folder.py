@@ -14,7 +14,7 @@ from labrpc.wire.journal import Journal
 from tester.cli import app
 from tester.clusters.run import Run
 from tester.clusters.service_cluster import KVCluster
-from tester.judge.histories.history_file import load_history
+from tester.histories.history_file import load_history
 from tester.report.failures import folder as failures
 from tester.report.failures.evidence import Evidence
 from tester.report.failures.folder import Kept

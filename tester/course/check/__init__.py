@@ -1,0 +1,1 @@
+"""`tester check`, and how it reports points from a student's repository."""

@@ -1,0 +1,61 @@
+"""The file `result.json`, from which Classroom 50 takes the points of a submission: its schema classroom50/result/v1.
+
+The schema has only whole points. They are rounded down, but full points stay full.
+"""
+
+from __future__ import annotations
+
+import datetime
+import math
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import Any
+
+from labrpc.errors import UsageError
+from tester.course.runs.scores import SubmissionScore
+
+__all__ = ["result_of", "submission_in"]
+
+_VARIABLES = {
+    "classroom": "CLASSROOM",
+    "assignment": "ASSIGNMENT",
+    "assignment_type": "ASSIGNMENT_TYPE",
+    "owner": "USERNAME",
+    "submission": "SUBMISSION_TAG",
+    "commit": "COMMIT_URL",
+    "release": "RELEASE_URL",
+    "review": "REVIEW_URL",
+}
+"""Field -> the environment variable in which Classroom 50's runner gives its value."""
+
+
+def submission_in(environment: Mapping[str, str]) -> dict[str, str] | None:
+    """The fields that say which submission is graded; None if Classroom 50's runner has not started this process.
+
+    Raises:
+        UsageError: one of the runner's variables is missing.
+    """
+    if not (environment.get("CLASSROOM") and environment.get("SUBMISSION_TAG")):
+        return None
+    if missing := [name for name in _VARIABLES.values() if not environment.get(name)]:
+        raise UsageError(f"Classroom 50's runner has not set {', '.join(missing)}; update it with: gh teacher init")
+    return {field: environment[name] for field, name in _VARIABLES.items()}
+
+
+def result_of(score: SubmissionScore, submission: Mapping[str, str]) -> dict[str, Any]:
+    """The content of the file. Pending points count as none."""
+    tests = [
+        {
+            "test-name": f"{test.rule.part} {test.rule.test}",
+            "passed": test.points == test.of,
+            **_whole(test.points or Decimal(0), test.of),
+        }
+        for test in score.tests
+    ]
+    now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")  # the runner puts the commit's date here
+    total = _whole(score.total, score.of)
+    return {"schema": "classroom50/result/v1", **submission, "datetime": now, **total, "tests": tests}
+
+
+def _whole(points: Decimal, of: Decimal) -> dict[str, int]:
+    return {"score": math.ceil(of) if points == of else math.floor(points), "max-score": math.ceil(of)}

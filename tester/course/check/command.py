@@ -1,0 +1,143 @@
+"""`tester check`: students grade their own work as the instructor will, but under public seeds."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from tester.base.text import some
+from tester.clusters.run import reference_root
+from tester.course import commands
+from tester.course.check.check_request import CheckRequest
+from tester.course.check.github_report import GitHubReport
+from tester.course.commands import say, warn
+from tester.course.rules import grading_options
+from tester.course.rules.course_rules import FILE, Course, load_course
+from tester.course.rules.seeds import PublicSeeds, read_seeds
+from tester.course.runs.current_score import score
+from tester.course.runs.grades_database import Store
+from tester.course.runs.job_plan import check_runs, jobs_of
+from tester.course.runs.jobs_and_outcomes import Outcome, Refusal
+from tester.course.runs.progress import GradingProgress
+from tester.course.runs.scores import SubmissionScore, TestScore, shown
+from tester.course.runs.worker_pool import Limits, LocalPool
+from tester.course.submission.hand_in import write_hand_in
+from tester.course.submission.read_submissions import take_folder, uncommitted
+from tester.engine.interrupts import STOPPED, stops_on_sigterm
+from tester.engine.worker_count import worker_count
+from tester.parts import PARTS
+
+__all__ = ["check"]
+
+
+def check(out: Console, err: Console, request: CheckRequest) -> int:
+    """Grades a folder, part by part; returns the exit code: 0 if no points are lost, else 1.
+
+    Raises:
+        UsageError: there is nothing to grade, or an argument is invalid.
+    """
+    folder, course_file, runs = request.folder, request.course, request.runs
+    report = GitHubReport() if request.github else None
+    if not folder.is_dir():
+        raise UsageError(f"there is no folder {folder}")
+    if course_file is None and (reference_root() / FILE).exists():
+        course_file = reference_root() / FILE
+    known = None if request.seeds is None else read_seeds(request.seeds)
+    if runs is None and course_file is None and known is not None:
+        runs = known.most
+    course = load_course(course_file, parts=commands.names(request.parts), runs=runs)
+    course = course.with_all_runs() if request.all_runs else course
+    submission = take_folder(folder, parts=course.parts, without=request.hand_in or Path(folder, "hand-in.zip"))
+    if isinstance(submission, Refusal):
+        raise UsageError(f"{folder} would be refused: {submission.reason}")
+    source = known or PublicSeeds(range(1, max(rule.runs for rule in course.tests) + 1))
+    check_runs(course, source)
+    packed = request.hand_in and write_hand_in(submission, request.hand_in)
+    workers = request.workers or worker_count()
+    why_not = grading_options.why_not_sandboxed()
+    if why_not:
+        warn(err, f"your code runs without the sandbox that the grading uses: {why_not}")
+    warn(err, *(f"note: {note}" for note in submission.notes))
+    with TemporaryDirectory(prefix="raftlab-check-") as temporary, Store(Path(temporary)) as store, stops_on_sigterm():
+        suite = grading_options.suite_digest()
+        plan = jobs_of(course, [submission], source)
+        store.begin([submission], plan, parts=course.parts, suite=suite, seeds=source.fingerprint)
+        missing = store.missing()
+        progress = GradingProgress(err, {submission.digest: [submission.name]}, missing)
+        is_stopped = False
+        with LocalPool(workers, Path(temporary) / "work", limits=Limits(wall_s=request.wall_limit)) as pool:
+            for part in course.parts:
+                try:
+                    progress.do(store, [job for job in missing if job.part == part], pool, course)
+                    _show_part(out, score(submission, store.outcomes(submission.digest), course), part, folder)
+                    _show_secret(out, course, part)
+                except KeyboardInterrupt:
+                    _show_part(out, score(submission, store.outcomes(submission.digest), course), part, folder)
+                    err.print("stopped")
+                    is_stopped = True
+                    break
+        found = score(submission, store.outcomes(submission.digest), course)
+    for sentence, command in found.warnings(_solution(folder)):
+        say(out, sentence, "yellow")
+        if command:
+            say(out, f"      {command}", "bold")
+    if packed:
+        say(out, f"{request.hand_in} has the {packed} files that were graded; hand it in", "bold")
+    elif paths := uncommitted(folder, submission, course.parts):
+        warn(err, f"not committed: {some(paths)}; a course that collects repositories grades only what you push")
+    if report is not None:
+        report.write(found)
+    if is_stopped:
+        return STOPPED
+    return 0 if all(test.points == test.of for test in found.tests) else 1
+
+
+def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) -> None:
+    part = next(each for each in found.parts if each.part == name)
+    title = f"part {part.part}, {PARTS[part.part]}: {shown(part.points)} of {shown(part.of)} points"
+    say(out, title, "bold")
+    if all(test.absent for test in part.tests):
+        say(out, f"  {part.tests[0].sentence}", "red")
+        return
+    firsts = [_first(test) for test in part.tests if test.counted or not test.never_starts]
+    verdicts = {str(first.verdict) for first in firsts if first is not None}
+    if len(part.tests) > 1 and None not in firsts and len(verdicts) == 1:  # for instance, the part is not written yet
+        say(out, f"  every test fails in the same way: {verdicts.pop()}", "red")
+        return
+    for test in part.tests:
+        _show(out, test, folder)
+
+
+def _show_secret(out: Console, course: Course, part: str) -> None:
+    secret = [rule for rule in course.withheld if rule.part == part]
+    if secret:
+        tests = "1 secret test counts" if len(secret) == 1 else f"{len(secret)} secret tests count"
+        points = shown(sum((rule.worth for rule in secret), Decimal(0)))
+        say(out, f"  {tests} too, for {points} more points; only your instructor can run secret tests", "yellow")
+
+
+def _solution(folder: Path) -> Path | None:
+    """What a replay command needs as --solution."""
+    return None if folder.resolve() == reference_root().resolve() else folder
+
+
+def _first(test: TestScore) -> Outcome | None:
+    """The first run that did not pass, if there is one."""
+    return next(iter((*test.failed, *test.broken)), None)
+
+
+def _show(out: Console, test: TestScore, folder: Path) -> None:
+    rule = test.rule
+    passed = test.sentence if test.lost or test.absent else f"{len(test.passed)} of {rule.runs} runs passed"
+    points = "" if test.points is None else f", {shown(test.points)} of {shown(test.of)} points"
+    style = "green" if test.passed and not (test.failed or test.unresolved) else "red"
+    say(out, f"  {rule.test}: {passed}{points}", style)
+    first = _first(test)
+    if first is not None:
+        say(out, f"      {first.verdict}")
+        command = first.job.replay_command(_solution(folder))
+        say(out, f"      {command}", "bold")

@@ -1,0 +1,97 @@
+"""Reports points in a step of GitHub Actions, for `tester check --github`.
+
+score --> $GITHUB_STEP_SUMMARY  a table on the page of the workflow's run
+      --> $GITHUB_OUTPUT        `status` and `summary`: the commit's status and its text
+                                `result`: JSON in base64, which GitHub Classroom's grading reporter reads
+
+Under Classroom 50's runner, the points go into result.json and the table into release-body.md, in the current folder.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import re
+from pathlib import Path
+from typing import Any
+
+from labrpc.errors import UsageError
+from labrpc.virtual.untrusted_child import harmless
+from tester.course.check.classroom50_result import result_of, submission_in
+from tester.course.runs.scores import SubmissionScore, TestScore, shown
+
+__all__ = ["GitHubReport"]
+
+_MOST_VERDICT = 400
+"""Bytes of a verdict. The results of all tests travel in one environment variable, which holds 128 kB."""
+
+
+class GitHubReport:
+    """The files in which GitHub expects the results of the current step.
+
+    Raises:
+        UsageError: this is no step of a workflow.
+    """
+
+    def __init__(self) -> None:
+        try:
+            self._output, self._summary = Path(os.environ["GITHUB_OUTPUT"]), Path(os.environ["GITHUB_STEP_SUMMARY"])
+        except KeyError as missing:
+            raise UsageError(
+                f"--github is for a step of GitHub Actions, which sets {missing.args[0]}; leave it out here"
+            ) from None
+        self._in_classroom50 = submission_in(os.environ)
+
+    def write(self, score: SubmissionScore) -> None:
+        """Reports `score`. Pending points count as none."""
+        points = f"{shown(score.total)} of {shown(score.of)} points{'' if score.is_final else ' so far'}"
+        table = [f"## {points}", "", "| test | points | result |", "|---|--:|---|", *map(_row, score.tests)]
+        is_full = all(test.points == test.of for test in score.tests)
+        if self._in_classroom50 is None:
+            tests = [_result(test) for test in score.tests]
+            result = {
+                "version": 1,
+                "status": "pass" if is_full else "fail",
+                "max_score": float(score.of),
+                "tests": tests,
+            }
+            encoded = base64.b64encode(json.dumps(result, ensure_ascii=False).encode()).decode()
+            _write(self._output, "a", f"result={encoded}")
+            _write(self._summary, "a", *table)
+        else:
+            _write(Path("result.json"), "w", json.dumps(result_of(score, self._in_classroom50), indent=2))
+            _write(Path("release-body.md"), "w", *table)  # the runner copies it to the page of the run
+        status = "success" if is_full else "failure" if score.is_final else "error"
+        _write(self._output, "a", f"status={status}", f"summary={points}")
+
+
+def _write(path: Path, mode: str, *lines: str) -> None:
+    with path.open(mode, encoding="utf-8") as file:
+        print(*lines, sep="\n", file=file)
+
+
+def _result(test: TestScore) -> dict[str, Any]:
+    return {
+        "name": f"{test.rule.part} {test.rule.test}",
+        "status": "error" if test.points is None else "pass" if test.points == test.of else "fail",
+        "score": float(test.points or 0),
+        "message": _message(test),
+        "line_no": 0,
+    }
+
+
+def _message(test: TestScore) -> str:
+    if not test.failed:
+        return test.sentence
+    first = test.failed[0]
+    text = str(first.verdict)
+    verdict = harmless(text, len(text)).encode()
+    cut = verdict[:_MOST_VERDICT].decode("utf-8", "ignore") + ("…" if len(verdict) > _MOST_VERDICT else "")
+    return f"{cut}; {first.job.replay_command()}"
+
+
+def _row(test: TestScore) -> str:
+    points = "pending" if test.points is None else f"{shown(test.points)} of {shown(test.of)}"
+    text = re.sub(r"[\\`*_\[\]<>|&~$@#:]", r"\\\g<0>", _message(test))
+    return f"| {test.rule.part} `{test.rule.test}` | {points} | {text} |"

@@ -1,0 +1,1 @@
+"""A course's rules: course.toml, seeds, numbers of runs and late days."""

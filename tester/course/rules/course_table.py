@@ -1,0 +1,132 @@
+"""Reads a table of course.toml key by key. An error names the file, the key and what is allowed."""
+
+from __future__ import annotations
+
+import datetime
+import difflib
+import zoneinfo
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from labrpc.errors import UsageError
+from tester.course.rules.days_late import in_zone
+
+__all__ = ["INSTRUCTOR", "CourseTable", "suggestion"]
+
+INSTRUCTOR = "instructor"
+"""The table that only the instructor's commands read."""
+
+
+def suggestion(key: str, known: Mapping[str, object] | Sequence[str]) -> str:
+    """The end of a message about an unknown `key`."""
+    near = difflib.get_close_matches(key, list(known), 1)
+    return f"; did you mean {near[0]}?" if near else f"; there are {', '.join(known)}"
+
+
+class CourseTable:
+    """A table in the file, read key by key. Keys that nobody reads are errors; see `done`."""
+
+    def __init__(self, data: dict[str, Any], where: str, path: str = "") -> None:
+        self.data, self.where, self.path = data, where, path
+        self._asked: dict[str, None] = {}
+
+    def at(self, key: str) -> str:
+        return f"{self.where}{self.path}{key}"
+
+    def wrong(self, key: str, text: str) -> UsageError:
+        return UsageError(f"{self.at(key)} {text}")
+
+    def _get(self, key: str, default: Any) -> Any:
+        self._asked[key] = None
+        return self.data.get(key, default)
+
+    def text(self, key: str, default: str) -> str:
+        value = self._get(key, default)
+        if not isinstance(value, str) or not value.isprintable() or len(value) > 200:
+            raise self.wrong(key, f"is {value!r}, not a text on one line of at most 200 characters")
+        return value
+
+    def word(self, key: str, default: str, known: Sequence[str]) -> str:
+        value = self._get(key, default)
+        if value not in known:
+            raise self.wrong(key, f"is {value!r}, not one of {', '.join(known)}")
+        return str(value)
+
+    def names(self, key: str, known: Mapping[str, object], default: list[str]) -> list[str]:
+        value = self._get(key, default)
+        if not isinstance(value, list) or not value:
+            raise self.wrong(key, f"is {value!r}, not a list of some of {', '.join(known)}")
+        for each in value:
+            if not isinstance(each, str) or each not in known:
+                raise self.wrong(key, f"names {each!r}, not one of {', '.join(known)}")
+        return value
+
+    def whole(self, key: str, default: int, least: int, most: int) -> int:
+        value = self._get(key, default)
+        if not isinstance(value, int) or isinstance(value, bool) or not least <= value <= most:
+            raise self.wrong(key, f"is {value!r}, not a whole number in {least}..{most}")
+        return value
+
+    def whole_or_word(self, key: str, default: int | str, least: int, most: int, known: Sequence[str]) -> int | str:
+        value = self._get(key, default)
+        if not isinstance(value, str):
+            return self.whole(key, value, least, most)
+        if value not in known:
+            raise self.wrong(key, f"is {value!r}, not a whole number in {least}..{most} or one of {', '.join(known)}")
+        return value
+
+    def number(self, key: str, default: Any, least: float, most: float, *, above: bool = False) -> Any:
+        """A number in `least`..`most`, without `least` itself if `above` is set. The default may be None."""
+        value = self._get(key, default)
+        if value is None:
+            return None
+        is_number = isinstance(value, int | float) and not isinstance(value, bool)
+        if not is_number or not least <= value <= most or (above and value == least):
+            how = f"above {least}, at most {most}" if above else f"in {least}..{most}"
+            raise self.wrong(key, f"is {value!r}, not a number {how}")
+        return value
+
+    def zone(self, key: str) -> zoneinfo.ZoneInfo | None:
+        name = self.text(key, "")
+        try:
+            return zoneinfo.ZoneInfo(name) if name else None
+        except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
+            known = sorted(zoneinfo.available_timezones())
+            if not known:
+                raise self.wrong(key, "needs the database of time zones: pip install tzdata") from None
+            near = "".join(f"; did you mean {each}?" for each in difflib.get_close_matches(name, known, 1))
+            raise self.wrong(key, f"is {name!r}, not a time zone such as America/New_York{near}") from None
+
+    def date(self, key: str, zone: zoneinfo.ZoneInfo | None) -> datetime.datetime | None:
+        """A time with an offset from UTC, which `zone` supplies if the file has none."""
+        value = self._get(key, None)
+        if value is None:
+            return None
+        if not isinstance(value, datetime.datetime) or (value.tzinfo is None and zone is None):
+            example = "2026-10-01T23:59:00+02:00"
+            raise self.wrong(key, f"is {value!s}, not a time with an offset from UTC, such as {example}")
+        if zone is None:
+            return value
+        if value.tzinfo is None:
+            return in_zone(value, zone, self.at(key))
+        if value.utcoffset() and value.utcoffset() != (local := value.astimezone(zone)).utcoffset():
+            raise self.wrong(key, f"is {value}, which is {local:%H:%M} in {zone}: leave out the offset, or correct it")
+        return value
+
+    def table(self, key: str) -> CourseTable:
+        value = self._get(key, {})
+        if not isinstance(value, dict):
+            other = f", or {key}s = … for a list" if isinstance(value, list) else ""
+            raise self.wrong(key, f"is {value!r}, not a table; write [{self.path}{key}]{other}")
+        return CourseTable(value, self.where, f"{self.path}{key}.")
+
+    def tables(self, key: str) -> dict[str, CourseTable]:
+        table = self.table(key)
+        return {name: table.table(name) for name in table.data}
+
+    def done(self, *read_elsewhere: str) -> None:
+        """Checks that every key in the table was read."""
+        self._asked |= dict.fromkeys(read_elsewhere)
+        for key in self.data:
+            if key not in self._asked:
+                raise self.wrong(key, f"is not a key of course.toml{suggestion(key, list(self._asked))}")

@@ -1,0 +1,62 @@
+"""The options under which submissions are graded.
+
+A grading uses the virtual clock and runs each server and each clerk in its own process, sandboxed where possible. The
+same seed gives the same run everywhere, so students can repeat a graded run with `tester replay`.
+"""
+
+from __future__ import annotations
+
+import functools
+from pathlib import Path
+
+from labrpc.base.systems import CAN_FORK
+from labrpc.hosts.fork_server import shared_fork_server
+from tester.base.course_parts import course_races
+from tester.clusters.run import Options, protections
+from tester.engine import code_fingerprint as fingerprint
+from tester.engine.graded import GradedTest, graded_tests
+
+__all__ = ["ENTRIES", "graded_here", "options", "sandbox", "suite_digest", "why_not_sandboxed"]
+
+ENTRIES = ("tester.course.runs.worker", "tester.course.runs.run_jobs")
+"""The modules that decide a graded run: the worker makes it, and the supervisor turns its answer into an outcome."""
+
+
+@functools.cache
+def why_not_sandboxed() -> str:
+    """The protections that this machine cannot provide, and why; "" if the sandbox is complete."""
+    if not CAN_FORK:
+        return "Windows has none, and its servers are threads; WSL has the sandbox"
+    return "; ".join(f"{name}: {reason}" for name, reason in protections().items() if reason)
+
+
+def sandbox() -> str:
+    """Which of the two sandboxes this machine supports, and why not the stronger one; see docs/sandbox.md."""
+    reason = shared_fork_server(sandboxed=True).no_namespaces
+    return f"without namespaces ({reason})" if reason else "with namespaces"
+
+
+def options(solution: Path) -> Options:
+    """The options for grading the code in `solution`, sandboxed as far as this machine allows.
+
+    Raises:
+        UsageError: this machine does not support them.
+    """
+    return Options(
+        servers="processes" if CAN_FORK else "threads", solution=solution, sandbox=CAN_FORK, races=course_races()
+    )
+
+
+def graded_here(part: str) -> list[GradedTest]:
+    """The graded tests of a part, except those that skip such runs: memory is not measured on the virtual clock.
+
+    Raises:
+        UsageError: see `graded_tests`.
+    """
+    world = Options(servers="processes" if CAN_FORK else "threads")
+    return [test for test in graded_tests(part) if test.runs_in(world)]
+
+
+def suite_digest() -> str:
+    """A hash of the graded tests and of the code that can decide their runs; the same on every version of Python."""
+    return fingerprint.with_tests(*ENTRIES) + "+races" * (course_races() == "fail")

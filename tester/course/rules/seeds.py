@@ -1,0 +1,136 @@
+"""Chooses the seed of each run of a grading.
+
+    --seeds FILE             public: run k of every test uses the seed in line k
+    --hidden-seed-file FILE  hidden: HMAC-SHA256(secret, student's name, test, run), 63 bits
+
+Hidden seeds differ between students, and stay the same when a student hands in again. So a new submission meets the
+seeds that failed before, and draws no new luck. A failing run's replay command reveals its seed, but no other. The
+secret itself is never written, printed or sent to a worker: only a fingerprint that is slow to compute is stored, and a
+worker receives the seed of one run.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+from collections import Counter
+from collections.abc import Sequence
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.base.stored_files import decoded
+from tester.course.commands import on_os_error
+
+__all__ = ["HiddenSeeds", "PublicSeeds", "Seeds", "read_secret", "read_seeds"]
+
+_LARGEST = (1 << 63) - 1
+_SHORTEST_SECRET = 16
+_MOST_SEEDS = 100_000
+
+
+class PublicSeeds:
+    """Run k of every test of every submission has `seeds[k]`.
+
+    Raises:
+        UsageError: there are no seeds, or one is invalid or repeated.
+    """
+
+    def __init__(self, seeds: Sequence[int]) -> None:
+        if not seeds:
+            raise UsageError("there are no seeds; at least one is needed")
+        for seed in seeds:
+            if not 0 <= seed <= _LARGEST:
+                raise UsageError(f"seed {seed} is not in 0..{_LARGEST}")
+        twice = [seed for seed, times in Counter(seeds).items() if times > 1]
+        if twice:
+            raise UsageError(f"seed {twice[0]} occurs twice, so the same run would count twice")
+        self.seeds, self.most = tuple(seeds), len(seeds)
+        self.fingerprint = "public " + " ".join(map(str, seeds))
+
+    def seed(self, student: str, test: str, run: int) -> int:
+        """The seed of run `run` (from 0) of `test` for `student`."""
+        return self.seeds[run]
+
+
+class HiddenSeeds:
+    """Seeds that cannot be predicted without `secret`.
+
+    Raises:
+        UsageError: the secret is so short that it could be guessed from one of its seeds.
+    """
+
+    most: int | None = None
+
+    def __init__(self, secret: bytes) -> None:
+        if len(secret) < _SHORTEST_SECRET:
+            raise UsageError(
+                f"the secret has {len(secret)} characters, but needs {_SHORTEST_SECRET} or more: a short one could be "
+                "guessed from the seed of a run; make one with: "
+                "python3 -c 'import secrets; print(secrets.token_hex())' > FILE"
+            )
+        self._secret = secret
+
+    @property
+    def fingerprint(self) -> str:
+        slow = hashlib.scrypt(self._secret, salt=b"raftlab hidden seed", n=1 << 14, r=8, p=1, dklen=16)
+        return f"hidden {slow.hex()}"
+
+    def seed(self, student: str, test: str, run: int) -> int:
+        said = f"{student}\0{test}\0{run}".encode()
+        return int.from_bytes(hmac.digest(self._secret, said, "sha256")[:8], "big") >> 1
+
+
+Seeds = PublicSeeds | HiddenSeeds
+"""A source of seeds. A grading can only be continued with a source of the same `fingerprint`. `most` is the number of
+runs that there are seeds for; None if there is no limit."""
+
+
+def read_seeds(path: Path) -> PublicSeeds:
+    """Reads a file with one seed on each line, decimal or 0x…; empty lines and # comments are ignored.
+
+    Raises:
+        UsageError: the file cannot be read, or a line is not a valid seed.
+    """
+    seeds = []
+    data = _read(path, "--seeds")
+    try:
+        text = decoded(data)
+    except UnicodeDecodeError:
+        text = data.decode("utf-8", "replace")
+    for number, line in enumerate(text.splitlines(), 1):
+        seed = line.partition("#")[0].strip()
+        if not seed:
+            continue
+        try:
+            seeds.append(int(seed, 0))
+        except ValueError:
+            raise UsageError(
+                f"{path}, line {number}: {seed[:40]} is not a number; write one seed on each line"
+            ) from None
+        if len(seeds) > _MOST_SEEDS:
+            raise UsageError(f"{path} has more than {_MOST_SEEDS} seeds")
+    try:
+        return PublicSeeds(seeds)
+    except UsageError as error:
+        raise UsageError(f"{path}: {error}") from None
+
+
+def read_secret(path: Path) -> HiddenSeeds:
+    """Reads the secret in a file, without surrounding white space; returns its seeds.
+
+    The encoding in which a text editor saved it does not count. A secret may also be bytes that are no text.
+
+    Raises:
+        UsageError: the file cannot be read, or the secret is too short.
+    """
+    data = _read(path, "--hidden-seed-file")
+    try:
+        text = decoded(data)
+    except UnicodeDecodeError:
+        text = "\0"
+    return HiddenSeeds(text.strip().encode() if text.strip().isprintable() else data.strip())
+
+
+def _read(path: Path, option: str) -> bytes:
+    with on_os_error(f"{option} {path} cannot be read"):
+        return path.read_bytes()

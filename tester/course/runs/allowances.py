@@ -1,0 +1,77 @@
+"""What a student is allowed in each part, beside the course's rules: an extension, slip days, points set by hand.
+
+    days late - extension --beyond the grace period?--> rounded up - slip days = the days that cost points
+
+Slip days are whole days of one budget for the term. They are spent on late parts in the order of the due dates, so the
+order in which parts are graded does not matter.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Mapping
+from decimal import Decimal
+from fractions import Fraction
+
+import msgspec
+from msgspec.structs import replace
+
+from tester.course.rules.course_rules import Course
+from tester.course.runs.jobs_and_outcomes import Submission
+
+__all__ = ["Allowance", "with_slip_days"]
+
+
+class Allowance(msgspec.Struct, frozen=True):
+    """The exceptions of one student in one part.
+
+    Attributes:
+        extension: the days by which the part is due later.
+        slip_days: the slip days that are spent on it.
+        points: replaces the points of its tests and its late deduction; None if these count.
+        adjustment: is added to its points.
+        reasons: the instructor's reasons for `points` and `adjustment`.
+        until: a new deadline in seconds since 1970, from which `extension` is derived.
+    """
+
+    extension: float = 0.0
+    slip_days: int = 0
+    points: Decimal | None = None
+    adjustment: Decimal = Decimal(0)
+    reasons: tuple[str, ...] = ()
+    until: float | None = None
+
+    @property
+    def is_by_hand(self) -> bool:
+        return self.points is not None or bool(self.adjustment)
+
+    def days_beyond(self, days_late: float) -> float:
+        """The days after its extension."""
+        return max(0.0, round(days_late - self.extension, 6))
+
+
+def with_slip_days(
+    exceptions: Mapping[str, Allowance], submissions: Iterable[Submission], course: Course
+) -> tuple[dict[str, Allowance], int | None]:
+    """Part -> the allowance of one student; and the slip days that are left, or None if the course has none.
+
+    Parts that were handed in together spend their days once. No day is spent where lateness costs nothing.
+
+    Args:
+        exceptions: part -> what the instructor has allowed this student.
+        submissions: all of this student's.
+    """
+    found, left = dict(exceptions), course.slip_days or 0
+    handed_in = {part: each for each in submissions for part in each.parts}
+    spent: dict[object, int] = {}
+    for part in sorted(handed_in, key=lambda it: (course.due[it].timestamp() if it in course.due else math.inf, it)):
+        allowed = found.get(part, Allowance())
+        days = allowed.days_beyond(handed_in[part].days_late)
+        if allowed.points is not None or not course.late_of(part).taken(Fraction(1), days):
+            continue
+        together = handed_in[part].digest, course.due.get(part), handed_in[part].days_late
+        before = spent.get(together, 0)
+        found[part] = replace(allowed, slip_days=min(before + left, math.ceil(days)))
+        spent[together] = max(before, found[part].slip_days)
+        left -= spent[together] - before
+    return found, left if course.slip_days else None

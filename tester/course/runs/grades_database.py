@@ -1,0 +1,442 @@
+"""Stores a grading in one SQLite file. Each run is written as it ends, so a grading that was killed can continue.
+
+    OUT/grades.sqlite     submissions, by (author's key, part); plan; outcomes, by (digest, suite, test, run, seed)
+    OUT/grades-2.sqlite   the file as it was before it was brought from format 2 to format 3
+    OUT/grades.lock       locked while a process grades into OUT
+
+A new grading keeps the earlier results: a student's result for a part stays until that student is graded for that part
+again.
+
+Results do not depend on the order in which runs end. `outcomes` follows the plan, and artefacts are kept for the two
+failing runs of each test with the lowest numbers.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import sqlite3
+import sys
+import zlib
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from labrpc.base.verdict import Verdict
+from labrpc.errors import HarnessError, UsageError
+from tester.course.rules.arrival import Arrival
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
+from tester.judge.old_verdicts import read_old_verdict
+
+if sys.platform != "win32":
+    import fcntl
+
+__all__ = ["EXPLAINED", "FILE", "Store"]
+
+FILE = "grades.sqlite"
+EXPLAINED = 2
+"""For each test, artefacts are kept for this many failing runs, those with the lowest numbers."""
+
+_LOCK = "grades.lock"
+_FORMAT = 3
+_OLD_FORMAT = 2
+_LEVEL = 6
+
+_TABLES = """
+CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS submissions (
+    name TEXT, part TEXT, original TEXT NOT NULL, digest TEXT, refusal TEXT, notes TEXT NOT NULL,
+    left_out TEXT NOT NULL, days_late REAL NOT NULL, handed_in TEXT NOT NULL DEFAULT '',
+    arrival TEXT NOT NULL DEFAULT '',
+    PRIMARY KEY (name, part)) WITHOUT ROWID;
+CREATE INDEX IF NOT EXISTS submissions_of_code ON submissions (digest, part);
+CREATE TABLE IF NOT EXISTS trees (digest TEXT PRIMARY KEY, files BLOB NOT NULL);
+CREATE TABLE IF NOT EXISTS plan (
+    place INTEGER PRIMARY KEY, digest TEXT NOT NULL, suite TEXT NOT NULL, part TEXT NOT NULL, test TEXT NOT NULL,
+    run INTEGER NOT NULL, seed INTEGER NOT NULL);
+CREATE INDEX IF NOT EXISTS plan_of_submission ON plan (digest, test, run);
+CREATE TABLE IF NOT EXISTS outcomes (
+    digest TEXT, suite TEXT, test TEXT, run INTEGER, seed INTEGER, part TEXT NOT NULL, status TEXT NOT NULL,
+    verdict TEXT NOT NULL, journal_hash TEXT NOT NULL, virtual_s REAL NOT NULL, cpu_s REAL NOT NULL,
+    attempts INTEGER NOT NULL, details TEXT NOT NULL DEFAULT '', warnings TEXT NOT NULL DEFAULT '',
+    PRIMARY KEY (digest, suite, test, run, seed)) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS artefacts (
+    digest TEXT, suite TEXT, test TEXT, run INTEGER, seed INTEGER, name TEXT, data BLOB NOT NULL,
+    PRIMARY KEY (digest, suite, test, run, seed, name));
+"""
+
+_ADDED_COLUMNS = (
+    ("submissions", "handed_in"),
+    ("submissions", "arrival"),
+    ("outcomes", "details"),
+    ("outcomes", "warnings"),
+)
+"""The file of an earlier version may lack these. `details` is the verdict in JSON; `verdict` is only its text."""
+
+_KEY = "digest = ? AND suite = ? AND test = ? AND run = ? AND seed = ?"
+
+
+class Store:
+    """The grading stored in the folder `out`, open for writing.
+
+    Only one thread may use it. Close it, or use it in a `with` block.
+
+    Raises:
+        UsageError: another process grades into `out`, or the file there is not a grading of this version.
+    """
+
+    def __init__(self, out: Path) -> None:
+        self.path = out / FILE
+        self._lock = _lock(out)
+        try:
+            self._db = _connect(self.path)
+            self._bring_up_to_date()
+        except sqlite3.OperationalError as error:
+            self._lock.close()
+            raise _unwritable(self.path, error) from None
+        except sqlite3.DatabaseError as error:
+            self._lock.close()
+            raise UsageError(f"{self.path} cannot be used: {error}; name another folder with --out") from None
+        except BaseException:
+            self._lock.close()
+            raise
+
+    def _bring_up_to_date(self) -> None:
+        """Creates the tables, or migrates those of the earlier format in one transaction, after it has made a copy."""
+        found = self.fact("format") if self._db.execute("PRAGMA table_info(facts)").fetchall() else ""
+        if found == str(_FORMAT):
+            return
+        if found == str(_OLD_FORMAT):
+            copy = self.path.with_stem(f"{self.path.stem}-{found}")
+            draft = copy.with_suffix(".new")
+            draft.unlink(missing_ok=True)
+            self._db.execute("VACUUM INTO ?", (str(draft),))
+            draft.replace(copy)
+        elif found:
+            raise UsageError(
+                f"{self.path} was written by another version of this program; name another folder with --out"
+            )
+        with self.transaction():
+            for statement in _TABLES.split(";"):
+                self._db.execute(statement)
+            for table, column in _ADDED_COLUMNS:
+                if column not in {row[1] for row in self._db.execute(f"PRAGMA table_info({table})")}:
+                    self._db.execute(f"ALTER TABLE {table} ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")
+            self.set_fact("format", str(_FORMAT))
+
+    def close(self) -> None:
+        """Closes the file and releases the lock."""
+        self._db.close()
+        self._lock.close()
+
+    def __enter__(self) -> Store:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    # ------------------------------------------------------------------ what is graded
+
+    def fact(self, name: str, default: str = "") -> str:
+        """The value stored under `name`: `suite`, `seeds` (a fingerprint), `course` or `settings` (both JSON)."""
+        row = self._db.execute("SELECT value FROM facts WHERE name = ?", (name,)).fetchone()
+        return default if row is None else str(row[0])
+
+    def set_fact(self, name: str, value: str) -> None:
+        self._db.execute("INSERT OR REPLACE INTO facts VALUES (?, ?)", (name, value))
+
+    @property
+    def suite(self) -> str:
+        """The digest of the tester's code. Outcomes from another version of the tester do not count."""
+        return self.fact("suite")
+
+    def seeds_before(self, submission: Submission, part: str) -> dict[tuple[str, int], int]:
+        """(test, run) -> its seed in the plan of the same code, or else in that of the student's last submission.
+
+        That one does not count if somebody else has handed in the same code: the seeds may be theirs.
+        """
+        rows = self._db.execute(
+            "SELECT test, run, seed FROM plan WHERE part = ?1 AND digest IN (?2, (SELECT digest FROM submissions "
+            "AS own WHERE part = ?1 AND name = ?3 AND NOT EXISTS (SELECT 1 FROM submissions "
+            "WHERE digest = own.digest AND part = ?1 AND name != ?3))) ORDER BY digest = ?2",
+            (part, submission.digest, submission.name),
+        )
+        return {(test, run): seed for test, run, seed in rows}
+
+    def begin(
+        self,
+        submissions: Iterable[Submission | Refusal],
+        plan: Iterable[Job],
+        *,
+        parts: Sequence[str],
+        suite: str,
+        seeds: str,
+        course: str = "{}",
+        settings: Mapping[str, Any] | None = None,
+        is_recorded: bool = False,
+    ) -> None:
+        """Begins to grade `submissions` for `parts`. This replaces what is stored for the same names and parts.
+
+        Args:
+            plan: the jobs, in the order in which `outcomes` returns them.
+            suite: see the property `suite`.
+            seeds: the fingerprint of the seeds' source.
+            course: the course's rules in JSON, for programs that read the file.
+            settings: likewise, for example `{"not_sandboxed": "", "seeds": "hidden"}`.
+            is_recorded: whether `replace_all` has stored whose they are, with their times.
+
+        Raises:
+            UsageError: the stored outcomes used other seeds, or the file cannot be written.
+        """
+        before = self.fact("seeds")
+        if before and not _goes_on(before, seeds):
+            raise UsageError(
+                f"{self.path} holds a grading under {_kind(before, seeds)}: use the same seeds, "
+                "or name another folder with --out"
+            )
+        with self.transaction():
+            for name, value in (("suite", suite), ("seeds", seeds), ("course", course)):
+                self.set_fact(name, value)
+            self.set_fact("settings", json.dumps(dict(settings or {}), sort_keys=True))
+            submissions, plan = list(submissions), list(plan)  # making the plan may read the earlier one
+            for each in submissions:
+                self._insert(each, () if is_recorded else parts)
+                if isinstance(each, Submission):
+                    files = zlib.compress(msgspec.msgpack.encode(dict(each.files)), _LEVEL)
+                    self._db.execute("INSERT OR IGNORE INTO trees VALUES (?, ?)", (each.digest, files))
+                    planned = [(each.digest, part) for part in parts]
+                    self._db.executemany("DELETE FROM plan WHERE digest = ? AND part = ?", planned)
+            unused = "NOT EXISTS (SELECT 1 FROM submissions WHERE"
+            self._db.execute(f"DELETE FROM plan WHERE {unused} digest = plan.digest AND part = plan.part)")
+            self._db.execute(f"DELETE FROM trees WHERE {unused} digest = trees.digest)")
+            [(last,)] = self._db.execute("SELECT coalesce(max(place), 0) FROM plan")
+            self.set_fact("after", str(last))
+            jobs = ((job.digest, suite, job.part, job.test, job.run, job.seed) for job in plan)
+            self._db.executemany(
+                "INSERT INTO plan (digest, suite, part, test, run, seed) VALUES (?, ?, ?, ?, ?, ?)", jobs
+            )
+
+    def replace_all(self, work: Iterable[Submission | Refusal]) -> None:
+        """Replaces the record of who has handed in what, each for its `parts`. Only `begin` stores new files."""
+        with self.transaction():
+            self._db.execute("DELETE FROM submissions")
+            for each in work:
+                self._insert(each, each.parts)
+
+    def _insert(self, each: Submission | Refusal, parts: Iterable[str]) -> None:
+        rows = [(each.name, part, *_row_of(each)) for part in parts]
+        self._db.executemany("INSERT OR REPLACE INTO submissions VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", rows)
+
+    def submissions(self) -> list[Submission]:
+        """All submissions of this grading and earlier ones, by name and part. One may be graded for several parts."""
+        rows = self._db.execute(
+            "SELECT name, digest, files, left_out, notes, days_late, original, handed_in, arrival, group_concat(part) "
+            "FROM submissions JOIN trees USING (digest) "
+            "GROUP BY name, digest, left_out, notes, days_late, original, handed_in, arrival ORDER BY name, min(part)"
+        )
+        return [
+            Submission(
+                name=name,
+                digest=digest,
+                files=msgspec.msgpack.decode(zlib.decompress(files), type=dict[str, bytes]),
+                left_out=tuple(json.loads(left_out)),
+                notes=tuple(json.loads(notes)),
+                days_late=days_late,
+                original=original,
+                parts=tuple(sorted(parts.split(","))),
+                handed_in=handed_in,
+                arrival=msgspec.json.decode(arrival or "{}", type=Arrival),
+            )
+            for name, digest, files, left_out, notes, days_late, original, handed_in, arrival, parts in rows
+        ]
+
+    def refusals(self) -> list[Refusal]:
+        """The submissions that could not be graded, by name."""
+        rows = self._db.execute(
+            "SELECT name, refusal, original, group_concat(part), handed_in, digest, days_late, arrival "
+            "FROM submissions WHERE refusal IS NOT NULL "
+            "GROUP BY name, refusal, original, handed_in, digest, days_late, arrival ORDER BY name, min(part)"
+        )
+        return [
+            Refusal(name, why, original, tuple(sorted(parts.split(","))), handed_in, content or "", days_late,
+                    msgspec.json.decode(arrival or "{}", type=Arrival))
+            for name, why, original, parts, handed_in, content, days_late, arrival in rows
+        ]  # fmt: skip
+
+    def handed_in(self) -> list[Submission | Refusal]:
+        """All submissions, then all refusals."""
+        return [*self.submissions(), *self.refusals()]
+
+    # ------------------------------------------------------------------ what is known
+
+    def missing(self) -> list[Job]:
+        """The jobs of the current grading without a result, in their order. A job that ended as HARNESS has none."""
+        rows = self._db.execute(
+            "SELECT plan.digest, plan.part, plan.test, plan.run, plan.seed FROM plan "
+            "LEFT JOIN outcomes USING (digest, suite, test, run, seed) "
+            "WHERE place > ? AND (status IS NULL OR status = ?) ORDER BY place",
+            (int(self.fact("after", "0")), Status.HARNESS.value),
+        )
+        return [Job(*row) for row in rows]
+
+    def count(self) -> int:
+        """The number of jobs in the current grading."""
+        after = int(self.fact("after", "0"))
+        return int(self._db.execute("SELECT count(*) FROM plan WHERE place > ?", (after,)).fetchone()[0])
+
+    def add(self, outcome: Outcome) -> None:
+        """Stores an outcome, so that it survives the end of this process. It replaces an earlier one of the same job.
+
+        Raises:
+            UsageError: the file cannot be written.
+        """
+        job, verdict = outcome.job, outcome.verdict
+        key = self._key(job)
+        text, details = (verdict.text, msgspec.json.encode(verdict).decode()) if verdict else ("", "")
+        with self.transaction():
+            self._db.execute(
+                "INSERT OR REPLACE INTO outcomes (digest, suite, test, run, seed, part, status, verdict, "
+                "journal_hash, virtual_s, cpu_s, attempts, details, warnings) "
+                "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                (*key, job.part, outcome.status.value, text, outcome.journal_hash, outcome.virtual_s,
+                 outcome.cpu_s, outcome.attempts, details, msgspec.json.encode(outcome.warnings).decode()),
+            )  # fmt: skip
+            self._db.execute(f"DELETE FROM artefacts WHERE {_KEY}", key)
+            self._db.executemany(
+                "INSERT INTO artefacts VALUES (?, ?, ?, ?, ?, ?, ?)",
+                [(*key, name, zlib.compress(data, _LEVEL)) for name, data in sorted(outcome.artefacts.items())],
+            )
+            lowest = self._lowest_failed(job)
+            if len(lowest) > EXPLAINED:
+                self._db.execute(
+                    "DELETE FROM artefacts WHERE digest = ? AND suite = ? AND test = ? AND run IN (SELECT run FROM "
+                    "outcomes WHERE digest = ? AND suite = ? AND test = ? AND status = ? AND run > ?)",
+                    (*key[:3], *key[:3], Status.FAILED.value, lowest[EXPLAINED - 1]),
+                )
+
+    def is_explained(self, job: Job) -> bool:
+        """Whether artefacts of `job` are not needed even if it fails: enough runs with lower numbers have some."""
+        lowest = self._lowest_failed(job)
+        return len(lowest) >= EXPLAINED and lowest[EXPLAINED - 1] < job.run
+
+    def _lowest_failed(self, job: Job) -> list[int]:
+        """The numbers of the lowest failing runs of the test of `job`: at most one more than `EXPLAINED`."""
+        rows = self._db.execute(
+            "SELECT run FROM outcomes WHERE digest = ? AND suite = ? AND test = ? AND status = ? ORDER BY run LIMIT ?",
+            (job.digest, self.suite, job.test, Status.FAILED.value, EXPLAINED + 1),
+        )
+        return [run for (run,) in rows]
+
+    def outcomes(self, digest: str) -> list[Outcome]:
+        """The outcomes of a submission's planned jobs, in the order of the plan, without artefacts."""
+        rows = self._db.execute(
+            "SELECT plan.digest, plan.part, plan.test, plan.run, plan.seed, status, attempts, verdict, details, "
+            "journal_hash, virtual_s, cpu_s, warnings FROM plan JOIN outcomes USING (digest, suite, test, run, seed) "
+            "WHERE plan.digest = ? ORDER BY place",
+            (digest,),
+        )
+        return [
+            Outcome(Job(*job), Status(status), attempts, verdict=_verdict(text, details), journal_hash=journal_hash,
+                    virtual_s=virtual_s, cpu_s=cpu_s,
+                    warnings=msgspec.json.decode(warnings or "[]", type=tuple[Verdict, ...]))
+            for *job, status, attempts, text, details, journal_hash, virtual_s, cpu_s, warnings in rows
+        ]  # fmt: skip
+
+    def artefacts(self, job: Job) -> dict[str, bytes]:
+        """File name -> content; empty unless `job` is one of the `EXPLAINED` lowest failing runs of its test."""
+        rows = self._db.execute(
+            "SELECT name, data FROM plan JOIN artefacts USING (digest, suite, test, run, seed) "
+            "WHERE digest = ? AND test = ? AND run = ? AND seed = ? ORDER BY name",
+            (job.digest, job.test, job.run, job.seed),
+        )
+        return {name: zlib.decompress(data) for name, data in rows}
+
+    # ------------------------------------------------------------------ inside
+
+    def _key(self, job: Job) -> tuple[str, str, str, int, int]:
+        return job.digest, self.suite, job.test, job.run, job.seed
+
+    @contextlib.contextmanager
+    def transaction(self) -> Iterator[None]:
+        """Everything written in this block is stored, or nothing of it. Such blocks may be nested.
+
+        Raises:
+            UsageError: the disk is full, or another program has locked the file.
+        """
+        if self._db.in_transaction:
+            yield
+            return
+        try:
+            self._db.execute("BEGIN IMMEDIATE")
+            yield
+            self._db.execute("COMMIT")
+        except BaseException as error:
+            if self._db.in_transaction:  # a full disk ends the transaction
+                self._db.execute("ROLLBACK")
+            if isinstance(error, sqlite3.OperationalError):
+                raise _unwritable(self.path, error) from None
+            raise
+
+
+def _connect(path: Path) -> sqlite3.Connection:
+    database = sqlite3.connect(path, isolation_level=None)
+    database.execute("PRAGMA journal_mode = WAL")
+    database.execute("PRAGMA synchronous = NORMAL")
+    return database
+
+
+def _unwritable(path: Path, error: sqlite3.OperationalError) -> UsageError:
+    return UsageError(
+        f"{path} cannot be written: {error}; earlier results are kept: free disk space, or close other programs "
+        "that use the file, then run the same command again"
+    )
+
+
+def _lock(out: Path) -> Any:
+    try:
+        out.mkdir(parents=True, exist_ok=True)
+        file = (out / _LOCK).open("a")
+    except OSError as error:
+        raise UsageError(f"--out {out} cannot be written: {error.strerror or error}") from None
+    try:
+        if sys.platform != "win32":  # there only `tester check` runs, in a folder of its own
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        file.close()
+        raise UsageError(f"another process is grading into {out}; wait until it ends, or name another folder") from None
+    except OSError as error:
+        file.close()
+        raise HarnessError(f"{out / _LOCK} cannot be locked: {error}; choose a folder on a local disk") from None
+    return file
+
+
+def _verdict(text: str, details: str) -> Verdict | None:
+    if details:
+        return msgspec.json.decode(details, type=Verdict)
+    return read_old_verdict(text) if text else None
+
+
+def _row_of(each: Submission | Refusal) -> tuple[Any, ...]:
+    arrival = msgspec.json.encode(each.arrival).decode()
+    if isinstance(each, Refusal):
+        return each.original, each.content or None, each.reason, "[]", "[]", each.days_late, each.handed_in, arrival
+    notes, left_out = json.dumps(each.notes), json.dumps(each.left_out)
+    return each.original, each.digest, None, notes, left_out, each.days_late, each.handed_in, arrival
+
+
+def _kind(before: str, now: str) -> str:
+    is_like = before.split()[0] == now.split()[0]
+    if before.startswith("hidden "):
+        return "another secret" if is_like else "a secret"
+    return "other public seeds" if is_like else "public seeds"
+
+
+def _goes_on(before: str, now: str) -> bool:
+    """Whether a grading under the seeds `before` can continue under `now`. Public seeds may be added or removed."""
+    if before.startswith("public ") and now.startswith("public "):
+        first, second = before.split(), now.split()
+        common = min(len(first), len(second))
+        return first[:common] == second[:common]
+    return before == now

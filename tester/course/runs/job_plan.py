@@ -1,0 +1,59 @@
+"""Lists the jobs of a grading: one for each run of each test on each submission."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+
+from labrpc.errors import UsageError
+from tester.course.rules.course_rules import Course
+from tester.course.rules.seeds import Seeds
+from tester.course.runs.jobs_and_outcomes import Job, Submission
+from tester.course.submission.submission_names import safe_name
+from tester.parts import packages_of
+
+__all__ = ["check_runs", "jobs_of"]
+
+
+def check_runs(course: Course, seeds: Seeds) -> None:
+    """Checks that there is a seed for each run.
+
+    Raises:
+        UsageError: there are fewer seeds than runs.
+    """
+    most = max((rule.runs for rule in course.tests), default=0)
+    if seeds.most is not None and most > seeds.most:
+        raise UsageError(
+            f"{most} runs of a test need as many seeds, and there are {seeds.most}; "
+            f"add seeds, or use --runs {seeds.most}"
+        )
+
+
+def jobs_of(
+    course: Course,
+    submissions: Iterable[Submission],
+    seeds: Seeds,
+    seeds_before: Callable[[Submission, str], Mapping[tuple[str, int], int]] = lambda submission, part: {},
+) -> Iterator[Job]:
+    """All jobs, ordered by submission, then by part, then by run.
+
+    Identical submissions are run once. A part is skipped if the submission has no files for it.
+
+    Args:
+        seeds_before: see `Store.seeds_before`. These runs keep their seeds, also if the student has been renamed.
+    """
+    seen: set[str] = set()
+    for submission in submissions:
+        if submission.digest in seen:
+            continue
+        seen.add(submission.digest)
+        name = safe_name(submission.original or submission.name)
+        there = {path.partition("/")[0] for path in submission.files}
+        for part in course.parts:
+            if not there.issuperset(packages_of(part)):
+                continue
+            rules, before = course.of_part(part), seeds_before(submission, part)
+            for run in range(max(rule.runs for rule in rules)):
+                for rule in rules:
+                    if run < rule.runs:
+                        seed = before.get((rule.test, run), seeds.seed(name, rule.test, run))
+                        yield Job(submission.digest, part, rule.test, run, seed)

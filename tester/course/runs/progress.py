@@ -1,0 +1,78 @@
+"""Counts the runs and submissions of a grading for its line of progress. A log also gets a line for each submission."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+
+from rich.console import Console
+
+from tester.course.commands import say, warn
+from tester.course.rules.course_rules import Course
+from tester.course.runs.grades_database import Store
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.runs.run_jobs import do_jobs
+from tester.course.runs.worker_pool import Pool
+from tester.engine.progress_line import ProgressLine
+
+__all__ = ["GradingProgress"]
+
+
+class GradingProgress:
+    """Does the jobs of a grading, at once or in batches, and shows how far all of them are.
+
+    Args:
+        names: digest -> the names of the submissions that have it.
+        jobs: all that are to be done.
+    """
+
+    def __init__(self, err: Console, names: Mapping[str, list[str]], jobs: Sequence[Job]) -> None:
+        self._err, self._names = err, names
+        self._left = Counter(job.digest for job in jobs)
+        self._runs: Counter[str] = Counter()
+        self._failed: Counter[str] = Counter()
+        self._ended, self._total, self._finished_submissions, self._doubts = 0, len(jobs), 0, 0
+        self._line = ProgressLine(err, f"0 of {len(jobs)} runs")
+
+    def do(self, store: Store, jobs: Sequence[Job], pool: Pool, course: Course) -> None:
+        """Runs some or all of the jobs, and stores their outcomes."""
+        with self._line:
+            do_jobs(store, jobs, pool, self.outcome, self.doubt, rules=course.tests, on_needless=self.needless)
+
+    def outcome(self, outcome: Outcome) -> None:
+        """Counts a job that is done."""
+        job = outcome.job
+        self._ended += 1
+        self._runs[job.digest] += 1
+        self._failed[job.digest] += outcome.status in (Status.FAILED, Status.HARNESS)
+        if outcome.status is Status.HARNESS:
+            warn(self._err, f"{', '.join(self._names[job.digest])}, {job.test}, seed {job.seed}: {outcome.verdict}")
+        self._one_less(job.digest)
+
+    def needless(self, job: Job) -> None:
+        """Counts a job that is left out, since it cannot change the points."""
+        self._total -= 1
+        self._one_less(job.digest)
+
+    def doubt(self, job: Job) -> None:
+        """Counts a job that will be tried again."""
+        self._doubts += 1
+        self._show()
+
+    def _one_less(self, digest: str) -> None:
+        self._left[digest] -= 1
+        if self._left[digest] == 0:
+            self._finished_submissions += 1
+            if not self._err.is_terminal:
+                place, names = f"{self._finished_submissions}/{len(self._left)}", ", ".join(self._names[digest])
+                failed = f"{self._failed[digest]} failed" if self._failed[digest] else "all passed"
+                say(self._err, f"[{place}] {names}: {self._runs[digest]} runs, {failed}")
+        self._show()
+
+    def _show(self) -> None:
+        text = f"{self._ended} of {self._total} runs"
+        if self._doubts:
+            text += f" ({self._doubts} tried twice)"
+        if len(self._left) > 1:
+            text += f", {self._finished_submissions} of {len(self._left)} submissions"
+        self._line.update(text, self._ended, self._total)

@@ -1,0 +1,160 @@
+"""Runs jobs and stores their outcomes. A doubtful result is not stored: the job is repeated first, alone.
+
+    store.missing --> pool, all workers --> Result --> Outcome --> store
+                                  \\-- doubtful --> repeated, one at a time --> Outcome --> store
+
+A result is doubtful if its worker was lost, if the harness failed, or if the machine may have influenced the verdict: a
+server's process was killed or hung, or the run exceeded its wall limit. The second result counts. With one worker a job
+is repeated at once, so that a grading with a time limit knows as much as possible when it is stopped. With more, the
+other runs of its test wait for the second result, which may make them needless (see `tester.course.runs.needed_runs`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+from msgspec.structs import asdict, replace
+
+from labrpc.base.verdict import Rule
+from tester.course.rules.course_rules import TestRule
+from tester.course.runs.grades_database import Store
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.runs.needed_runs import NeededRuns
+from tester.course.runs.worker_pool import Lost, Pool, Task
+from tester.course.submission.given_files import as_run
+from tester.engine.result import Result
+
+__all__ = ["NOT_SKIPPED", "RUN_COMPLETED", "do_jobs", "needed_jobs", "outcome_of"]
+
+BUSY = 0.25
+"""Minimum CPU share at which a second time-out counts against the submission."""
+
+RUN_COMPLETED = Rule(
+    "run-completed", "The harness completes every run of a grading. This says nothing about the code.", kind="progress"
+)
+NOT_SKIPPED = Rule(
+    "not-skipped", "A test earns points only if at least one of its runs passes without being skipped.", kind="progress"
+)
+
+
+def needed_jobs(store: Store, rules: Sequence[TestRule]) -> list[Job]:
+    """The jobs of `store.missing()` that may still count under these `rules`."""
+    missing = store.missing()
+    needed = _needed_runs(store, missing, rules)
+    return [job for job in missing if job in needed[job.digest]]
+
+
+def _needed_runs(store: Store, jobs: Iterable[Job], rules: Sequence[TestRule]) -> dict[str, NeededRuns]:
+    return {digest: NeededRuns(rules, store.outcomes(digest)) for digest in {job.digest for job in jobs}}
+
+
+def do_jobs(
+    store: Store,
+    jobs: Sequence[Job],
+    pool: Pool,
+    on_outcome: Callable[[Outcome], None],
+    on_doubt: Callable[[Job], None],
+    *,
+    rules: Sequence[TestRule] = (),
+    on_needless: Callable[[Job], None] = lambda job: None,
+) -> None:
+    """Runs `jobs` and stores their outcomes.
+
+    Args:
+        jobs: some or all of `store.missing()`.
+        on_outcome: called with each outcome after it is stored.
+        on_doubt: called with each job that will be repeated.
+        rules: say when a test has had enough runs. All jobs of a test without a rule are done.
+        on_needless: called with each job that is left out for that reason.
+    """
+    needed = _needed_runs(store, jobs, rules)
+    may_end_early = {rule.test for rule in rules if not rule.all_runs}
+    files = {submission.digest: as_run(submission.files) for submission in store.submissions()}
+    doubtful: dict[Job, Result | Lost] = {}
+    confirmed: set[tuple[str, str]] = set()
+    """Submissions and tests for which a repeated run has shown that the submission is at fault."""
+
+    def keep(outcome: Outcome) -> None:
+        store.add(outcome)
+        needed[outcome.job.digest].add(outcome)
+        on_outcome(outcome)
+
+    def is_confirmed(job: Job, result: Result | Lost) -> bool:
+        return isinstance(result, Result) and result.depends and (job.digest, job.test) in confirmed
+
+    def keep_second(job: Job, result: Result | Lost) -> None:
+        outcome = outcome_of(job, result, attempts=2)
+        if isinstance(result, Result) and result.depends and outcome.status is Status.FAILED:
+            confirmed.add((job.digest, job.test))
+        keep(outcome)
+
+    def in_turn(todo: Iterable[Job], waiting: list[Job]) -> Iterator[Job]:
+        repeated: set[Job] = set()
+        for job in todo:
+            if job not in needed[job.digest]:
+                on_needless(job)
+            elif job.test in may_end_early and any((job.digest, job.test) == (it.digest, it.test) for it in doubtful):
+                waiting.append(job)
+            else:
+                yield job
+                if pool.size == 1:
+                    again = doubtful.keys() - repeated
+                    repeated |= again
+                    yield from sorted(again)
+
+    def repeat_alone(job: Job, first: Result | Lost) -> None:
+        if job not in needed[job.digest]:
+            on_needless(job)
+        elif is_confirmed(job, first):
+            keep(outcome_of(job, first))
+        else:
+            for _, second in pool.run(_tasks(store, [job], files)):
+                keep_second(job, second)
+
+    while jobs:
+        waiting: list[Job] = []
+        for job, result in pool.run(_tasks(store, in_turn(jobs, waiting), files)):
+            if job in doubtful:
+                del doubtful[job]
+                keep_second(job, result)
+            elif not is_doubtful(result) or is_confirmed(job, result):
+                keep(outcome_of(job, result))
+            else:
+                doubtful[job] = result
+                on_doubt(job)
+        for job in sorted(doubtful):
+            repeat_alone(job, doubtful.pop(job))
+        jobs = waiting
+
+
+def _tasks(store: Store, jobs: Iterable[Job], files: Mapping[str, Mapping[str, bytes]]) -> Iterator[Task]:
+    for job in jobs:
+        yield Task(job, dict(files[job.digest]), explain=not store.is_explained(job))
+
+
+def is_doubtful(result: Result | Lost) -> bool:
+    """Whether the job must be repeated before its result counts."""
+    return isinstance(result, Lost) or result.status is Status.HARNESS or result.depends
+
+
+def outcome_of(job: Job, result: Result | Lost, *, attempts: int = 1) -> Outcome:
+    """The outcome of `job`, given the result of its last attempt."""
+    if isinstance(result, Lost):
+        why, _, more = result.reason.partition("\n")
+        return _unresolved(job, f"the worker that ran it was lost: {why}", more, attempts)
+    if result.status is Status.HARNESS:
+        return _unresolved(job, f"the harness failed: {result.fault.strip().splitlines()[-1]}", result.fault, attempts)
+    status: Status = result.status
+    if status is Status.SKIPPED:
+        result = replace(result, verdict=NOT_SKIPPED.broken(f"{job.test} skipped itself, and no run of it passed"))
+    if result.verdict and result.is_over and (result.busy is None or result.busy < BUSY):
+        status = Status.HARNESS
+        share = "an unknown share" if result.busy is None else f"only {result.busy:.0%}"
+        doubt = f"its servers used the CPU for {share} of that time, so the machine may have been too busy"
+        result = replace(result, verdict=replace(result.verdict, text=f"{result.verdict}; {doubt}"))
+    return Outcome(job, status, attempts, **asdict(result))
+
+
+def _unresolved(job: Job, text: str, detail: str, attempts: int) -> Outcome:
+    artefacts = {"harness.txt": detail.encode("utf-8", "replace")} if detail else {}
+    return Outcome(job, Status.HARNESS, attempts, verdict=RUN_COMPLETED.broken(text), artefacts=artefacts)

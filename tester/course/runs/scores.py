@@ -1,0 +1,490 @@
+"""Computes scores from outcomes: points, intervals and late deductions.
+
+    Outcomes of a test --score_test--> TestScore --score_submission--> SubmissionScore: parts, deduction, total
+
+Each test's points are rounded to hundredths, so every total is the sum of the points that are shown. A run does not
+count if it was not made, or if the harness failed in it. If such runs could change the points, the test is unresolved
+and its points are pending: there are bounds for them that hold for every possible result of these runs.
+"""
+
+from __future__ import annotations
+
+import functools
+import math
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from fractions import Fraction
+from pathlib import Path
+from statistics import NormalDist
+from types import MappingProxyType
+
+from labrpc.errors import UsageError
+from tester.course.rules.course_rules import LateRule, TestRule
+from tester.course.runs.allowances import Allowance
+from tester.course.runs.jobs_and_outcomes import Outcome, Status, Submission
+from tester.course.runs.needed_runs import NeededRuns
+from tester.engine.status import counts_as
+
+__all__ = [
+    "Grade",
+    "Late",
+    "PartScore",
+    "Scale",
+    "SubmissionScore",
+    "TestScore",
+    "percent",
+    "score_submission",
+    "score_test",
+    "shown",
+    "wilson",
+]
+
+_HUNDREDTH = Decimal("0.01")
+_Z = NormalDist().inv_cdf(0.975)
+"""95 % of a normal distribution lies within this many standard deviations."""
+
+
+def wilson(passes: int, runs: int) -> tuple[float, float]:
+    """The 95 % Wilson score interval for the share of seeds that pass; bounds are in 0..1.
+
+    Raises:
+        UsageError: there are no runs, or not 0 <= passes <= runs.
+    """
+    if runs < 1 or not 0 <= passes <= runs:
+        raise UsageError(f"there is no interval for {passes} passes in {runs} runs")
+    share, z2 = passes / runs, _Z * _Z
+    scale = 1 + z2 / runs
+    middle = (share + z2 / (2 * runs)) / scale
+    half = _Z / scale * math.sqrt(share * (1 - share) / runs + z2 / (4 * runs * runs))
+    return (0.0 if passes == 0 else max(0.0, middle - half)), (1.0 if passes == runs else min(1.0, middle + half))
+
+
+@dataclass(frozen=True)
+class TestScore:
+    """A test's score on one submission.
+
+    Attributes:
+        passed: the runs that passed, by their numbers.
+        failed: the runs that failed.
+        broken: the runs in which the harness failed.
+        missing: the number of runs that were not made.
+        absent: why the submission has no code for the test; "" if it has.
+        lowest, highest: bounds of the points; equal if `points` is known.
+        never_starts: whether the missing runs were given up, since the servers do not start.
+    """
+
+    __test__ = False  # tells pytest that this class is not a test
+
+    rule: TestRule
+    passed: tuple[Outcome, ...]
+    failed: tuple[Outcome, ...]
+    broken: tuple[Outcome, ...]
+    missing: int
+    lowest: Decimal
+    highest: Decimal
+    absent: str = ""
+    never_starts: bool = False
+
+    @property
+    def counted(self) -> int:
+        """The number of runs that count."""
+        return len(self.passed) + len(self.failed)
+
+    @property
+    def lost(self) -> int:
+        """The number of runs that do not count."""
+        return len(self.broken) + self.missing
+
+    @property
+    def unresolved(self) -> bool:
+        """Whether the points are pending, since some runs do not count."""
+        return not (self.absent or self.never_starts or self.rule.is_decided(len(self.passed), len(self.failed)))
+
+    @property
+    def ended_early(self) -> bool:
+        """Whether the points are final though not all runs count."""
+        return bool(self.lost) and not self.unresolved
+
+    @property
+    def points(self) -> Decimal | None:
+        """The test's points; None while they are pending."""
+        return None if self.unresolved else self.lowest
+
+    @property
+    def of(self) -> Decimal:
+        """The most points that the test can earn."""
+        return self.rule.worth
+
+    @property
+    def flaky(self) -> bool:
+        """Whether some runs pass and others fail."""
+        return bool(self.passed and self.failed)
+
+    @property
+    def interval(self) -> tuple[float, float] | None:
+        """The interval for the share of seeds that pass; None if no run counts, or the results have ended the runs."""
+        return wilson(len(self.passed), self.counted) if self.counted and not self.ended_early else None
+
+    @property
+    def sentence(self) -> str:
+        """How often the test passes, and which runs are unresolved."""
+        if self.absent:
+            return f"not run: {self.absent}"
+        if self.ended_early:
+            return self._why_final()
+        parts = []
+        if self.interval is not None:
+            low, high = self.interval
+            parts.append(f"passes {len(self.passed)} of {self.counted}, 95 % interval {percent(low)}–{percent(high)} %")
+        if self.unresolved:
+            parts.append(f"unresolved: {self._open()}; {self._pending()}")
+        return "; ".join(parts)
+
+    def _why_final(self) -> str:
+        if not self.counted:
+            return "not run, since the code cannot be imported; final"
+        others = "the other run" if self.lost == 1 else f"the other {self.lost} runs"
+        why = "the servers do not start" if self.never_starts else f"{others} cannot change the points"
+        return f"passes {len(self.passed)} of {self.counted}; final: {why}"
+
+    def _open(self) -> str:
+        runs = self.rule.runs
+        reasons = []
+        if self.broken:
+            count = len(self.broken)
+            reasons.append(
+                f"the harness failed in {count} of {runs} runs, which {'does' if count == 1 else 'do'} not count"
+            )
+        if self.missing:
+            reasons.append(f"{self.missing} of {runs} runs {'was' if self.missing == 1 else 'were'} not made")
+        return ", ".join(reasons)
+
+    def _pending(self) -> str:
+        if self.lowest == self.highest:
+            return f"points pending: {shown(self.lowest)} in any case"
+        return f"points pending: {shown(self.lowest)} to {shown(self.highest)}"
+
+
+def score_test(
+    rule: TestRule, outcomes: Iterable[Outcome], *, absent: str = "", never_starts: bool = False
+) -> TestScore:
+    """Scores a test by the outcomes of one submission; outcomes of other tests are ignored.
+
+    Args:
+        absent: why the submission has no code for the test; then the test gets no points.
+        never_starts: whether the runs that are missing count as failed.
+    """
+    runs = {
+        outcome.job.run: outcome
+        for outcome in outcomes
+        if (outcome.job.part, outcome.job.test) == (rule.part, rule.test) and outcome.job.run < rule.runs
+    }
+    if absent:
+        return TestScore(rule, (), (), (), 0, Decimal(0), Decimal(0), absent)
+    by_status: dict[Status, list[Outcome]] = {status: [] for status in Status}
+    statuses = {outcome.status for outcome in runs.values()}
+    for _, outcome in sorted(runs.items()):
+        by_status[counts_as(outcome.status, statuses)].append(outcome)
+    passed, failed, broken = (tuple(by_status[status]) for status in (Status.PASSED, Status.FAILED, Status.HARNESS))
+    lowest, highest = _rounded(rule.earned(len(passed))), _rounded(rule.earned(rule.runs - len(failed)))
+    return TestScore(
+        rule,
+        passed,
+        failed,
+        broken,
+        rule.runs - len(runs),
+        lowest,
+        lowest if never_starts else highest,
+        never_starts=never_starts,
+    )
+
+
+@dataclass(frozen=True)
+class PartScore:
+    """The scores of a part's tests, in the course's order, with the submission that is graded for this part."""
+
+    part: str
+    tests: tuple[TestScore, ...]
+    submission: Submission
+    late: LateRule
+    allowed: Allowance = field(default_factory=Allowance)
+
+    @property
+    def points(self) -> Decimal:
+        """The points of the resolved tests."""
+        return _sum(test.points or Decimal(0) for test in self.tests)
+
+    @property
+    def of(self) -> Decimal:
+        return _sum(test.of for test in self.tests)
+
+    @property
+    def unresolved(self) -> tuple[TestScore, ...]:
+        """The tests that its points wait for: none if the instructor has set them."""
+        return tuple(test for test in self.tests if test.unresolved and self.allowed.points is None)
+
+    @property
+    def is_graded(self) -> bool:
+        """Whether there is a submission for this part, or points that were set by hand."""
+        return bool(self.submission.digest) or self.allowed.is_by_hand
+
+    @property
+    def total(self) -> Decimal:
+        """What it adds to the student's total. Pending points are not included."""
+        return self.total_if(self.points)
+
+    def deduction_from(self, earned: Decimal) -> Decimal:
+        """Its late deduction, if its tests earn so much."""
+        days = self.allowed.days_beyond(self.submission.days_late)
+        return _deduction(self.late, earned, days, self.allowed.slip_days)
+
+    def total_if(self, earned: Decimal) -> Decimal:
+        """Each part is rounded and kept from falling below 0 by itself, so that parts can be uploaded one by one."""
+        points = earned - self.deduction_from(earned) if self.allowed.points is None else self.allowed.points
+        return max(Decimal(0), points + self.allowed.adjustment)
+
+
+@dataclass(frozen=True)
+class Late:
+    """A submission's late deduction: `deduction` is taken off the points that it `earned` in its `parts`."""
+
+    parts: tuple[str, ...]
+    days: float
+    earned: Decimal
+    deduction: Decimal
+    extension: float = 0.0
+    slip_days: int = 0
+
+
+@dataclass(frozen=True)
+class Scale:
+    """How the points of some parts become one grade in a course system.
+
+    Attributes:
+        out_of: the grade for all points; None if the points are not scaled.
+        is_capped: whether the system takes no grade above the one for all points.
+    """
+
+    parts: tuple[str, ...]
+    out_of: Decimal | None = None
+    is_capped: bool = False
+
+    def most(self, of: Decimal) -> Decimal:
+        """Returns the grade for all `of` points."""
+        return of if self.out_of is None else self.out_of
+
+    def grade(self, total: Decimal, of: Decimal) -> Decimal:
+        """Returns the grade for `total` of `of` points, rounded to hundredths."""
+        grade = _rounded(Fraction(total) * Fraction(self.most(of)) / Fraction(of)) if of else total
+        return min(grade, self.most(of)) if self.is_capped else grade
+
+
+@dataclass(frozen=True)
+class Grade:
+    """A student's `total` of `of` points in the parts of `scale`, and what is uploaded for it."""
+
+    scale: Scale
+    total: Decimal
+    of: Decimal
+
+    @property
+    def value(self) -> Decimal:
+        return self.scale.grade(self.total, self.of)
+
+    @property
+    def is_cut(self) -> bool:
+        """Whether the course system's maximum has lowered it."""
+        return self.scale.is_capped and self.total > self.of
+
+
+@dataclass(frozen=True)
+class SubmissionScore:
+    """The score of all that was handed in under one name: one submission, or several for different parts.
+
+    Attributes:
+        parts: in the course's order; at least one.
+        refused: if a submission for some part could not be graded, the reason; then there is no total.
+        slip_days_left: None if the course has no slip days.
+        scales: how the parts are uploaded, as far as that is known.
+        is_trial: whether it is of a course system's test student, who is not one of the class.
+    """
+
+    parts: tuple[PartScore, ...]
+    refused: str = ""
+    slip_days_left: int | None = None
+    scales: tuple[Scale, ...] = ()
+    is_trial: bool = False
+
+    @property
+    def name(self) -> str:
+        return self.parts[0].submission.name
+
+    @property
+    def original(self) -> str:
+        """The name under which it was handed in."""
+        return self.parts[0].submission.original or self.name
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Remarks for the student."""
+        absent: dict[str, list[str]] = {}
+        for part in self.parts:
+            for why in {test.absent for test in part.tests if test.absent and part.allowed.points is None}:
+                absent.setdefault(why, []).append(part.part)
+        noted = dict.fromkeys(note for part in self.parts for note in part.submission.notes)
+        return (*noted, *(f"no points for {', '.join(parts)}: {why}" for why, parts in absent.items()))
+
+    @property
+    def tests(self) -> tuple[TestScore, ...]:
+        return tuple(test for part in self.parts for test in part.tests)
+
+    def warnings(self, solution: Path | None = None) -> list[tuple[str, str]]:
+        """(sentence, replay command) of the first warning for each rule or line, in the runs that passed.
+
+        The command is "" if only secret tests have shown the warning.
+        """
+        first: dict[tuple[str, str], tuple[str, str]] = {}
+        for test in sorted(self.tests, key=lambda test: test.rule.is_secret):
+            for outcome in test.passed:
+                for warning in (each for each in outcome.warnings if each.kind not in first):
+                    command = "" if test.rule.is_secret else outcome.job.replay_command(solution)
+                    first[warning.kind] = f"{test.rule.test} passed with a warning: {warning}", command
+        return list(first.values())
+
+    def without(self, visibilities: Collection[str]) -> SubmissionScore:
+        """This score without the tests of these visibilities, for a text that must not tell anything about them."""
+        parts = [
+            replace(part, tests=tuple(test for test in part.tests if test.rule.visibility not in visibilities))
+            for part in self.parts
+        ]
+        changed = {new.part for new, old in zip(parts, self.parts, strict=True) if new.tests != old.tests}
+        scales = tuple(scale for scale in self.scales if changed.isdisjoint(scale.parts))
+        return replace(self, parts=tuple(part for part in parts if part.tests) or tuple(parts), scales=scales)
+
+    @property
+    def grades(self) -> tuple[Grade, ...]:
+        """The grade for each of `scales` whose parts have final points."""
+        found = []
+        for scale in self.scales:
+            parts = [part for part in self.parts if part.part in scale.parts]
+            if any(part.is_graded for part in parts) and not any(part.unresolved for part in parts):
+                found.append(Grade(scale, _sum(part.total for part in parts), _sum(part.of for part in parts)))
+        return tuple(found)
+
+    @property
+    def unresolved(self) -> tuple[TestScore, ...]:
+        return tuple(test for part in self.parts for test in part.unresolved)
+
+    @property
+    def is_final(self) -> bool:
+        """Whether `total` is final."""
+        return not self.unresolved and not self.refused
+
+    @property
+    def earned(self) -> Decimal:
+        """The points of the resolved tests, before late deductions."""
+        return _sum(part.points for part in self.parts)
+
+    @property
+    def of(self) -> Decimal:
+        return _sum(part.of for part in self.parts)
+
+    @property
+    def lateness(self) -> tuple[Late, ...]:
+        """The deduction of each late submission."""
+        parts: dict[tuple[str, float, LateRule, float, int], list[PartScore]] = {}
+        for part in self.parts:
+            submission, allowed = part.submission, part.allowed
+            if submission.days_late > 0 and allowed.points is None:
+                key = submission.digest, submission.days_late, part.late, allowed.extension, allowed.slip_days
+                parts.setdefault(key, []).append(part)
+        found = []
+        for (_, days, _, extension, slip_days), its in parts.items():
+            earned = _sum(part.points for part in its)
+            deduction = _sum(part.deduction_from(part.points) for part in its)
+            found.append(Late(tuple(part.part for part in its), days, earned, deduction, extension, slip_days))
+        return tuple(found)
+
+    @property
+    def days_late(self) -> float:
+        """The sum over all submissions."""
+        return sum((late.days for late in self.lateness), 0.0)
+
+    @property
+    def deduction(self) -> Decimal:
+        """The sum of all late deductions."""
+        return _sum(late.deduction for late in self.lateness)
+
+    @property
+    def by_hand(self) -> Decimal:
+        """What the instructor's adjustments add to the earned points."""
+        return self.total + self.deduction - self.earned
+
+    @property
+    def total(self) -> Decimal:
+        """Earned points minus late deductions, with adjustments. Pending points are not included."""
+        return _sum(part.total for part in self.parts)
+
+    @property
+    def bounds(self) -> tuple[Decimal, Decimal]:
+        """The lowest and highest possible total once all tests are resolved."""
+        lowest = _sum(part.total_if(_sum(test.lowest for test in part.tests)) for part in self.parts)
+        return lowest, _sum(part.total_if(_sum(test.highest for test in part.tests)) for part in self.parts)
+
+
+def score_submission(
+    submission: Submission,
+    rules: Sequence[TestRule],
+    outcomes: Iterable[Outcome],
+    *,
+    late: Callable[[str], LateRule] = lambda part: LateRule(),
+    absent: Mapping[str, str] = MappingProxyType({}),
+) -> SubmissionScore:
+    """Scores all tests of a submission.
+
+    Args:
+        rules: the tests' rules, in the order in which they are shown.
+        outcomes: the outcomes of this submission.
+        late: part -> its late deduction.
+        absent: part -> why the submission has no code for it.
+    """
+    needed = NeededRuns(rules, outcomes)
+    parts: dict[str, list[TestScore]] = {}
+    for rule in rules:
+        score = score_test(
+            rule, needed.counted(rule), absent=absent.get(rule.part, ""), never_starts=needed.never_starts(rule)
+        )
+        parts.setdefault(rule.part, []).append(score)
+    return SubmissionScore(
+        tuple(PartScore(part, tuple(tests), submission, late(part)) for part, tests in parts.items())
+    )
+
+
+def shown(points: Decimal) -> str:
+    """Points as text: `10`, `3.33`."""
+    text = format(points.quantize(_HUNDREDTH), "f")
+    return text.rstrip("0").rstrip(".")
+
+
+def percent(share: float) -> str:
+    """A share as a whole percentage, such as `64`. Only exactly 0 and 1 become `0` and `100`."""
+    if 0 < share < 0.005:
+        return "<1"
+    if 0.995 <= share < 1:
+        return ">99"
+    return str(math.floor(share * 100 + 0.5))
+
+
+@functools.lru_cache(maxsize=1024)  # tables and reports ask for each total many times, and fractions are slow
+def _deduction(late: LateRule, earned: Decimal, days: float, slip_days: int) -> Decimal:
+    return _rounded(late.taken(Fraction(earned), days, slip_days))
+
+
+def _rounded(points: Fraction) -> Decimal:
+    """Rounds to hundredths, halves up."""
+    return Decimal(math.floor(points * 100 + Fraction(1, 2))) * _HUNDREDTH
+
+
+def _sum(points: Iterable[Decimal]) -> Decimal:
+    return sum(points, Decimal(0))

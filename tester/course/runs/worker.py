@@ -1,0 +1,178 @@
+"""The worker process of a grading. Its one argument is a folder for the files of submissions.
+
+    Task --> the submission's files into FOLDER/trees/DIGEST, one graded test on them --> Result
+
+This process only reads and compiles a submission. Its code runs in the sandboxed children of the fork server.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import sys
+import threading
+import time
+import traceback
+from collections.abc import Callable
+from pathlib import Path
+
+import psutil
+from msgspec.structs import replace
+
+from labrpc.errors import HarnessError
+from labrpc.hosts.fork_server import innermost_site, shared_cpu_seconds
+from labrpc.virtual.processes import ProcessMachines
+from tester.base.course_parts import use_inherited_course
+from tester.clusters.run import Run
+from tester.course.rules import grading_options
+from tester.course.runs.artefacts import DRAWN_EVENTS, NO_REPLAY, artefacts_of
+from tester.course.runs.jobs_and_outcomes import Job, Status, Task
+from tester.course.submission.submission_names import is_name
+from tester.engine import interrupts
+from tester.engine.attempt import Attempt, attempt
+from tester.engine.graded import graded_test
+from tester.engine.pool import serve
+from tester.engine.result import Result, storable, warnings_of
+from tester.report.failures.evidence import Evidence
+from tester.report.failures.second_run import SecondRun, second_run
+
+__all__ = ["answer_of", "run_worker"]
+
+_SYMPTOMS_S = 5.0
+"""Seconds of the run's clock in which later symptoms are looked for."""
+_MOST_SENTENCE = 2_000
+
+
+def answer_of(job: Job, solution: Path, *, explain: bool, wall_limit_s: float) -> Result:
+    """Does `job` on the code in `solution`; called on the main thread.
+
+    Args:
+        explain: whether the artefacts of a run that fails are wanted.
+    """
+    began, wall_began, cpu_began = time.process_time(), time.monotonic(), shared_cpu_seconds()
+    try:
+        run = Run(job.seed, grading_options.options(solution))
+        watch = _Watch(run, wall_limit_s)
+        test = graded_test(job.test)
+        with test.source_hidden_if_secret(), attempt(test, run, during=watch) as made:
+            answer = _judge(job, made, watch, solution, explain=explain)
+    except Exception as error:  # whatever it is, it is not the submission's
+        answer = Result(fault="".join(traceback.format_exception(error)))
+    cpu_s = time.process_time() - began + max(0.0, shared_cpu_seconds() - cpu_began)
+    return replace(answer, cpu_s=round(cpu_s, 3), wall_s=round(time.monotonic() - wall_began, 3))
+
+
+def _cpu_below() -> float:
+    """The CPU time of this process's descendants, with that of their ended children. It reads all of /proc."""
+    seconds = 0.0
+    for process in psutil.Process().children(recursive=True):
+        with contextlib.suppress(psutil.Error):
+            seconds += sum(process.cpu_times()[:4])
+    return seconds
+
+
+def _judge(job: Job, made: Attempt, watch: _Watch, solution: Path, *, explain: bool) -> Result:
+    run, error = made.run, made.error
+    result = Result.of(made)
+    submission = f"{solution.resolve()}{os.sep}"  # students know their files without it
+    if result.status is Status.PASSED:
+        return replace(result, warnings=warnings_of(run, unnamed=submission))
+    if result.status is not Status.FAILED:
+        return result
+    replay = NO_REPLAY if graded_test(made.test.name).is_secret else job.replay_command()
+    evidence = Evidence(run, error, made.test.name, replay, most_events=DRAWN_EVENTS[0], unnamed=submission)
+    assert evidence.verdict is not None
+    sentence = evidence.verdict.text[:_MOST_SENTENCE]
+    if result.is_over and watch.site():
+        sentence += f"; half a second before that a server was at {watch.site()}"
+    artefacts = {}
+    if explain and run.clusters:
+        second = SecondRun() if result.is_over else second_run(made, within_s=_SYMPTOMS_S, records=False)
+        artefacts = artefacts_of(evidence, second.symptoms, second.races)
+    verdict = storable(evidence.verdict, text=sentence, unnamed=submission)
+    return replace(result, verdict=verdict, busy=watch.busy if result.is_over else None, artefacts=artefacts)
+
+
+# ------------------------------------------------------------------ a run that takes too long
+
+
+class _Watch:
+    """Limits a run's wall time. In the second half of that time it measures how busy the servers are, and where.
+
+    If the servers used the CPU, the submission is slow. Otherwise the machine or the supervisor took the time.
+    """
+
+    def __init__(self, run: Run, limit_s: float) -> None:
+        self._run = run
+        self._limit_s = limit_s
+        self._ended = threading.Event()
+        self._thread = threading.Thread(target=self._look, name="watch", daemon=True)
+        self.busy: float | None = None
+        self._stacks: list[str] = []
+
+    def site(self) -> str:
+        """The submission's line, "" if it is not known."""
+        files = self._run.options.bundle().files
+        return next(filter(None, (innermost_site(stack, files) for stack in self._stacks)), "")
+
+    def __enter__(self) -> _Watch:
+        self._thread.start()
+        self._lift = interrupts.limit_wall_time(self._limit_s)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._lift()
+        self._ended.set()
+        self._thread.join()
+
+    def _look(self) -> None:
+        if self._ended.wait(self._limit_s / 2):
+            return
+        at, used = time.monotonic(), _cpu_below()
+        if self._ended.wait(max(0.0, self._limit_s / 2 - 0.5)):
+            return
+        if used:
+            self.busy = round((_cpu_below() - used) / (time.monotonic() - at), 2)
+            machines = [cluster.machines for cluster in self._run.clusters]
+            self._stacks = [stack for its in machines if isinstance(its, ProcessMachines) for stack in its.stacks()]
+
+
+# ------------------------------------------------------------------ the process
+
+
+def _tree(task: Task, trees: Path) -> Path:
+    """The folder of the submission of `task`. There is one at a time in `trees`, under a name of ours.
+
+    Raises:
+        HarnessError: its files did not come along, and are not here.
+    """
+    path = trees / task.job.digest
+    if task.files is not None:
+        shutil.rmtree(trees, ignore_errors=True)
+        path.mkdir(parents=True)
+        for name, content in task.files.items():
+            if not is_name(name):
+                raise HarnessError(f"{name!r} is no name of a student's file")
+            (path / name).parent.mkdir(parents=True, exist_ok=True)
+            (path / name).write_bytes(content)
+    elif not path.is_dir():
+        raise HarnessError(f"the files of {task.job.digest} are not here")
+    return path
+
+
+def run_worker(answer_to: Callable[[Task, Path], Result]) -> None:
+    """Runs this process as a `Worker`. `answer_to` does a job on the solution in the given folder."""
+    folder = Path(sys.argv[1])
+    use_inherited_course()
+    serve(
+        lambda task: answer_to(task, _tree(task, folder / "trees")), lambda: shutil.rmtree(folder, ignore_errors=True)
+    )
+
+
+def _answer(task: Task, solution: Path) -> Result:
+    return answer_of(task.job, solution, explain=task.explain, wall_limit_s=task.wall_limit_s)
+
+
+if __name__ == "__main__":
+    run_worker(_answer)

@@ -1,0 +1,1 @@
+"""Reads one untrusted submission, and chooses its graded files."""

@@ -1,0 +1,452 @@
+"""Lists and reads the files in untrusted folders and archives, with limits on sizes and counts.
+
+    FolderSource, ZipSource, TarSource:  members() -> Member(path, kind) …    read(paths) -> {path: content}
+
+An archive is a file, or the content of one that was itself read from an archive.
+
+Nothing is unpacked to disk: contents are read into memory up to a limit, regardless of the sizes in headers. Paths are
+returned unchanged; `tester.course.submission.read_submissions` checks them and decides which files are graded.
+"""
+
+from __future__ import annotations
+
+import bz2
+import contextlib
+import io
+import lzma
+import os
+import stat
+import tarfile
+import zipfile
+import zlib
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import dataclass
+from enum import Enum
+from pathlib import Path
+from typing import Any, BinaryIO, Protocol
+
+from tester.course.submission.submission_names import PACKAGES
+
+__all__ = [
+    "ARCHIVES",
+    "CLASS_SIZE",
+    "MOST_ARCHIVE",
+    "MOST_FILE",
+    "FileType",
+    "FolderSource",
+    "Member",
+    "Refused",
+    "SubmissionSource",
+    "TarSource",
+    "ZipSource",
+    "archive_source",
+    "is_archive",
+    "plain_name",
+]  # fmt: skip
+
+MOST_FILE = 512 << 10
+"""The most bytes in one graded file."""
+MOST_MEMBERS = 50_000
+MOST_ARCHIVE = 256 << 20
+"""The most bytes in an archive."""
+MOST_UNPACKED = 1 << 30
+"""The most bytes that a tar may unpack to: it can only be read from the beginning."""
+CLASS_SIZE = 10
+"""An archive of many students may be this many times as large."""
+MOST_RATIO = 200
+"""The largest allowed ratio of unpacked to packed size, after the first `_FREE` bytes."""
+_FREE = 16 << 20
+_CAREFULLY = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)
+_LZMA_MEMORY = 128 << 20
+_MOST_PAST_ITS_END = 100
+
+ARCHIVES = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.xz", ".txz", ".tar.bz2", ".tbz2", ".tbz")
+"""Names of supported archives end like this."""
+
+
+class Refused(Exception):
+    """The submission cannot be graded; the text tells the student why."""
+
+
+class FileType(Enum):
+    FILE = "a file"
+    FOLDER = "a folder"
+    LINK = "a link"
+    SUBMODULE = "a submodule"
+    OTHER = "a device or the like"
+
+
+@dataclass(frozen=True)
+class Member:
+    """One entry, with its path as it is stored."""
+
+    path: str
+    kind: FileType
+
+
+class SubmissionSource(Protocol):
+    """A folder, archive or repository that contains a submission."""
+
+    def members(self) -> Iterator[Member]:
+        """Lists all entries.
+
+        Raises:
+            Refused: the source is damaged, encrypted or too large.
+        """
+        ...
+
+    def read(self, paths: Collection[str], most: int = MOST_FILE) -> dict[str, bytes]:
+        """The contents of the files with these paths, each cut off after `most` + 1 bytes.
+
+        Raises:
+            Refused: a file cannot be read.
+        """
+        ...
+
+
+# ------------------------------------------------------------------ folders
+
+
+class FolderSource:
+    """A folder.
+
+    Lists its entries, all files of packages at its top or one folder down, and archives and deeper packages there.
+
+    Args:
+        ignored: the name of an entry that is not listed.
+    """
+
+    def __init__(self, folder: Path, ignored: str = "") -> None:
+        self._folder, self._ignored = folder, ignored
+
+    def members(self) -> Iterator[Member]:
+        for entry in (each for each in _entries(self._folder) if each.name != self._ignored):
+            yield Member(entry.name, _kind(entry))
+            if _kind(entry) is not FileType.FOLDER:
+                continue
+            if _is_package(entry.name):
+                yield from self._below(entry.name)
+            elif not entry.name.startswith("."):
+                for inner in _entries(Path(entry.path)):
+                    path, kind = f"{entry.name}/{inner.name}", _kind(inner)
+                    if _is_package(inner.name):
+                        yield Member(path, kind)
+                        if kind is FileType.FOLDER:
+                            yield from self._below(path)
+                    elif kind is FileType.FOLDER:
+                        yield from self._too_far_down(path)
+                    elif inner.name.lower().endswith((".py", *ARCHIVES)):
+                        yield Member(path, kind)
+
+    def helper_package(self, path: str) -> Iterator[Member]:
+        """The contents of another folder, if there is one. It is listed only if the code imports it."""
+        if (self._folder / path).is_dir() and not (self._folder / path).is_symlink():
+            yield from self._below(path)
+
+    def _too_far_down(self, path: str) -> Iterator[Member]:
+        """Packages that are too deep to be graded, so that a refusal can name them."""
+        with contextlib.suppress(Refused):
+            for entry in _entries(self._folder / path):
+                if _is_package(entry.name):
+                    yield Member(f"{path}/{entry.name}", _kind(entry))
+
+    def _below(self, path: str) -> Iterator[Member]:
+        for entry in _entries(self._folder / path):
+            kind = _kind(entry)
+            yield Member(f"{path}/{entry.name}", kind)
+            if kind is FileType.FOLDER and not entry.name.startswith("."):
+                yield from self._below(f"{path}/{entry.name}")
+
+    def read(self, paths: Collection[str], most: int = MOST_FILE) -> dict[str, bytes]:
+        return {path: self._content(path, most) for path in paths}
+
+    def _content(self, path: str, most: int) -> bytes:
+        try:
+            descriptor = os.open(self._folder / path, os.O_RDONLY | _CAREFULLY)
+            with open(descriptor, "rb") as file:
+                if not stat.S_ISREG(os.fstat(descriptor).st_mode):
+                    raise Refused(f"{path} is not a file")
+                return file.read(most + 1)
+        except OSError as error:
+            raise Refused(f"{path} cannot be read: {error.strerror or error}") from None
+
+
+def _entries(folder: Path) -> list[os.DirEntry[str]]:
+    found: list[os.DirEntry[str]] = []
+    try:
+        with os.scandir(folder) as entries:
+            for entry in entries:
+                found.append(entry)
+                if len(found) > MOST_MEMBERS:
+                    raise Refused(f"{folder.name}/ has more than {MOST_MEMBERS} entries")
+    except OSError as error:
+        raise Refused(f"{folder.name}/ cannot be read: {error.strerror or error}") from None
+    return sorted(found, key=lambda entry: os.fsencode(entry.name))
+
+
+def _kind(entry: os.DirEntry[str]) -> FileType:
+    if entry.is_symlink():
+        return FileType.LINK
+    if entry.is_dir(follow_symlinks=False):
+        return FileType.FOLDER
+    return FileType.FILE if entry.is_file(follow_symlinks=False) else FileType.OTHER
+
+
+def _is_package(name: str) -> bool:
+    return name.casefold() in PACKAGES
+
+
+# ------------------------------------------------------------------ archives
+
+
+def is_archive(path: Path) -> bool:
+    """Whether a file is an archive, by its name or its first bytes."""
+    return path.name.lower().endswith(ARCHIVES) or _kind_of_archive(path) is not None
+
+
+def plain_name(file: str) -> str:
+    """The name of an archive without its ending."""
+    for ending in sorted(ARCHIVES, key=len, reverse=True):
+        if file.lower().endswith(ending):
+            return file[: -len(ending)]
+    return file
+
+
+def archive_source(archive: Path | bytes, *, is_class: bool = False) -> ZipSource | TarSource:
+    """Opens an archive. Its first bytes decide on the format, not its name.
+
+    Args:
+        is_class: it may be of many students, and so `CLASS_SIZE` times as large.
+
+    Raises:
+        Refused: the format is not supported, or the archive is too large.
+    """
+    try:
+        size = len(archive) if isinstance(archive, bytes) else archive.stat().st_size
+    except OSError as error:
+        raise Refused(f"it cannot be read: {error.strerror or error}") from None
+    times = CLASS_SIZE if is_class else 1
+    if size > MOST_ARCHIVE * times:
+        raise Refused(f"the archive has {size >> 20} MiB; at most {MOST_ARCHIVE * times >> 20} are allowed")
+    kind = _kind_of_archive(archive)
+    if kind is None:
+        raise Refused("it is not a zip, tar, tar.gz, tar.xz or tar.bz2, or it is damaged")
+    return ZipSource(archive, times) if kind == "zip" else TarSource(archive, kind, times)
+
+
+def _opened(archive: Path | bytes) -> BinaryIO:
+    return io.BytesIO(archive) if isinstance(archive, bytes) else archive.open("rb")
+
+
+def _kind_of_archive(archive: Path | bytes) -> str | None:
+    try:
+        with _opened(archive) as file:
+            head = file.read(512)
+    except OSError:
+        return None
+    for start, kind in (
+        (b"PK\3\4", "zip"),
+        (b"PK\5\6", "zip"),
+        (b"\x1f\x8b", "gz"),
+        (b"\xfd7zXZ\0", "xz"),
+        (b"BZh", "bz2"),
+    ):
+        if head.startswith(start):
+            return kind
+    return "tar" if head[257:262] == b"ustar" else None
+
+
+class ZipSource:
+    """A zip archive. It may have `MOST_MEMBERS * times` members."""
+
+    def __init__(self, archive: Path | bytes, times: int = 1) -> None:
+        self._archive = archive
+        self._times = times
+
+    def members(self) -> Iterator[Member]:
+        with self._open() as archive:
+            name_of = _names_in_zip(archive)
+            for info in archive.infolist():
+                if info.flag_bits & 1:
+                    raise Refused("the zip is encrypted; hand it in without a password")
+                if "\0" in info.orig_filename:  # zipfile drops the rest of the name
+                    raise Refused(f"{info.orig_filename!a} is not a valid file name")
+                yield Member(name_of(info), _kind_in_zip(info, name_of(info)))
+
+    def read(self, paths: Collection[str], most: int = MOST_FILE) -> dict[str, bytes]:
+        found: dict[str, bytes] = {}
+        with self._open() as archive:
+            name_of = _names_in_zip(archive)
+            for info in archive.infolist():
+                name = name_of(info)
+                if name in paths:
+                    with _refused_if_damaged("the zip"), archive.open(info) as file:
+                        found[name] = file.read(most + 1)
+        return found
+
+    def _open(self) -> zipfile.ZipFile:
+        with _refused_if_damaged("the zip"):
+            archive = zipfile.ZipFile(io.BytesIO(self._archive) if isinstance(self._archive, bytes) else self._archive)
+        if len(archive.infolist()) > MOST_MEMBERS * self._times:
+            archive.close()
+            raise Refused(f"the archive has more than {MOST_MEMBERS * self._times} members")
+        return archive
+
+
+def _names_in_zip(archive: zipfile.ZipFile) -> Callable[[zipfile.ZipInfo], str]:
+    """Gives each entry's name with / between folders. Some Windows programs write \\ there, and then write no /."""
+    names = [_name_in_zip(info) for info in archive.infolist()]
+    if any("/" in name for name in names):
+        return _name_in_zip
+    return lambda info: _name_in_zip(info).replace("\\", "/")
+
+
+def _name_in_zip(info: zipfile.ZipInfo) -> str:
+    """The entry's name. Debian's zip writes UTF-8 without the flag for it, which zipfile misreads as code page 437."""
+    if not info.flag_bits & 0x800:
+        with contextlib.suppress(UnicodeError):
+            return info.filename.encode("cp437").decode("utf-8")
+    return info.filename
+
+
+def _kind_in_zip(info: zipfile.ZipInfo, name: str) -> FileType:
+    mode = info.external_attr >> 16 if info.create_system == 3 else 0
+    kind = stat.S_IFMT(mode)
+    if kind == stat.S_IFLNK:
+        return FileType.LINK
+    if name.endswith("/") or kind == stat.S_IFDIR:
+        return FileType.FOLDER
+    return FileType.FILE if kind in (0, stat.S_IFREG) else FileType.OTHER
+
+
+class TarSource:
+    """A tar archive, which is read from the beginning.
+
+    Args:
+        kind: its compression: tar (none), gz, xz or bz2.
+        times: multiplies the limits.
+    """
+
+    def __init__(self, archive: Path | bytes, kind: str, times: int = 1) -> None:
+        self._archive = archive
+        self._kind = kind
+        self._times = times
+
+    def members(self) -> Iterator[Member]:
+        for info, _ in self._infos():
+            yield Member(info.name, _kind_in_tar(info))
+
+    def read(self, paths: Collection[str], most: int = MOST_FILE) -> dict[str, bytes]:
+        found: dict[str, bytes] = {}
+        for info, archive in self._infos():
+            if info.name in paths and info.isreg():
+                file = archive.extractfile(info)
+                data = b"" if file is None else file.read(most + 1)
+                if len(data) != min(info.size, most + 1):
+                    raise Refused("the tar is damaged: a file in it is cut short")
+                found[info.name] = data
+        return found
+
+    def _infos(self) -> Iterator[tuple[tarfile.TarInfo, tarfile.TarFile]]:
+        with _refused_if_damaged("the tar"), _opened(self._archive) as file:
+            stream = _Unpacked(file, self._kind, MOST_UNPACKED * self._times)
+            with tarfile.open(fileobj=stream, mode="r|", errorlevel=2) as archive:
+                for count, info in enumerate(archive):
+                    if count >= MOST_MEMBERS * self._times:
+                        raise Refused(f"the archive has more than {MOST_MEMBERS * self._times} members")
+                    yield info, archive
+
+
+def _kind_in_tar(info: tarfile.TarInfo) -> FileType:
+    if info.issym() or info.islnk():
+        return FileType.LINK
+    if info.isdir():
+        return FileType.FOLDER
+    return FileType.FILE if info.isreg() and not info.issparse() else FileType.OTHER
+
+
+@contextlib.contextmanager
+def _refused_if_damaged(archive: str) -> Iterator[None]:
+    """Turns any exception that an archive library raises over a damaged archive into `Refused`."""
+    try:
+        yield
+    except Refused:
+        raise
+    except Exception as error:
+        what = "it is too large for memory" if isinstance(error, MemoryError) else str(error) or type(error).__name__
+        raise Refused(f"{archive} is damaged or uses an unsupported format: {what[:200]!a}") from error
+
+
+class _Unpacked(io.RawIOBase):
+    """The decompressed content of a file, up to the limits.
+
+    Args:
+        kind: the compression: tar (none), gz, xz or bz2.
+        most: the most bytes that it may unpack to.
+    """
+
+    def __init__(self, file: BinaryIO, kind: str, most: int) -> None:
+        self._most = most
+        self._file = file
+        self._kind = kind
+        self._unpacker = self._fresh()
+        self._taken = self._given = 0
+        self._waiting = b""
+        self._past_its_end = 0
+
+    def _fresh(self) -> Any:
+        match self._kind:
+            case "gz":
+                return zlib.decompressobj(wbits=31)
+            case "bz2":
+                return bz2.BZ2Decompressor()
+            case "xz":
+                return lzma.LZMADecompressor(format=lzma.FORMAT_XZ, memlimit=_LZMA_MEMORY)
+        return None
+
+    def readable(self) -> bool:
+        return True
+
+    def read(self, size: int = -1) -> bytes:
+        """Reads exactly `size` bytes; fewer only at the end."""
+        parts: list[bytes] = []
+        missing = size
+        while missing > 0 and (part := self._some(min(missing, 1 << 16))):
+            parts.append(part)
+            missing -= len(part)
+        self._past_its_end += not parts
+        if self._past_its_end > _MOST_PAST_ITS_END:  # tarfile trusts the sizes in headers, and would continue for days
+            raise Refused("the archive is cut short")
+        return b"".join(parts)
+
+    def _some(self, most: int) -> bytes:
+        while True:
+            if self._unpacker is None:
+                data = self._take(most)
+            elif self._unpacker.eof:  # a file may consist of several compressed streams
+                rest = self._unpacker.unused_data or self._take(1 << 16)
+                if not rest.strip(b"\0"):
+                    return b""
+                self._unpacker = self._fresh()
+                self._waiting = rest
+                continue
+            else:
+                if not self._waiting and getattr(self._unpacker, "needs_input", True):
+                    self._waiting = self._take(1 << 16)
+                    if not self._waiting:
+                        raise Refused("the archive is cut short")
+                data = self._unpacker.decompress(self._waiting, most)
+                self._waiting = getattr(self._unpacker, "unconsumed_tail", b"")
+                if not data:
+                    continue
+            self._given += len(data)
+            if self._given > self._most:
+                raise Refused(f"the archive unpacks to more than {self._most >> 20} MiB")
+            if self._given > _FREE and self._given > MOST_RATIO * self._taken:
+                raise Refused(f"the archive unpacks to more than {MOST_RATIO} times its size: it is a zip bomb")
+            return data
+
+    def _take(self, most: int) -> bytes:
+        data = self._file.read(most)
+        self._taken += len(data)
+        return data

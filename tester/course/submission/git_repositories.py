@@ -1,0 +1,154 @@
+"""Reads the files of one revision of an untrusted git repository.
+
+Only low-level git commands are used. They run nothing that the repository configures: no hooks, no filters and no
+network access.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import stat
+import subprocess
+from collections.abc import Collection, Iterator
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.course.submission.folders_and_archives import MOST_FILE, MOST_MEMBERS, FileType, Member, Refused
+
+__all__ = ["GitSource", "git_folder"]
+
+_MOST_LISTING = 32 << 20
+_PATIENCE_S = 60.0
+_ENVIRONMENT = {
+    "PATH": os.environ.get("PATH", os.defpath),
+    "LC_ALL": "C",
+    "HOME": os.devnull,
+    "GIT_CONFIG_NOSYSTEM": "1",
+    "GIT_CONFIG_GLOBAL": os.devnull,
+    "GIT_TERMINAL_PROMPT": "0",
+    "GIT_NO_LAZY_FETCH": "1",
+    "GIT_NO_REPLACE_OBJECTS": "1",
+    "GIT_OPTIONAL_LOCKS": "0",
+    "GIT_ALLOW_PROTOCOL": "none",
+}
+_SETTINGS = ("safe.directory=*", "protocol.allow=never", "core.fsmonitor=false", f"core.hooksPath={os.devnull}")
+
+
+def git_folder(path: Path) -> Path | None:
+    """The git folder of the repository at `path`, bare or not; None if `path` is not a repository.
+
+    Raises:
+        Refused: its .git points to another place.
+    """
+    inner = path / ".git"
+    if os.path.lexists(inner):
+        if inner.is_symlink() or not inner.is_dir():
+            raise Refused("its .git is not a folder but points elsewhere; hand in a full clone")
+        return inner
+    is_bare = (path / "HEAD").is_file() and (path / "objects").is_dir() and (path / "refs").is_dir()
+    return path if is_bare else None
+
+
+class GitSource:
+    """Revision `rev` of the repository whose git folder is `folder`; or its last commit that is not later than `until`.
+
+    Raises:
+        Refused: there is no such revision, or its objects are stored in another repository.
+        UsageError: git is not installed.
+    """
+
+    def __init__(self, folder: Path, rev: str = "HEAD", until: float | None = None) -> None:
+        program = shutil.which("git")
+        if program is None:
+            raise UsageError("a submission is a git repository, but git is not installed")
+        settings = [part for setting in _SETTINGS for part in ("-c", setting)]
+        self._command = [program, *settings, "--no-pager", "--literal-pathspecs", f"--git-dir={folder.resolve()}"]
+        for elsewhere in ("objects/info/alternates", "commondir"):
+            if os.path.lexists(folder / elsewhere):
+                raise Refused(f"its objects are in another repository ({elsewhere}); hand in a full clone")
+        for part in (folder / "HEAD", folder / "objects", folder / "refs"):
+            if part.is_symlink():
+                raise Refused(f"{part.name} of its git folder is a symbolic link")
+        commit = self._run("rev-parse", "--verify", "--quiet", "--end-of-options", f"{rev}^{{commit}}", optional=True)
+        if not commit.strip():
+            raise Refused(f"the repository has no commit {rev[:100]!a}")
+        self.commit = commit.decode("ascii").strip()
+        if until is not None:
+            self.commit = self._last_commit(f"--min-age={int(until)}")
+            if not self.commit:
+                raise Refused("the repository has no commit from before the deadline")
+        self._objects: dict[str, str] = {}
+        """path -> the ID of its object, which a partial clone may lack."""
+        self._read: list[str] = []
+
+    def _last_commit(self, *conditions: str) -> str:
+        """The latest commit on the branch itself that meets the conditions; "" if there is none."""
+        return self._run("rev-list", "-1", "--first-parent", self.commit, *conditions).decode("ascii").strip()
+
+    def changed_at(self, files: Collection[str]) -> float:
+        """When one of the `files` was last changed, in seconds since 1970, by the clock of the student's machine.
+
+        Args:
+            files: paths that were read, from the submission's root on.
+        """
+        paths = [path for path in self._read if path in files or path.partition("/")[2] in files]
+        head = self._run("cat-file", "commit", self._last_commit("--", *paths) or self.commit).partition(b"\n\n")[0]
+        for line in head.splitlines():
+            if line.startswith(b"committer "):
+                with contextlib.suppress(ValueError, OverflowError):
+                    return float(int(line.rsplit(b" ", 2)[1]))
+        raise Refused("its last commit has no date")
+
+    def members(self) -> Iterator[Member]:
+        listing = self._run("ls-tree", "-r", "-z", "--full-tree", self.commit)
+        lines = listing.split(b"\0")[:-1]
+        if len(lines) > MOST_MEMBERS:
+            raise Refused(f"the repository has more than {MOST_MEMBERS} files")
+        for line in lines:
+            facts, _, name = line.partition(b"\t")
+            mode, _, identity = facts.split()
+            path = os.fsdecode(name)
+            kind = _kind(int(mode, 8))
+            if kind is FileType.FILE:
+                self._objects[path] = identity.decode("ascii")
+            yield Member(path, kind)
+
+    def read(self, paths: Collection[str], most: int = MOST_FILE) -> dict[str, bytes]:
+        found = {}
+        self._read += paths
+        for path in paths:
+            identity = self._objects[path]
+            size = int(self._run("cat-file", "-s", identity))
+            is_too_large = size > most
+            found[path] = bytes(most + 1) if is_too_large else self._run("cat-file", "blob", identity, most=size)
+        return found
+
+    def _run(self, *arguments: str, most: int = _MOST_LISTING, optional: bool = False) -> bytes:
+        with subprocess.Popen(
+            [*self._command, *arguments],
+            env=_ENVIRONMENT,
+            cwd="/",
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+        ) as process:
+            assert process.stdout is not None
+            data = process.stdout.read(most + 1)
+            if len(data) > most:
+                process.kill()
+                raise Refused(f"git {arguments[0]} prints more than {most} bytes")
+            try:
+                code = process.wait(timeout=_PATIENCE_S)
+            except subprocess.TimeoutExpired:
+                process.kill()
+                raise Refused("git takes too long to read it") from None
+        if code and not optional:
+            raise Refused(f"git {arguments[0]} cannot read the repository: it is damaged or incomplete")
+        return data
+
+
+def _kind(mode: int) -> FileType:
+    """The kind of an entry with this mode. Git does not list folders."""
+    return {stat.S_IFREG: FileType.FILE, stat.S_IFLNK: FileType.LINK}.get(stat.S_IFMT(mode), FileType.SUBMODULE)

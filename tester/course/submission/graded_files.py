@@ -1,0 +1,327 @@
+"""Chooses the graded files of one submission, whatever it came in.
+
+    SubmissionSource --files_of--> raft/**/*.py, kvraft/**/*.py, …, the paths of all other files, notes for the student
+
+These folders are at its top or one folder down. The modules and packages beside them count if they are imported. A
+submission that is malicious or ambiguous is refused, with a reason. A fault in a file that the graded parts do not
+import only costs that file.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import re
+import unicodedata
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+
+from labrpc.hosts.code.outline import may_be_a_helper, outline_of
+from tester.base.text import listed
+from tester.course.submission.folders_and_archives import (
+    ARCHIVES,
+    MOST_FILE,
+    FileType,
+    FolderSource,
+    Member,
+    Refused,
+    SubmissionSource,
+)
+from tester.course.submission.imported_modules import imported_modules, module_of
+from tester.course.submission.submission_names import PACKAGES, folder_list, is_name
+from tester.parts import ELECTIVE, packages_of
+
+__all__ = [
+    "MOST_FILES", "OTHER_ARCHIVES", "NothingToGrade", "checked", "files_of", "is_passed_over", "one_line", "plain_path",
+]  # fmt: skip
+
+MOST_FILES = 300
+MOST_TOTAL = 4 << 20
+"""The most bytes in all graded files of a submission."""
+MOST_LEFT_OUT = 50
+OTHER_ARCHIVES = (".rar", ".7z", ".gz", ".xz", ".bz2", ".zst")
+"""Names of archives that cannot be read end like this."""
+
+_MOST_NOTES = 5
+_MOST_PATH = 4096
+_MOST_FOLDERS = 64
+_NOT_LOOKED_INTO = ("__MACOSX", "__pycache__")
+_COOKIE = re.compile(rb"^[ \t\f]*#.*?coding[:=][ \t]*([-\w.]+)")
+_NO_CODE = re.compile(rb"[ \t\f]*(?:#.*)?")
+_UTF_8 = ("utf-8", "utf8", "utf_8", "utf-8-sig")
+
+
+class NothingToGrade(Refused):
+    """None of the graded packages has Python files where they are looked for."""
+
+
+def one_line(text: str) -> str:
+    return "".join(c if c.isprintable() else "?" for c in text)[:500]
+
+
+def files_of(source: SubmissionSource, parts: Collection[str] = ()) -> tuple[dict[str, bytes], list[str], list[str]]:
+    """The graded files, the paths of all others, and notes for the student.
+
+    Args:
+        parts: the parts that are graded. A faulty file or package that they do not import is left out, with a note.
+            If empty, every file counts as imported.
+
+    Raises:
+        Refused: there is nothing to grade, or something is not allowed.
+    """
+    members = list(checked(source.members()))
+    needed = {package for part in parts for package in packages_of(part)}
+    try:
+        return _files_among(source, members, needed)
+    except Refused as refusal:
+        # What is wrong with the folder of an elective part must not cost the points of the other parts.
+        there, elective = {_package_of(member) for member in members}, {*ELECTIVE.values()}
+        spare = [each for each in PACKAGES if each in there and (each in elective or (needed and each not in needed))]
+        for packages in (some for count in range(len(spare)) for some in itertools.combinations(spare, count + 1)):
+            rest = [member for member in members if _package_of(member) not in packages]
+            with contextlib.suppress(Refused):
+                files, left_out, notes = _files_among(source, rest, needed)
+                if imported_modules(needed, files).isdisjoint({*packages} - elective):
+                    note = f"nothing of {_list(packages)} was taken: {one_line(str(refusal))}"
+                    return files, left_out, [note, *notes]
+        raise
+
+
+def _package_of(member: Member) -> str:
+    """The package that a file would be in, at the top or one folder down; "" if none."""
+    names = {_alike(part) for part in plain_path(member.path).split("/")[:2]}
+    return next((package for package in PACKAGES if package in names), "")
+
+
+def _files_among(
+    source: SubmissionSource, members: Sequence[Member], needed: Collection[str]
+) -> tuple[dict[str, bytes], list[str], list[str]]:
+    written: dict[str, Member] = {}
+    for member in members:
+        path = plain_path(member.path)
+        if path in written and {member.kind, written[path].kind} != {FileType.FOLDER}:
+            raise Refused(f"{path!a} occurs twice")
+        written[path] = member
+    plain = [Member(plain_path(member.path), member.kind) for member in members]
+    root = _root_of(plain)
+    wanted: dict[str, str] = {}
+    left_out: list[str] = []
+    faults: dict[str, Refused] = {}
+    for member in plain:
+        path = member.path.removeprefix(root)
+        try:
+            if member.path.startswith(root) and _is_wanted(Member(path, member.kind)):
+                wanted[path] = written[member.path].path
+            elif member.kind is not FileType.FOLDER:
+                left_out.append(member.path)
+        except Refused as fault:
+            faults[path] = fault
+    files: dict[str, bytes] = {}
+    while unread := {path: name for path, name in wanted.items() if path not in files}:
+        _check_clashes(wanted)
+        if len(wanted) > MOST_FILES:
+            raise Refused(f"it has {len(wanted)} Python files to grade; at most {MOST_FILES} are allowed")
+        contents = source.read(set(unread.values()))
+        files = dict(sorted((files | {path: contents[name] for path, name in unread.items()}).items()))
+        if sum(map(len, files.values())) > MOST_TOTAL:
+            raise Refused(f"its files have more than {MOST_TOTAL >> 20} MiB")
+        wanted |= _helpers(source, written, root, [files[path] for path in unread])
+    left_out = [path for path in left_out if not (path.startswith(root) and path.removeprefix(root) in wanted)]
+    for path in sorted(wanted):
+        try:
+            _check_source(path, files[path])
+        except Refused as fault:
+            faults[path] = fault
+            del files[path]
+    used = imported_modules(needed, files) if faults else set()
+    for path, reason in faults.items():
+        if not (needed and files) or module_of(path) in used:
+            raise reason
+    unused = [f"not taken, and not imported by the graded parts: {one_line(str(each))}" for each in faults.values()]
+    notes = [*unused[:_MOST_NOTES], *_notes(left_out, root)]
+    return files, _shortened([*left_out, *(root + path for path in faults)]), notes
+
+
+def _helpers(
+    source: SubmissionSource, written: Mapping[str, Member], root: str, sources: Iterable[bytes]
+) -> dict[str, str]:
+    """Path below `root` -> path in `source`, for the modules and packages beside the graded ones that these import."""
+    imports = (each for text in sources if len(text) <= MOST_FILE for each in outline_of(text).imports)
+    names = {each.module.partition(".")[0] for each in imports if not each.level} - {*PACKAGES}
+    names = {name for name in names if may_be_a_helper(name)}
+    members = dict(written)
+    if isinstance(source, FolderSource):
+        members |= {each.path: each for name in sorted(names) for each in checked(source.helper_package(root + name))}
+    below = {path.removeprefix(root): member for path, member in members.items() if path.startswith(root)}
+    return {
+        path: member.path
+        for path, member in below.items()
+        if member.kind is FileType.FILE and is_name(path) and path.partition("/")[0].removesuffix(".py") in names
+    }
+
+
+def checked(members: Iterable[Member]) -> Iterator[Member]:
+    """Yields `members`, but refuses paths that only a malicious or faulty program writes."""
+    for member in members:
+        path = member.path
+        shown = ascii(path[:100])
+        if len(path) > _MOST_PATH or path.count("/") > _MOST_FOLDERS:
+            raise Refused(f"the path {shown} is too long")
+        if path.startswith(("/", "\\")) or re.match("[A-Za-z]:", path):
+            raise Refused(f"the path {shown} is absolute")
+        parts = path.split("/")
+        if ".." in parts or ".." in path.split("\\"):
+            raise Refused(f"the path {shown} leads out of the submission")
+        if any(len(part) > 255 for part in parts):
+            raise Refused(f"the path {shown} has a name of more than 255 characters")
+        if "\\" in path and any(package in path.split("\\") for package in PACKAGES):
+            raise Refused(f"the path {shown} uses \\ instead of /; pack it with another program")
+        if plain_path(path):
+            yield member
+
+
+def plain_path(path: str) -> str:
+    """The path without ./, // and a trailing /."""
+    return "/".join(part for part in path.split("/") if part not in ("", "."))
+
+
+def is_passed_over(parts: Sequence[str]) -> bool:
+    return any(part.startswith(".") or part in _NOT_LOOKED_INTO for part in parts)
+
+
+def _alike(text: str) -> str:
+    """A form of `text` that is equal for names which some file system, or Python, treats as the same."""
+    return unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold())
+
+
+def _root_of(members: Sequence[Member]) -> str:
+    """The folder that contains the graded packages, with a trailing /; "" if they are at the top.
+
+    Raises:
+        Refused: there is no such folder, or there are several.
+    """
+    found: dict[str, set[str]] = {}
+    deeper = loose = ""
+    projects = _projects(members)
+    for member in members:
+        parts = member.path.split("/")
+        if is_passed_over(parts):
+            continue
+        is_code = parts[-1].endswith(".py") if member.kind is FileType.FILE else member.kind is not FileType.FOLDER
+        for place, part in enumerate(parts[:-1] if member.kind is FileType.FILE else parts):
+            if "/".join(parts[: place + 1]) in projects:
+                continue
+            if _alike(part) in PACKAGES and part not in PACKAGES and place < 2 and is_code:
+                raise Refused(f"the folder {part!a} must be called {_alike(part)}")
+            if part in PACKAGES and (is_code or place > 1):
+                if place < 2:
+                    found.setdefault("".join(f"{each}/" for each in parts[:place]), set()).add(part)
+                else:
+                    deeper = f"{part}/ is in {'/'.join(parts[:place])}/: hand in that folder"
+                break
+        else:
+            loose = loose or (member.path if is_code and member.kind is FileType.FILE else "")
+    if not found:
+        hint = f"; {deeper}" if deeper else f"; there is {loose}: put it into the folder of its part" if loose else ""
+        archives = [member.path for member in members if member.path.lower().endswith((*ARCHIVES, *OTHER_ARCHIVES))]
+        if archives:
+            hint += f"; archives inside it, such as {archives[0]!a}, are not opened"
+        raise NothingToGrade(
+            f"there are no Python files in {folder_list(PACKAGES)} at its top or one folder down{hint}"
+        )
+    if "" in found:
+        elsewhere = [root for root in found if root and found[root] - found[""]]
+        if elsewhere:
+            raise Refused(
+                f"{_list(found[''])} is at its top, but {_list(found[elsewhere[0]])} in {elsewhere[0]}: "
+                "put both at the top"
+            )
+        return ""
+    if len(found) > 1:
+        where = " and ".join(sorted(found)[:3])
+        packages = set().union(*found.values())
+        raise Refused(f"{folder_list(packages)} is in several folders, {where}: hand in only one")
+    return next(iter(found))
+
+
+def _projects(members: Sequence[Member]) -> set[str]:
+    """Folders that contain a graded package. They may be called raft themselves, like a clone of a repository Raft."""
+    code = {member.path for member in members if member.kind is FileType.FILE and member.path.endswith(".py")}
+    inside = re.compile(rf"((?:[^/]+/)?[^/]+)/(?:{'|'.join(PACKAGES)})/")
+    found = {match[1] for match in map(inside.match, code) if match}
+    return {folder for folder in found if f"{folder}/__init__.py" not in code}
+
+
+def _list(packages: Iterable[str]) -> str:
+    return listed(f"{package}/" for package in sorted(packages))
+
+
+def _is_wanted(member: Member) -> bool:
+    """Whether a file is graded. Its path begins at the submission's root.
+
+    Raises:
+        Refused: it is in a graded package, but is not allowed there.
+    """
+    path, parts = member.path, member.path.split("/")
+    if parts[0] not in PACKAGES or is_passed_over(parts):
+        return False
+    if member.kind not in (FileType.FILE, FileType.FOLDER):
+        raise Refused(f"{path!a} is {member.kind.value}; only files and folders are allowed")
+    if member.kind is FileType.FILE and len(parts) == 1:
+        raise Refused(f"{path} is a file but must be a folder")
+    if member.kind is FileType.FOLDER or not path.endswith(".py"):
+        return False
+    if is_name(path):
+        return True
+    if not (path.isascii() and path.isprintable()):
+        raise Refused(f"{path!a} has characters other than A-Z, a-z, 0-9 and _ in its name; rename it")
+    return False  # no import statement can name it
+
+
+def _check_clashes(paths: Iterable[str]) -> None:
+    """Refuses two names that some file system would treat as the same."""
+    known: dict[str, str] = {}
+    for path in sorted(paths):
+        parts = path.split("/")
+        for end in range(1, len(parts) + 1):
+            name = "/".join(parts[:end])
+            other = known.setdefault(_alike(name), name)
+            if other != name:
+                raise Refused(f"{other} and {name} are the same name on some systems; rename one")
+
+
+def _check_source(path: str, content: bytes) -> None:
+    if len(content) > MOST_FILE:
+        raise Refused(f"{path} has more than {MOST_FILE >> 10} KiB")
+    try:
+        content.decode("utf-8")
+    except UnicodeDecodeError as error:
+        raise Refused(f"{path} is not UTF-8 (byte {error.start}); save it as UTF-8") from None
+    if b"\0" in content:
+        raise Refused(f"{path} contains a NUL byte, so it is not Python source")
+    for line in re.split(rb"\r\n|\r|\n", content.removeprefix(b"\xef\xbb\xbf"), maxsplit=2)[:2]:
+        cookie = _COOKIE.match(line)
+        if cookie and cookie[1].decode("ascii", "replace").lower() not in _UTF_8:
+            raise Refused(f"{path} declares the encoding {cookie[1][:40]!a}; save it as UTF-8 and remove that line")
+        if cookie or not _NO_CODE.fullmatch(line):  # then Python ignores the second line
+            break
+
+
+def _shortened(paths: list[str]) -> list[str]:
+    shown = [one_line(path) for path in sorted(paths)[:MOST_LEFT_OUT]]
+    more = len(paths) - len(shown)
+    return [*shown, f"… and {more} more"] if more else shown
+
+
+def _notes(left_out: Sequence[str], root: str) -> list[str]:
+    notes = []
+    archives = [path for path in left_out if path.lower().endswith((*ARCHIVES, *OTHER_ARCHIVES))]
+    if archives:
+        notes.append(f"{one_line(archives[0])} is an archive and was not opened")
+    strange = [
+        path for path in left_out
+        if path.startswith(tuple(f"{root}{each}/" for each in PACKAGES)) and path.lower().endswith(".py")
+        and not is_passed_over(path.split("/"))
+    ]  # fmt: skip
+    if strange:
+        notes.append(f"{one_line(strange[0])} was not taken: Python cannot import a file of that name")
+    return notes

@@ -1,0 +1,33 @@
+"""Writes the archive that a student hands in, from the files that `tester check` grades."""
+
+from __future__ import annotations
+
+import zipfile
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from labrpc.storage.files import replacing
+from tester.course.commands import on_os_error
+from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.given_files import own_files
+
+__all__ = ["write_hand_in"]
+
+
+def write_hand_in(submission: Submission, path: Path) -> int:
+    """Writes a zip to `path`, and returns the number of its files. Given files are added again by the grading.
+
+    Raises:
+        UsageError: `path` does not end in .zip, or cannot be written.
+    """
+    if path.suffix.lower() != ".zip":
+        raise UsageError(f"--hand-in {path} must end in .zip; name a file such as hand-in.zip")
+    files = own_files(submission.files)
+    with (
+        on_os_error(f"--hand-in {path} cannot be written"),
+        replacing(path) as new,
+        zipfile.ZipFile(new, "w", zipfile.ZIP_DEFLATED) as archive,
+    ):
+        for name, source in sorted(files.items()):
+            archive.writestr(name, source)
+    return len(files)

@@ -1,0 +1,506 @@
+"""Reads submissions, which are untrusted: folders, archives, git repositories, or a folder or archive of many.
+
+    PATH or PATH@REV --find--> submissions --read, each in its own process--> one Submission or Refusal for each student
+
+A class may be as a course system's download has it: see `tester.instructor.intake.download_names`.
+What cannot be graded is refused, with a reason; the others are graded.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import shutil
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from labrpc.errors import UsageError
+from tester.course.commands import on_os_error
+from tester.course.runs.grades_database import FILE as GRADES
+from tester.course.runs.jobs_and_outcomes import Refusal, Submission
+from tester.course.submission.folders_and_archives import (
+    ARCHIVES,
+    MOST_ARCHIVE,
+    FolderSource,
+    Refused,
+    SubmissionSource,
+    archive_source,
+    is_archive,
+    plain_name,
+)
+from tester.course.submission.git_repositories import GitSource, git_folder
+from tester.course.submission.given_files import completed, given_paths, own_files
+from tester.course.submission.graded_files import (
+    MOST_FILES,
+    OTHER_ARCHIVES,
+    NothingToGrade,
+    files_of,
+    is_passed_over,
+    one_line,
+)
+from tester.course.submission.imported_modules import imported_modules, module_of
+from tester.course.submission.limited_process import Overrun, apart
+from tester.course.submission.skeleton import skeleton
+from tester.course.submission.submission_names import PACKAGES, folder_list, readable, safe_name
+from tester.instructor.intake.class_archives import ClassArchive, archives_below
+from tester.instructor.intake.download_names import METADATA, Owner, is_download, owners_in, submitters_in
+from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student, one_of
+from tester.instructor.intake.upload_hash import upload_hash
+from tester.parts import packages_of
+
+__all__ = ["MOST_FILES", "Taken", "digest_of", "doubtful", "passed_over", "take_all", "take_folder", "uncommitted"]
+
+Deadlines = Callable[[str], float | None]
+"""The name of a repository's folder -> its deadline in seconds since 1970, or None."""
+
+_FEW = 5
+"""This many folders with a raft/ are taken for a class without asking; fewer may be versions of one student's work."""
+_MOST_METADATA = 64 << 20
+_MOST_ARCHIVES = 8
+"""The most archives of one student that are opened to find the submission."""
+
+_BUNDLE = ".bundle"
+_LOOSE = (*OTHER_ARCHIVES, ".py", _BUNDLE)
+"""Endings of files that were probably handed in as work, but in a form that cannot be graded."""
+_DOCUMENTS = (".docx", ".xlsx", ".pptx", ".odt", ".ods", ".odp")
+"""Endings of documents. They are zip files inside, but never submissions."""
+
+
+def take_all(
+    arguments: Sequence[str],
+    *,
+    parts: Collection[str] = (),
+    until: Deadlines = lambda name: None,
+) -> list[Taken]:
+    """Reads all submissions that `arguments` name; returns them sorted by name.
+
+    Args:
+        arguments: paths of submissions, or of folders or archives of many; for git repositories also `path@rev`.
+        parts: the parts that are graded; see `files_of`.
+        until: commits after that time are ignored.
+
+    Raises:
+        UsageError: a path does not exist, nothing in it is a submission, or git is needed but not installed.
+    """
+    skeleton()  # cached here, so that the processes which read do not each make it
+    read = [taken for argument in arguments for taken in _take_argument(argument, parts, until)]
+    return sorted(one_for_each_student(read), key=lambda each: each.result.name)
+
+
+def passed_over(arguments: Sequence[str]) -> list[str]:
+    """The entries in folders of many submissions that `take_all` ignores, since they are not submissions."""
+    found = []
+    for folder in [_class_in(Path(argument)) for argument in arguments if _is_of_many(Path(argument))]:
+        entries = _entries(folder)
+        owned = owners_in([entry.name for entry in entries], folder.resolve().name)
+        found += [entry for entry in entries if not _may_be_submitted(entry) and entry.name not in (*owned, METADATA)]
+    archives = [path for path in map(Path, arguments) if path.is_file() and is_archive(path)]
+    return [*map(str, found), *(f"{path}: {name}" for path in archives for name in _passed_over_in(path))]
+
+
+def doubtful(taken: Sequence[Taken]) -> list[str]:
+    """Warnings about folders and archives that were taken for a class, but may be one student's work."""
+    among: dict[str, list[str]] = {}
+    for each in taken:
+        if not each.owners and Path(each.among).name != "submissions":
+            among.setdefault(each.among, []).append(each.original)
+    hint = "if it is one student's work, grade the folder that contains it"
+    return [
+        f"{place} is graded as a class: {', '.join(names)}; {hint}"
+        for place, names in among.items()
+        if place and (len(names) == 1 if Path(place).is_dir() else len(names) < _FEW)
+    ]
+
+
+def take_folder(folder: Path, *, parts: Collection[str] = (), without: Path | None = None) -> Submission | Refusal:
+    """Reads the current files in `folder`, even if it is a git repository with other files in its last commit.
+
+    Args:
+        without: a file at its top that is not part of it.
+    """
+    ignored = without.name if without is not None and without.resolve().parent == folder.resolve() else ""
+    return _take(folder.resolve().name, lambda: FolderSource(folder, ignored), parts).result
+
+
+def uncommitted(folder: Path, submission: Submission, parts: Collection[str]) -> list[str]:
+    """Returns the graded files in `folder` that differ from its last commit; none if it has no commit with work."""
+    if not ((folder / ".git").is_dir() and shutil.which("git")):
+        return []
+    committed = _take(folder.name, lambda: GitSource(folder / ".git"), parts).result
+    return _differing(committed, submission)
+
+
+def digest_of(files: Mapping[str, bytes]) -> str:
+    """The digest of a submission with these files."""
+    digest = hashlib.sha256()
+    for path, content in sorted(files.items()):
+        for part in (path.encode(), content):
+            digest.update(len(part).to_bytes(8, "big"))
+            digest.update(part)
+    return digest.hexdigest()
+
+
+# ------------------------------------------------------------------ finding them
+
+
+def _take_argument(argument: str, parts: Collection[str], until: Deadlines) -> Iterator[Taken]:
+    path, rev = Path(argument), ""
+    if not path.exists() and "@" in argument:
+        text, _, rev = argument.rpartition("@")
+        path = Path(text)
+        if not path.is_dir():
+            raise UsageError(f"{argument} does not exist, and {text} is not a git repository")
+    elif not path.exists():
+        raise UsageError(f"{argument} does not exist; name a folder, an archive or a git repository (also PATH@REV)")
+    place = path.resolve()
+    owners = {name: (owner,) for name, owner in owners_in([place.name], place.parent.name).items()}
+    if _is_of_many(path) and (not rev or any(map(_is_repository, _entries(_class_in(path))))):
+        taken = [replace(each, among=str(path) if rev else argument) for each in _take_entries(path, parts, rev, until)]
+    elif rev or (path.is_dir() and _is_repository(path)):
+        taken = [_take_repository(path, parts, rev, until(readable(place.name)))]
+    elif path.is_file():
+        taken = list(_take_file(path, parts, is_one=bool(owners), is_alone=True))
+    else:
+        taken = [_take_student(path, parts)]
+    for each in taken:
+        yield _with_content(_owned(each, place.name, owners), path)
+
+
+def _with_content(taken: Taken, argument: Path) -> Taken:
+    """Gives a refusal the hash of what was handed in. `argument` is that, or the class that it is in."""
+    if not isinstance(taken.result, Refusal):
+        return taken
+    place, entry = (Path(taken.among), taken.handed_in) if taken.among else (argument, "")
+    try:
+        content = apart(lambda: upload_hash(_class_in(place) if entry and place.is_dir() else place, entry))
+    except Refused:
+        return taken
+    return replace(taken, result=replace(taken.result, content=content))
+
+
+def _is_of_many(path: Path) -> bool:
+    if not path.is_dir() or _is_repository(path) or any((path / package).is_dir() for package in PACKAGES):
+        return False
+    place = path.resolve()
+    return not owners_in([place.name], place.parent.name)
+
+
+def _class_in(folder: Path) -> Path:
+    """The folder that contains the class: `folder`, or the only one in it, if that is a course system's download."""
+    entries = [entry for entry in _entries(folder) if _may_be_submitted(entry)]
+    if len(entries) != 1 or entries[0].is_symlink() or not entries[0].is_dir() or not _is_of_many(entries[0]):
+        return folder
+    inner = entries[0]
+    return _class_in(inner) if is_download([each.name for each in _entries(inner)], inner.name) else folder
+
+
+def _take_entries(path: Path, parts: Collection[str], rev: str, until: Deadlines) -> Iterator[Taken]:
+    """Reads the submissions in a folder of many."""
+    folder = _class_in(path)
+    owners = _owners([entry.name for entry in _entries(folder)], folder.resolve().name, lambda: FolderSource(folder))
+    entries = [entry for entry in _entries(folder) if _may_be_submitted(entry) or entry.name in owners]
+    if not entries:
+        raise UsageError(
+            f"{folder} contains no submission: no {folder_list(PACKAGES)}, and no folder, archive or repository"
+        )
+    for entry in entries:
+        if entry.is_symlink():
+            taken = [_refusal(entry.name, "it is a symbolic link")]
+        elif entry.is_dir() and _is_repository(entry):
+            taken = [_take_repository(entry, parts, rev, until(readable(entry.name)))]
+        elif rev:
+            taken = [_refusal(entry.name, f"it is not a git repository, so it has no commit {rev}")]
+        elif entry.is_dir():
+            taken = [_take_student(entry, parts)]
+        else:
+            taken = list(_take_file(entry, parts, is_one=entry.name in owners, is_alone=False))
+        yield from (_owned(each, entry.name, owners) for each in taken)
+
+
+def _owners(
+    names: Collection[str], folder: str, source: Callable[[], SubmissionSource]
+) -> dict[str, tuple[Owner, ...]]:
+    """The owner of each submission in a download. Gradescope's list is read from `source`, which has the same files."""
+    found: dict[str, tuple[Owner, ...]] = {name: (owner,) for name, owner in owners_in(names, folder).items()}
+    if METADATA in names:
+        submitters = _submitters(source)
+        for name, students in submitters.items():
+            if name in names:
+                found[name] = tuple(
+                    Owner(who, "Gradescope", email or sid, also=(email, sid)) for who, email, sid in students
+                )
+    return found
+
+
+def _submitters(source: Callable[[], SubmissionSource]) -> dict[str, list[tuple[str, str, str]]]:
+    """Reads Gradescope's list in a process of its own.
+
+    Raises:
+        UsageError: that does not work, so nobody knows whose the submissions are.
+    """
+
+    def read() -> dict[str, list[tuple[str, str, str]]]:
+        try:
+            files = source()
+            paths = [each.path for each in files.members() if each.path.rpartition("/")[2] == METADATA]
+            path = min(paths, key=lambda path: path.count("/"))  # students may have a file of that name, too
+            return submitters_in(files.read([path], _MOST_METADATA)[path])
+        except ImportError:
+            raise UsageError(f"{METADATA} cannot be read without PyYAML: pip install pyyaml") from None
+        except (Refused, ValueError) as error:
+            raise UsageError(one_line(str(error))) from None
+
+    try:
+        return dict(apart(read))
+    except Overrun as error:
+        raise UsageError(f"{METADATA} cannot be read: {error}") from None
+
+
+def _entries(folder: Path) -> list[Path]:
+    with on_os_error(f"{folder} cannot be read"):
+        return sorted(folder.iterdir())
+
+
+def _may_be_submitted(entry: Path) -> bool:
+    """Whether an entry in a folder of many may be a submission, rather than a list of names or earlier grades."""
+    if is_passed_over([entry.name]) or (entry / GRADES).exists():
+        return False
+    if entry.name.lower().endswith(_DOCUMENTS) and entry.is_file():
+        return False
+    return entry.is_symlink() or entry.is_dir() or is_archive(entry) or _is_loose(entry.name)
+
+
+def _owned(taken: Taken, name: str, owners: Mapping[str, tuple[Owner, ...]]) -> Taken:
+    """`taken` with its owners, if it is what is called `name`, and not from a class inside that."""
+    if taken.among:
+        return taken
+    return replace(taken, handed_in=readable(name), owners=owners.get(name, ()))
+
+
+# ------------------------------------------------------------------ files
+
+
+def _take_file(path: Path, parts: Collection[str], *, is_one: bool, is_alone: bool) -> Iterator[Taken]:
+    """Reads a file that was handed in.
+
+    Args:
+        is_one: it is known to be one student's.
+        is_alone: the user has named it, so that it may also be a class without the names of a course system.
+    """
+    if not is_archive(path) and (is_one or _is_loose(path.name)):
+        yield _refusal(path.stem, _why_loose(path.name))
+    elif is_one:
+        yield _take(plain_name(path.name), lambda: archive_source(path), parts)
+    else:
+        yield from _take_archive(path, parts, only_downloads=not is_alone)
+
+
+def _why_loose(name: str) -> str:
+    """Why the file `name`, which is no archive that can be read, is refused."""
+    if name.lower().endswith(".py"):
+        return f"{name} is a single file; hand in an archive or a folder with the whole package, such as raft/"
+    if name.lower().endswith(_BUNDLE):
+        return f"{name} is a git bundle; clone it (git clone {name}), and hand in the clone"
+    if name.lower().endswith(OTHER_ARCHIVES):
+        return f"{name} is an archive that cannot be read; hand in one of {', '.join(ARCHIVES)}"
+    return f"{name} is not an archive; hand in one with the whole package, such as raft/"
+
+
+def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -> Iterator[Taken]:
+    """Reads an archive of one submission or of many."""
+    name = plain_name(path.name)
+
+    def look() -> dict[str, Any]:
+        archive = ClassArchive(path, only_downloads=only_downloads)
+        if not archive.names:
+            return _said(lambda: archive_source(path), parts)
+        students = [
+            (
+                readable(each),
+                _said(partial(archive.source_of, each), parts) if archive.is_folder(each) else {"loose": True},
+                [os.fsencode(path) for path in archive.archives(each)],
+            )
+            for each in archive.names
+        ]
+        return {"folder": readable(archive.folder or path.stem), "students": students}
+
+    said = _apart(look)
+    if "students" not in said:
+        yield _taken(name, said)
+        return
+    students = said["students"]
+    owners = _owners([each for each, _, _ in students], said["folder"], lambda: archive_source(path, is_class=True))
+    for each, found, archives in students:
+        if each in owners or archives or "loose" not in found or _is_loose(each):
+            taken = _take_from_archive(path, each, found, archives, parts)
+            yield replace(_owned(taken, each, owners), among=str(path))
+
+
+def _is_loose(name: str) -> bool:
+    return name.lower().endswith(_LOOSE)
+
+
+def _passed_over_in(path: Path) -> list[str]:
+    """The files in an archive of a class that are nobody's."""
+
+    def look() -> list[str]:
+        archive = ClassArchive(path, only_downloads=False)
+        known = {METADATA, *owners_in(archive.names, archive.folder or path.stem)}
+        loose = [name for name in archive.names if not archive.is_folder(name) and not archive.archives(name)]
+        return [readable(name) for name in loose if name not in known and not _is_loose(name)]
+
+    try:
+        return list(apart(look))
+    except Refused:
+        return []
+
+
+def _take_from_archive(
+    path: Path, name: str, said: dict[str, Any], archives: list[bytes], parts: Collection[str]
+) -> Taken:
+    """The submission of one student in an archive of many: a folder that was read, or archives inside."""
+    if archives and ("loose" in said or "nothing" in said):
+        return _take_inner(
+            plain_name(name) if "loose" in said else name, lambda: archive_source(path, is_class=True), archives, parts
+        )
+    if "loose" in said:
+        return _refusal(Path(name).stem, _why_loose(name))
+    return _taken(readable(name), said)
+
+
+# ------------------------------------------------------------------ folders and repositories
+
+
+def _is_repository(path: Path) -> bool:
+    try:
+        return git_folder(path) is not None
+    except Refused:
+        return True  # it is refused when it is read
+
+
+def _take_repository(path: Path, parts: Collection[str], rev: str, until: float | None) -> Taken:
+    def source() -> GitSource:
+        folder = git_folder(path)
+        if folder is None:
+            raise UsageError(f"{path}@{rev} names a revision, but {path} is not a git repository")
+        return GitSource(folder, rev or "HEAD", until)
+
+    taken = _take(path.resolve().name.removesuffix(".git"), source, parts)
+    if rev in ("", "HEAD") and until is None and (path / ".git").is_dir():
+        return _compared(taken, take_folder(path, parts=parts))
+    return taken
+
+
+def _compared(taken: Taken, beside: Submission | Refusal) -> Taken:
+    """Adds a note if the working tree differs from the graded commit: the student may have forgotten to commit."""
+    result = taken.result
+    if isinstance(result, Refusal) or not (paths := _differing(result, beside)):
+        return taken
+    note = f"the last commit is graded, but {paths[0]} in the folder differs from it"
+    return replace(taken, result=replace(result, notes=(*result.notes, note)))
+
+
+def _differing(first: Submission | Refusal, second: Submission | Refusal) -> list[str]:
+    if isinstance(first, Refusal) or isinstance(second, Refusal):
+        return []
+    return sorted({path for path, _ in own_files(first.files).items() ^ own_files(second.files).items()})
+
+
+def _take_student(folder: Path, parts: Collection[str]) -> Taken:
+    """Reads a student's folder. If it has no graded package, the submission is an archive in it."""
+    name = folder.resolve().name
+
+    def look() -> dict[str, Any]:
+        said = _said(lambda: FolderSource(folder), parts)
+        if "nothing" in said:
+            said["archives"] = [os.fsencode(path) for path in archives_below(FolderSource(folder))]
+        return said
+
+    said = _apart(look)
+    if said.get("archives"):
+        return _take_inner(name, lambda: FolderSource(folder), said["archives"], parts)
+    return _taken(name, said)
+
+
+def _take_inner(
+    name: str, source: Callable[[], SubmissionSource], archives: Sequence[bytes], parts: Collection[str]
+) -> Taken:
+    """Reads the archives of one student that are inside `source`, and chooses the one that is the submission.
+
+    Args:
+        archives: their paths there, as bytes: not every name is text.
+    """
+    found: dict[str, Taken] = {}
+    for path in map(os.fsdecode, archives[:_MOST_ARCHIVES]):
+        taken = _take(name, lambda path=path: archive_source(source().read([path], MOST_ARCHIVE)[path]), parts)  # type: ignore[misc]
+        file = readable(path.rpartition("/")[2])
+        if isinstance(taken.result, Refusal):
+            taken = _refusal(name, f"{file}: {taken.result.reason}")
+        found[file] = taken
+    return one_of(found)
+
+
+# ------------------------------------------------------------------ taking one
+
+
+def _take(name: str, make_source: Callable[[], SubmissionSource], parts: Collection[str]) -> Taken:
+    """Reads one submission in its own process."""
+    return _taken(name, _apart(lambda: _said(make_source, parts)))
+
+
+def _apart(look: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+    """What `look` says in a process of its own; a refusal if it raises one, or exceeds the limits."""
+    try:
+        return dict(apart(look))
+    except Refused as error:
+        return {"refused": str(error)}
+
+
+def _said(make_source: Callable[[], SubmissionSource], parts: Collection[str]) -> dict[str, Any]:
+    """Reads one submission; returns plain data, which `_taken` turns into a `Taken` in the parent process."""
+    try:
+        source = make_source()
+        files, left_out, notes = files_of(source, parts)
+        committed_at = source.changed_at(_used(files, parts)) if isinstance(source, GitSource) else None
+        files = completed(files, skeleton())
+        needed = {package for part in parts for package in packages_of(part)} & {path.split("/")[0] for path in files}
+        if added := [path for path in given_paths(files) if path.partition("/")[0] in needed]:
+            notes.append(f"not in the submission, so taken from the skeleton: {', '.join(added)}")
+        return {"files": files, "left_out": left_out, "notes": notes, "committed_at": committed_at}
+    except NothingToGrade as error:
+        return {"refused": one_line(str(error)), "nothing": True}
+    except Refused as error:
+        return {"refused": one_line(str(error))}
+
+
+def _used(files: Mapping[str, bytes], parts: Collection[str]) -> list[str]:
+    """The files that the graded parts may use. Work on a later part does not make them late."""
+    packages = {package for part in parts for package in packages_of(part)}
+    modules = imported_modules(packages, files)
+    return [path for path in files if not parts or path.partition("/")[0] in packages or module_of(path) in modules]
+
+
+def _taken(name: str, said: dict[str, Any]) -> Taken:
+    if "refused" in said:
+        return _refusal(name, said["refused"])
+    files = said["files"]
+    submission = Submission(
+        name=safe_name(name),
+        digest=digest_of(files),
+        files=files,
+        left_out=tuple(said["left_out"]),
+        notes=tuple(said["notes"]),
+        original=_original(name),
+    )
+    return Taken(submission, said["committed_at"])
+
+
+def _refusal(name: str, reason: str) -> Taken:
+    return Taken(Refusal(safe_name(name), one_line(reason), _original(name)))
+
+
+def _original(name: str) -> str:
+    return "" if safe_name(name) == name else readable(name)

@@ -1,0 +1,76 @@
+"""Reads a history in whichever notation it is, as its first lines tell.
+
+bytes --gzip, UTF-16--> lines --+--> JSON --+--> history_file: operations
+                                +--> EDN ---+--> jepsen_events: events
+                                +--> a log -+
+"""
+
+from __future__ import annotations
+
+import codecs
+import gzip
+import io
+import itertools
+import re
+import zlib
+from collections.abc import Iterator
+from typing import IO, Any, Final
+
+from labrpc.errors import UsageError
+from tester.histories.history_file import History, history_of, lines_of
+from tester.histories.jepsen import refuse_list_append
+from tester.histories.jepsen_events import JepsenEvent, edn_events, json_events, log_events
+from tester.histories.json_values import read_values
+
+__all__ = ["FORMATS", "read_any"]
+
+FORMATS: Final = ("auto", "jsonl", "edn")
+
+_JSON: Final = re.compile(r'\[?\s*\{\s*["}]')
+_EDN: Final = re.compile(r"[\[(]?[\s,]*([{;\])]|#[\w:])")
+_TELLING_LINES: Final = 3
+
+
+def read_any(file: IO[bytes], model_name: str | None = None, file_format: str = "auto") -> History | list[JepsenEvent]:
+    """The history in `file` if it is in the lab's own format, else its events.
+
+    Raises:
+        UsageError: it holds neither.
+        OSError: it cannot be read.
+    """
+    try:
+        return _read(_text_lines(file), model_name, file_format)
+    except (EOFError, zlib.error, UnicodeError) as error:
+        raise UsageError(f"it is damaged or cut off: {error}") from error
+
+
+def _text_lines(file: Any) -> Iterator[str]:
+    buffered = io.BufferedReader(file)
+    head = buffered.peek(6)
+    if head.startswith(b"\x1f\x8b"):
+        return _text_lines(gzip.GzipFile(fileobj=buffered))
+    if head.startswith(b"JEPSEN"):
+        raise UsageError("it is Jepsen's binary store; check the history.edn or history.txt beside it")
+    if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return io.TextIOWrapper(buffered, "utf-16")
+    return lines_of(buffered, strict=False)
+
+
+def _read(lines: Iterator[str], model_name: str | None, file_format: str) -> History | list[JepsenEvent]:
+    lines, ahead = itertools.tee(lines)
+    beginning = "\n".join(itertools.islice(filter(None, map(str.strip, ahead)), _TELLING_LINES))
+    del ahead  # or it would keep every line
+    if not beginning:
+        raise UsageError("it is empty")
+    if file_format == "jsonl" or (file_format == "auto" and _JSON.match(beginning)):
+        values = read_values(lines)
+        first: tuple[int, Any] = next(values, (1, {}))
+        if isinstance(first[1], dict) and first[1].keys() & {"format", "input"}:
+            return history_of(itertools.chain([first], values), model_name)
+        events = list(json_events(itertools.chain([first], values)))
+    else:
+        events = list((edn_events if _EDN.match(beginning) else log_events)(lines))
+    if not any(event.type != "info" for event in events):
+        raise UsageError("it contains no client's operation in the lab's format or in Jepsen's")
+    refuse_list_append(events)
+    return events

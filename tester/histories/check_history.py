@@ -1,0 +1,222 @@
+"""The command `tester check-history`: checks whether a recorded history is linearizable.
+
+file or stdin --> any_history --> verdict --> text, HTML page, or JSON
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from rich.console import Console
+from rich.progress import BarColumn, DownloadColumn, Progress, TextColumn, TimeElapsedColumn
+from rich.text import Text
+
+from labrpc.errors import HarnessError, UsageError
+from labrpc.virtual.untrusted_child import harmless
+from tester.histories.any_history import FORMATS, read_any
+from tester.histories.history_file import History
+from tester.histories.jepsen import JepsenOptions
+from tester.histories.jepsen_events import JepsenEvent
+from tester.histories.jepsen_notation import NOTATIONS
+from tester.histories.named_models import KNOWN_MODELS
+from tester.histories.verdict import CheckedHistory, judge
+from tester.porcupine import (
+    CheckResult,
+    Contradiction,
+    HistoryError,
+    LinearizationInfo,
+    Model,
+    ModelError,
+    Operation,
+    find_contradiction,
+    visualize,
+)
+from tester.porcupine.explain import where
+from tester.porcupine.time_limit import TimeLimit
+
+__all__ = ["check_history", "list_models"]
+
+_CONTRADICTION_S = 10.0
+_LONGEST_TEXT = 2_000
+_EXIT_CODES = {CheckResult.OK: 0, CheckResult.ILLEGAL: 1, CheckResult.UNKNOWN: 2}
+_STYLES = {CheckResult.OK: "bold green", CheckResult.ILLEGAL: "bold red", CheckResult.UNKNOWN: "bold yellow"}
+_HEADLINES = {
+    CheckResult.OK: "OK: the history is {}",
+    CheckResult.ILLEGAL: "ILLEGAL: the history is not {}",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class _Evidence:
+    """Why a history is illegal; empty for any other, unless its page is wanted."""
+
+    info: LinearizationInfo
+    contradiction: Contradiction | None
+
+    @property
+    def proofs(self) -> list[tuple[Operation, str]]:
+        """The operations of the contradiction, each with what it proves."""
+        found = self.contradiction
+        if found is None:
+            return []
+        operations = (self.info.partitions[found.partition][index] for index in found.operations)
+        return list(zip(operations, found.proofs, strict=True))
+
+
+def list_models(console: Console) -> None:
+    """Prints each model with operations that are legal one after the other, as Jepsen writes their completions."""
+    for name, known in KNOWN_MODELS.items():
+        console.print(Text.assemble((f"{name:16}", "bold"), known.title), soft_wrap=True)
+        example = NOTATIONS[name].example if name in NOTATIONS else "only in the lab's own format"
+        console.print(Text(f"{'':18}{example}", style="cyan"), soft_wrap=True)
+
+
+def check_history(
+    console: Console,
+    progress_console: Console,
+    *,
+    file: str,
+    model_name: str | None,
+    file_format: str,
+    timeout: float,
+    html: Path | None,
+    as_json: bool,
+    initial: str | None,
+    reading: JepsenOptions,
+) -> int:
+    """Checks the history, and returns the exit code: 0 linearizable, 1 not linearizable, 2 undecided.
+
+    Args:
+        file: a path, or "-" for stdin.
+        progress_console: shows a progress bar while the file is read, if it is a terminal.
+        timeout: seconds after which the check gives up; 0: it never does.
+        html: where to write the history as an HTML page.
+        initial, reading: see `judge`.
+
+    Raises:
+        UsageError: the file cannot be read, or does not contain a history of the model.
+    """
+    if file_format not in FORMATS:
+        raise UsageError(f"no format {file_format!r}; there are {', '.join(FORMATS)}")
+    if model_name is not None and model_name not in KNOWN_MODELS:
+        raise UsageError(f"no model {model_name!r}; there are {', '.join(KNOWN_MODELS)}: see --model list")
+    if not timeout >= 0:
+        raise UsageError(f"timeout {timeout} is negative; give seconds, or 0 for no limit")
+    if not file:
+        raise UsageError("name the file with the history, or - for stdin")
+    name = "stdin" if file == "-" else file
+    try:
+        recorded = _read(file, model_name, file_format, progress_console)
+        with progress_console.status("checking"):  # seen on a terminal only
+            limit = TimeLimit(timeout or None)
+            verdict = judge(recorded, model_name, reading, initial, limit)
+            evidence = _evidence(verdict, limit, has_page=html is not None)
+    except OSError as error:
+        raise UsageError(f"cannot read {name}: {error.strerror or error}") from error
+    except (UsageError, HistoryError) as error:
+        raise UsageError(f"{name}: {harmless(str(error), _LONGEST_TEXT)}") from error
+    except ModelError as error:
+        raise HarnessError(f"{name}: {error}") from error
+    if html is not None:
+        _write_page(verdict, evidence, html)
+    if as_json:
+        print(json.dumps(_as_json(verdict, evidence, html), ensure_ascii=console.options.ascii_only), file=console.file)
+    else:
+        for text, style in _lines(verdict, evidence, timeout, html):
+            console.print(Text(harmless(text, _LONGEST_TEXT), style=style), soft_wrap=True)
+    return _EXIT_CODES[verdict.result]
+
+
+def _read(file: str, model_name: str | None, file_format: str, console: Console) -> History | list[JepsenEvent]:
+    if file == "-":
+        return read_any(sys.stdin.buffer, model_name, file_format)
+    with open(file, "rb") as source:
+        if not console.is_terminal:
+            return read_any(source, model_name, file_format)
+        columns = (TextColumn("{task.description}", markup=False), BarColumn(), DownloadColumn(), TimeElapsedColumn())
+        with Progress(*columns, console=console, transient=True) as progress:
+            watched = progress.wrap_file(source, total=Path(file).stat().st_size, description=f"reading {file}")
+            return read_any(watched, model_name, file_format)
+
+
+def _evidence(verdict: CheckedHistory, limit: TimeLimit, *, has_page: bool) -> _Evidence:
+    info = verdict.check.info() if has_page or verdict.result is CheckResult.ILLEGAL else LinearizationInfo([])
+    return _Evidence(info, find_contradiction(verdict.model, info, timeout=limit.at_most(_CONTRADICTION_S)))
+
+
+def _write_page(verdict: CheckedHistory, evidence: _Evidence, path: Path) -> None:
+    unit = verdict.history.time_unit
+    try:
+        visualize(verdict.model, evidence.info, path, time_unit=unit, contradiction=evidence.contradiction)
+    except OSError as error:
+        raise UsageError(f"cannot write {path}: {error.strerror or error}") from error
+
+
+def _lines(
+    verdict: CheckedHistory, evidence: _Evidence, timeout: float, html: Path | None
+) -> Iterator[tuple[str, str]]:
+    """(text, style) of each line that is printed."""
+    unknown = f"UNKNOWN: no verdict within {timeout:g} s; give it longer with --timeout, or 0 for no limit"
+    if verdict.is_vacuous:
+        unknown = "UNKNOWN: nothing was checked"
+    yield _HEADLINES.get(verdict.result, unknown).format(verdict.model.property), _STYLES[verdict.result]
+    if evidence.contradiction is not None:
+        yield evidence.contradiction.headline, ""
+        for place, (operation, proof) in enumerate(evidence.proofs, 1):
+            mark = f"({place}) " if evidence.contradiction.title else ""
+            yield f"  {mark}{where(operation, verdict.model.describe_operation)}: {proof}", ""
+    elif evidence.info.explanation is not None:
+        yield evidence.info.explanation, ""
+    for note in verdict.notes:
+        yield note, "yellow"
+    operations, clients, keys = _counts(verdict.history)
+    on_keys = f" on {_count(keys, 'key')}" if keys else ""
+    counts = f"{_count(operations, 'operation')} of {_count(clients, 'client')}{on_keys}"
+    yield f"{counts}, checked as {verdict.history.model_name} in {verdict.seconds:.2f} s", "dim"
+    if html is not None:
+        yield f"The history as a page: {html}", ""
+    elif verdict.result is CheckResult.ILLEGAL:
+        yield "To look at it, add: --html history.html", ""
+
+
+def _as_json(verdict: CheckedHistory, evidence: _Evidence, html: Path | None) -> dict[str, Any]:
+    operations, clients, keys = _counts(verdict.history)
+    info, model = evidence.info, verdict.model
+    return {
+        "verdict": verdict.result.value,
+        "explanation": info.explanation,
+        "culprit": info.culprit and _described(model, info.partitions[info.culprit[0]][info.culprit[1]]),
+        "contradiction": [{**_described(model, operation), "proves": proof} for operation, proof in evidence.proofs],
+        "notes": verdict.notes,
+        "model": verdict.history.model_name,
+        "operations": operations,
+        "clients": clients,
+        "keys": keys,
+        "seconds": round(verdict.seconds, 6),
+        "html": None if html is None else str(html),
+    }
+
+
+def _described(model: Model, operation: Operation) -> dict[str, Any]:
+    return {
+        "client": operation.client_id,
+        "call": operation.call_time,
+        "return": operation.return_time,
+        "description": model.describe_operation(operation.input, operation.output),
+    }
+
+
+def _counts(history: History) -> tuple[int, int, int]:
+    """(number of operations, of clients, of keys). Without keys, the store is a single object."""
+    operations = history.operations
+    keys = {key for each in operations for key in getattr(each.input, "keys", [each.input.key])} - {None}
+    return len(operations), len({operation.client_id for operation in operations}), len(keys)
+
+
+def _count(number: int, thing: str) -> str:
+    return f"{number:,} {thing}{'' if number == 1 else 's'}"

@@ -1,0 +1,280 @@
+"""Makes operations of Jepsen's events: it pairs each call with its completion.
+
+    :ok       The operation took effect, with this result.
+    :fail     It did not take effect, and is left out. That says nothing of why.
+    :info     The outcome is unknown: it may take effect at any later time. A read of which that is so is left out.
+    (none)    As :info.
+
+What a file leaves open is in `JepsenOptions`. Each such choice is returned with the operations, so that a verdict can
+say
+what it rests on.
+"""
+
+from __future__ import annotations
+
+import functools
+import math
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
+from operator import attrgetter
+from typing import Any, Final, NamedTuple
+
+from labrpc.errors import UsageError
+from tester.histories.edn import Symbol, text_of
+from tester.histories.jepsen_events import JepsenEvent
+from tester.histories.jepsen_notation import NOTATIONS, is_pair, pair
+from tester.porcupine.model import Operation
+
+__all__ = ["JepsenOptions", "Understood", "fitting_models", "refuse_list_append", "understand"]
+
+_OBSERVERS: Final = ("read", "get")
+_FALSE: Final = Symbol("false")
+
+
+@dataclass(frozen=True, slots=True)
+class JepsenOptions:
+    """What the user says of a history. None: its events decide.
+
+    Attributes:
+        keys: whether values are [key value].
+        by_time: whether `:time` orders the events, and not `:index` or the lines.
+        failed_cas_compared: whether a cas that fails without an `:error` found another value than it expected.
+        skip_nil_reads: whether a read of nil says nothing, as in Knossos.
+    """
+
+    keys: bool | None = None
+    by_time: bool | None = None
+    failed_cas_compared: bool = False
+    skip_nil_reads: bool = False
+
+
+@dataclass(slots=True)
+class Understood:
+    """A history as it was read.
+
+    Attributes:
+        time_unit: "ns", or "" if the times are the numbers of the events.
+        notes: sentences about choices that any verdict rests on.
+        unused: a sentence about what was left out, and could make a legal history illegal; "" if nothing.
+        others: other readings that the file allows, each by its end of the sentence "It is linearizable if …".
+    """
+
+    operations: list[Operation] = field(default_factory=list)
+    time_unit: str = ""
+    notes: list[str] = field(default_factory=list)
+    unused: str = ""
+    others: dict[str, JepsenOptions] = field(default_factory=dict)
+
+
+class _Call(NamedTuple):
+    """A call and its completion, if it has one, with the numbers of these events."""
+
+    asked: JepsenEvent
+    called: int
+    client: Any
+    answer: JepsenEvent | None
+    returned: int
+
+
+def understand(events: Sequence[JepsenEvent], model_name: str, reading: JepsenOptions) -> Understood:
+    """The operations of `events`, in the order of their calls.
+
+    Raises:
+        UsageError: an event does not fit the others, or the model. The message begins with its line's number.
+    """
+    found = Understood()
+    events, times = _in_order(events, reading, found)
+    calls = _calls(events)
+    notation = NOTATIONS[model_name]
+    has_keys = _has_keys(calls, model_name, reading, found)
+    input_of, output_of = (functools.lru_cache(4096)(each) for each in (notation.input_of, notation.output_of))
+    failed_cas = nil_reads = 0
+    for asked, called, client, answer, returned in calls:
+        op = notation.ops.get(asked.function)
+        if op is None:
+            raise _unknown_operation(asked, model_name, events)
+        ending, result = ("info", None) if answer is None else (answer.type, answer.value)
+        if answer is not None and ending == "fail":
+            may_have_compared = op == "cas" and answer.error is None and result == asked.value
+            failed_cas += may_have_compared
+            if not (may_have_compared and reading.failed_cas_compared):
+                continue
+        try:
+            if ending == "info":
+                if asked.function == "drain":
+                    raise ValueError("has an unknown outcome, so nobody knows how many values it took")
+                if op not in _OBSERVERS:
+                    key, value = pair(asked.value, "key value") if has_keys else (asked.key, asked.value)
+                    found.operations.append(Operation(client, input_of(op, value, key), times[called]))
+                continue
+            assert answer is not None
+            key, value, result = _keyed(asked, answer) if has_keys else (asked.key, asked.value, result)
+            key = answer.key if key is None else key
+            if op == "read" and result is None:
+                nil_reads += 1
+                if reading.skip_nil_reads:
+                    continue
+            elif result != value and op in ("write", "cas", "enqueue") and not notation.has_pairs:
+                value = _written(value, result)
+            input = input_of(op, value, key)
+            if asked.function == "drain":
+                for name, each in _drained(client, result):
+                    found.operations.append(Operation(name, input, times[called], output_of(op, each), times[returned]))
+            else:
+                output = output_of(op, result) if ending == "ok" else notation.refused
+                found.operations.append(Operation(client, input, times[called], output, times[returned]))
+        except ValueError as error:
+            raise UsageError(f"line {asked.line}: :{asked.function} {error}") from error
+    if failed_cas and not reading.failed_cas_compared:
+        found.unused = f"Left out: {failed_cas:,} failed cas. If each found another value, add --failed-cas-compared."
+    if nil_reads and not reading.skip_nil_reads:
+        found.others["a read of nil says nothing, as in Knossos: --skip-nil-reads"] = replace(
+            reading, skip_nil_reads=True
+        )
+    return found
+
+
+def _written(value: Any, result: Any) -> Any:
+    """What an operation wrote whose completion has another value than its call. A word such as "OK" says nothing."""
+    if value is None:
+        return result
+    if result is _FALSE or (type(result) is type(value) and str(result).lower() not in ("ok", ":ok")):
+        raise ValueError(f"of {text_of(value)} ends as :ok with {text_of(result)}; it must repeat its value, or :fail")
+    return value
+
+
+def _drained(client: Any, values: Any) -> Iterator[tuple[str, Any]]:
+    """A drain counts as a dequeue of each of its values, all at once, so each has a client of its own."""
+    if not isinstance(values, (tuple, frozenset)):
+        raise ValueError(f"found {text_of(values)}; it needs a collection")
+    return ((f"{client}.{number}", value) for number, value in enumerate(values, 1))
+
+
+def _in_order(
+    events: Sequence[JepsenEvent], reading: JepsenOptions, found: Understood
+) -> tuple[Sequence[JepsenEvent], Sequence[Any]]:
+    """The events in their order, and the time of each."""
+    has_indices = all(type(each.index) is int for each in events) and len({it.index for it in events}) == len(events)
+    if has_indices:
+        events = sorted(events, key=attrgetter("index"))
+    if not all(type(each.time) is int or (type(each.time) is float and math.isfinite(each.time)) for each in events):
+        if reading.by_time:
+            raise UsageError("--by-time needs a number as :time of every event")
+        return events, range(len(events))
+    by_time, times = reading.by_time, list(map(attrgetter("time"), events))
+    if all(first < second for first, second in pairwise(times)):
+        by_time = True
+    elif by_time is None:
+        by_time = not has_indices and times != sorted(times) and _rise_in_each_process(events)
+        if by_time:
+            found.notes.append("The lines are not in the order of their times. The times count; else add --by-line.")
+        else:
+            found.others["only :time orders the events: --by-time"] = replace(reading, by_time=True)
+    if not by_time:
+        return events, range(len(events))
+    found.time_unit = "ns" if all(type(time) is int for time in times) else ""
+    return sorted(events, key=attrgetter("time")), sorted(times)
+
+
+def _rise_in_each_process(events: Iterable[JepsenEvent]) -> bool:
+    latest: dict[Any, Any] = {}
+    for event in events:
+        if event.time < latest.get(event.process, event.time):
+            return False
+        latest[event.process] = event.time
+    return True
+
+
+def _calls(events: Sequence[JepsenEvent]) -> list[_Call]:
+    """A process that calls again after :info is a new client, since its last operation may still be under way."""
+    calls: dict[int, Any] = {}
+    pending: dict[Any, tuple[JepsenEvent, int, Any]] = {}
+    lives: dict[Any, int] = {}
+    for number, event in enumerate(events):
+        process = event.process
+        before = pending.pop(process, None)
+        if event.type == "invoke":
+            if before is not None:
+                raise UsageError(
+                    f"line {event.line}: process {process} calls :{event.function}, but its :{before[0].function} of "
+                    f"line {before[0].line} has not returned"
+                )
+            client = process if type(process) is int else str(process)
+            calls[number] = pending[process] = (
+                event,
+                number,
+                f"{client} ({lives[process]})" if process in lives else client,
+            )
+        elif before is None:
+            if event.type != "info":  # that is a remark, such as a fault's
+                raise UsageError(f"line {event.line}: :{event.type} of process {process}, which has nothing pending")
+        elif event.function != before[0].function:
+            raise UsageError(
+                f"line {event.line}: :{event.type} of :{event.function}, but process {process} called "
+                f":{before[0].function} on line {before[0].line}"
+            )
+        else:
+            calls[before[1]] = _Call(*before, event, number)
+            if event.type == "info":
+                lives[process] = lives.get(process, 1) + 1
+    for before in pending.values():
+        calls[before[1]] = _Call(*before, None, -1)
+    return list(calls.values())
+
+
+def _has_keys(calls: Sequence[_Call], model_name: str, reading: JepsenOptions, found: Understood) -> bool:
+    """Whether the values are [key value]. It is certain if a read asks for [key nil]: that is no value."""
+    if reading.keys is not None:
+        return reading.keys
+    notation = NOTATIONS[model_name]
+
+    def may_have_key(event: JepsenEvent) -> bool:
+        value, op = event.value, notation.ops.get(event.function)
+        if not is_pair(value) or event.key is not None or value[0] is None or (op == "txn" and type(value[0]) is tuple):
+            return False
+        return is_pair(value[1]) or not (op == "cas" or (notation.has_pairs and op not in _OBSERVERS))
+
+    if not all(call.asked.value is None or may_have_key(call.asked) for call in calls):
+        return False
+    if not calls or any(call.asked.value is None for call in calls):
+        found.others["its values are [key value]: --keys"] = replace(reading, keys=True)
+        return False
+    if not any(call.asked.value[1] in (None, (None, None)) for call in calls):
+        found.notes.append("Values are read as [key value]. If they are plain pairs, add --no-keys.")
+    return True
+
+
+def _keyed(asked: JepsenEvent, answer: JepsenEvent) -> tuple[Any, Any, Any]:
+    """(key, the call's value, the completion's value)."""
+    key, value = pair(answer.value if asked.value is None else asked.value, "key value")
+    if not is_pair(answer.value):
+        return key, value, answer.value
+    if answer.value[0] != key:
+        raise ValueError(f"of key {text_of(key)} ends with key {text_of(answer.value[0])} on line {answer.line}")
+    return key, value, answer.value[1]
+
+
+def fitting_models(events: Iterable[JepsenEvent]) -> list[str]:
+    """The names of the models that have all operations of `events`."""
+    functions = {event.function for event in events if event.type == "invoke"}
+    return [name for name, notation in NOTATIONS.items() if functions <= notation.ops.keys()]
+
+
+def _unknown_operation(event: JepsenEvent, model_name: str, events: Iterable[JepsenEvent]) -> UsageError:
+    known = ", :".join(dict.fromkeys(NOTATIONS[model_name].ops.values()))
+    advice = f"try --model {'|'.join(fitting_models(events) or ['list'])}"
+    return UsageError(
+        f"line {event.line}: :{event.function} is no operation of {model_name}; it has :{known}; {advice}"
+    )
+
+
+def refuse_list_append(events: Iterable[JepsenEvent]) -> None:
+    """Raises a `UsageError` that names the right tool if `events` are transactions that append to lists."""
+    for event in events:
+        steps = event.value if event.function == "txn" and type(event.value) is tuple else ()
+        if steps and any(type(step) is tuple and step and str(step[0]) in (":append", "append") for step in steps):
+            raise UsageError(
+                f"line {event.line}: transactions that append to lists are checked by Elle: "
+                "elle-cli --model list-append FILE"
+            )

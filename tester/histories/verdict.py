@@ -1,0 +1,168 @@
+"""The verdict on a recorded history, with all that it rests on which the file does not say.
+
+No file says where a register begins. Tests begin at nil or at 0, so a history that is legal from either is legal, and a
+note says if only 0 will do. Any other beginning could excuse a read of a value that nobody wrote. It is only mentioned,
+as are other readings of the file under which an illegal history would be legal.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from labrpc.errors import UsageError
+from tester.histories.edn import Symbol, read_forms, text_of
+from tester.histories.history_file import History
+from tester.histories.jepsen import JepsenOptions, Understood, fitting_models, understand
+from tester.histories.jepsen_events import JepsenEvent
+from tester.histories.jepsen_notation import NOTATIONS
+from tester.histories.named_models import KNOWN_MODELS, KnownModel
+from tester.porcupine import CheckResult, HistoryError, Model, Operation
+from tester.porcupine.checker import HistoryCheck
+from tester.porcupine.time_limit import TimeLimit
+
+__all__ = ["CheckedHistory", "judge"]
+
+_HINTS_S = 2.0
+"""The time for all checks that lead to a note only, unless the verdict itself took longer."""
+
+
+@dataclass(slots=True)
+class CheckedHistory:
+    """A history with the result of its check.
+
+    Attributes:
+        check: has the evidence.
+        seconds: how long the check took, without reading the file.
+        notes: sentences about what the result rests on.
+    """
+
+    history: History
+    model: Model
+    check: HistoryCheck
+    result: CheckResult
+    seconds: float = 0.0
+    notes: list[str] = field(default_factory=list)
+
+    @property
+    def is_vacuous(self) -> bool:
+        """Whether no operation has returned. Any store could have such a history."""
+        return all(operation.return_time is None for operation in self.history.operations)
+
+
+def judge(
+    recorded: History | Sequence[JepsenEvent],
+    model_name: str | None,
+    reading: JepsenOptions,
+    initial: str | None,
+    limit: TimeLimit,
+) -> CheckedHistory:
+    """Checks what `read_any` has read.
+
+    Args:
+        initial: where registers or counters begin, in EDN; None if the user does not say.
+
+    Raises:
+        UsageError: there is no model, or the events or `initial` do not fit it.
+        HistoryError: the operations are impossible.
+    """
+    known, understood = _understood(recorded, model_name, reading)
+    history = History(known.name, understood.time_unit, understood.operations)
+    beginning = () if initial is None else (_beginning(known, initial, is_json=isinstance(recorded, History)),)
+    began = time.perf_counter()
+    verdict = _checked(history, known.make(*beginning), limit)
+    is_open = known.begins == "nil" and initial is None
+    if verdict.result is CheckResult.ILLEGAL and is_open and not isinstance(recorded, History):
+        verdict = _from_zero(verdict, known, limit)
+    verdict.seconds = time.perf_counter() - began
+    verdict.notes += understood.notes
+    if verdict.result is CheckResult.OK and verdict.is_vacuous:
+        # Earlier releases stored empty histories of their own format, and these keep their verdict.
+        if not isinstance(recorded, History) or recorded.operations:
+            verdict.result = CheckResult.UNKNOWN
+        verdict.notes.append("No operation succeeded, so the history proves nothing.")
+    if verdict.result is CheckResult.OK and understood.unused:
+        verdict.notes.append(understood.unused)
+    if verdict.result is CheckResult.ILLEGAL:
+        brief = TimeLimit(limit.at_most(max(_HINTS_S, 2 * verdict.seconds)))
+        for value in _first_found(history.operations) if is_open else ():
+            if not brief.is_over and _checked(history, known.make(value), brief).result is CheckResult.OK:
+                verdict.notes.append(f"It is linearizable if registers begin at {text_of(value)}: say so by --initial.")
+        for condition, other in understood.others.items():
+            with contextlib.suppress(UsageError, HistoryError):  # the file cannot be read that way
+                read = History(known.name, "", _understood(recorded, model_name, other)[1].operations)
+                if _checked(read, verdict.model, brief).result is CheckResult.OK:
+                    verdict.notes.append(f"It is linearizable if {condition}.")
+    return verdict
+
+
+def _understood(
+    recorded: History | Sequence[JepsenEvent], name: str | None, reading: JepsenOptions
+) -> tuple[KnownModel, Understood]:
+    if isinstance(recorded, History):
+        if recorded.model_name is None:
+            raise UsageError(f"its first line names no model; name one with --model {'|'.join(KNOWN_MODELS)}")
+        if reading != JepsenOptions():
+            raise UsageError("it is in raftlab's own format; leave out the options for Jepsen's histories")
+        return KNOWN_MODELS[recorded.model_name], Understood(recorded.operations, recorded.time_unit)
+    if name is None:
+        fitting = "|".join(fitting_models(recorded) or NOTATIONS)
+        raise UsageError(f"Jepsen's histories name no model; name one with --model {fitting}, or see --model list")
+    if name not in NOTATIONS:
+        raise UsageError(f"model {name} is for the lab's own format; for Jepsen's transactions use multi-register")
+    return KNOWN_MODELS[name], understand(recorded, name, reading)
+
+
+def _beginning(known: KnownModel, text: str, *, is_json: bool) -> Any:
+    if not known.begins:
+        raise UsageError(f"--initial is for registers and counters; {known.name} always begins empty")
+    try:
+        [(_, value)] = read_forms([text], unwrap=False)
+    except (UsageError, ValueError):
+        raise UsageError(f'--initial {text} is not one value in EDN, such as 0, nil, :red or "a"') from None
+    if type(value) is Symbol and (is_json or value.name not in ("true", "false")):  # a shell takes the quotes away
+        value = {"true": True, "false": False, "null": None}.get(value.name, value.name)
+    if known.begins == "0" and type(value) is not int:
+        raise UsageError(f"--initial {text} is not an integer, which a counter needs")
+    return value
+
+
+def _checked(history: History, model: Model, limit: TimeLimit) -> CheckedHistory:
+    check = HistoryCheck(model, history.operations, limit.left, None)
+    return CheckedHistory(history, model, check, check.verdict())
+
+
+def _from_zero(from_nil: CheckedHistory, known: KnownModel, limit: TimeLimit) -> CheckedHistory:
+    """The verdict on a history that is illegal if registers begin at nil."""
+    if not any(0 in _compared(each) for each in from_nil.history.operations):
+        return from_nil
+    from_zero = _checked(from_nil.history, known.make(0), limit)
+    if from_zero.result is CheckResult.ILLEGAL and _placed(from_zero) <= _placed(from_nil):
+        return from_nil
+    from_zero.notes.append("Registers are taken to begin at 0. From nil it is not linearizable: see --initial nil.")
+    return from_zero
+
+
+def _placed(verdict: CheckedHistory) -> int:
+    """How many operations have a place in the longest orders. A wrong beginning ends them early."""
+    return sum(max(map(len, orders), default=0) for orders in verdict.check.info().partial_linearizations)
+
+
+def _compared(operation: Operation) -> Iterator[Any]:
+    """The values that an operation on registers found, or expected."""
+    input, output = operation.input, operation.output
+    if input.op == "cas":
+        yield input.expected
+    elif output is not None and input.op == "read":
+        yield output.value
+    elif output is not None and input.op == "txn":
+        yield from (value for op, _, value in output.value if op == "read")
+
+
+def _first_found(operations: Sequence[Operation]) -> list[Any]:
+    """The first few values that operations found: the beginning is among them, if it matters."""
+    by_call = sorted(operations, key=lambda each: each.call_time)
+    return list(dict.fromkeys(value for each in by_call for value in _compared(each) if value is not None))[:3]

@@ -1,0 +1,105 @@
+"""The command lines of `tester github`, `tester classroom50` and `tester classroom`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from tester.course.commands import PARTS, names
+
+__all__ = ["register"]
+
+_TREE = typer.Argument(metavar="DIR", help="The students' tree that tester release wrote.", show_default=False)
+_RUNS = typer.Option(min=1, help="Runs of each test for each push.")
+_SO_FAR = "After so long, the points so far are reported."
+_MINUTES = typer.Option(min=1, max=355, help=_SO_FAR)
+_FORCE = typer.Option("--force", help="Replace a file that is there.")
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the commands to `app`."""
+    epilog = "Exit codes: 0 written, 2 a usage error, 3 a harness error."
+    app.command("github", epilog=epilog)(github_command)
+    app.command("classroom50", epilog=epilog)(classroom50_command)
+    app.command("classroom", epilog=epilog, hidden=True)(classroom_command)
+
+
+def github_command(
+    tree: Annotated[Path, _TREE],
+    parts: Annotated[str, PARTS] = "",
+    runs: Annotated[int, _RUNS] = 3,
+    minutes: Annotated[int, _MINUTES] = 15,
+    force: Annotated[bool, _FORCE] = False,
+) -> None:
+    """Write a GitHub Actions workflow that grades each push.
+
+    Commit it to the repository that students copy. It grades under public
+    seeds, and students can change it: for grades that count, use tester grade.
+
+    For example: tester github ../lab-2027 --parts 2A
+    """
+    from tester.instructor.autograders.classroom_workflow import PLAIN_WORKFLOW, write_workflow
+
+    path = write_workflow(tree, PLAIN_WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
+    typer.echo(f"wrote {path}; commit it to the repository that students copy")
+    typer.echo("students who have a lab get it with git pull, or with tester update from this tree")
+    _warn_of_others(tree, path)
+
+
+def classroom50_command(
+    tree: Annotated[Path, _TREE],
+    out: Annotated[
+        Path,
+        typer.Option(
+            help="The folder CLASSROOM/autograders/ASSIGNMENT in your clone of the repository classroom50.",
+            show_default=False,
+        ),
+    ],
+    parts: Annotated[str, PARTS] = "",
+    runs: Annotated[int, _RUNS] = 3,
+    minutes: Annotated[int, typer.Option(min=1, max=12, help=f"{_SO_FAR} Classroom 50 ends the job after 15.")] = 12,
+    force: Annotated[bool, _FORCE] = False,
+) -> None:
+    """Write the autograder.py for Classroom 50.
+
+    It grades under public seeds, with the tests in the student's repository:
+    for grades that count, use tester grade.
+
+    For example: tester classroom50 ../lab-2027 --parts 2A --out ../classroom50/ds/autograders/lab2a
+    """
+    from tester.instructor.autograders.classroom_workflow import write_autograder
+
+    path = write_autograder(tree, out, parts=names(parts), runs=runs, minutes=minutes, force=force)
+    typer.echo(f"wrote {path}; commit it to your organization's repository classroom50")
+    _warn_of_others(tree, path)
+
+
+def classroom_command(
+    tree: Annotated[Path, _TREE],
+    parts: Annotated[str, PARTS] = "",
+    runs: Annotated[int, _RUNS] = 3,
+    minutes: Annotated[int, _MINUTES] = 15,
+    force: Annotated[bool, _FORCE] = False,
+) -> None:
+    """Write the workflow for GitHub Classroom, which is retired.
+
+    Use tester github or tester classroom50 for a new course.
+
+    For example: tester classroom ../lab-2027 --parts 2A
+    """
+    from tester.instructor.autograders.classroom_workflow import WORKFLOW, write_workflow
+
+    path = write_workflow(tree, WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
+    typer.echo(f"wrote {path}; commit it to the assignment's template repository")
+    typer.echo("GitHub Classroom was retired on 2026-08-28: use tester github or tester classroom50", err=True)
+    _warn_of_others(tree, path)
+
+
+def _warn_of_others(tree: Path, written: Path) -> None:
+    from tester.instructor.autograders.classroom_workflow import PLAIN_WORKFLOW, WORKFLOW
+
+    for other in (tree / PLAIN_WORKFLOW, tree / WORKFLOW):
+        if other != written and other.exists():
+            typer.echo(f"{other} also grades each push, which costs twice the minutes: remove one of the two", err=True)

@@ -1,0 +1,185 @@
+"""Writes the files with which GitHub grades each push in a student's repository.
+
+    push --> tester check --github --> plain GitHub Actions: a status beside the commit
+                                   --> Classroom 50: result.json, which it publishes and collects
+                                   --> GitHub Classroom, which is retired: its reporter
+
+They use public seeds: students can read and change all that runs in their repositories.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from raftlab.labs import is_small_lab
+from tester.course.commands import on_os_error
+from tester.course.rules.course_rules import FILE, load_course
+from tester.course.update.changes import WORKFLOWS
+from tester.course.update.marker import MARKER, marker_in
+
+__all__ = ["PLAIN_WORKFLOW", "WORKFLOW", "write_autograder", "write_workflow"]
+
+PLAIN_WORKFLOW, WORKFLOW = map(Path, WORKFLOWS)
+"""The second is where GitHub Classroom looks for it."""
+
+_SET_UP_MINUTES = 5
+
+_STEPS = """\
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+          cache: pip
+          cache-dependency-path: constraints.txt
+      - name: Install the lab
+        run: python -m pip install -c constraints.txt -e .
+      - name: Grade
+        id: lab
+        # There are points to report also if some are lost (1) or the time is over (124).
+        run: |
+          code=0
+          timeout --foreground {minutes}m python -m tester check --github{options} || code=$?
+          case $code in 0 | 1 | 124) ;; *) exit "$code" ;; esac
+"""
+
+_PLAIN = (
+    """\
+# Grades each push as `tester check` does. The points are shown beside the commit, the details on the page of the run.
+name: Points
+"on": [push, workflow_dispatch]
+permissions:
+  contents: read
+  statuses: write
+concurrency:
+  group: points-${{{{ github.ref }}}}
+  cancel-in-progress: true
+jobs:
+  grade:
+    runs-on: ubuntu-latest
+    timeout-minutes: {job_minutes}
+    steps:
+"""
+    + _STEPS
+    + """\
+      - name: Show the points beside the commit
+        env:
+          GH_TOKEN: ${{{{ github.token }}}}
+          STATE: ${{{{ steps.lab.outputs.status }}}}
+          POINTS: ${{{{ steps.lab.outputs.summary }}}}
+        run: >-
+          gh api --silent "repos/$GITHUB_REPOSITORY/statuses/$GITHUB_SHA"
+          -f context=points -f state="${{STATE:-error}}" -f description="${{POINTS:-nothing was graded in time}}"
+          -f target_url="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
+"""
+)
+
+_CLASSROOM = (
+    """\
+# Grades each push as `tester check` does. GitHub Classroom finds the points by the names of the workflow and the job.
+name: Autograding Tests
+"on": [push, repository_dispatch, workflow_dispatch]
+permissions:
+  checks: write
+  actions: read
+  contents: read
+concurrency:
+  group: grading-${{{{ github.ref }}}}
+  cancel-in-progress: true
+jobs:
+  run-autograding-tests:
+    runs-on: ubuntu-latest
+    timeout-minutes: {job_minutes}
+    if: github.actor != 'github-classroom[bot]'
+    steps:
+"""
+    + _STEPS
+    + """\
+      - name: Report the points
+        uses: classroom-resources/autograding-grading-reporter@v1
+        env:
+          LAB_RESULTS: ${{{{ steps.lab.outputs.result }}}}
+        with:
+          runners: lab
+"""
+)
+
+_AUTOGRADER = '''\
+"""Grades a submission as `tester check` does. Classroom 50 runs this in the student's repository."""
+
+import subprocess
+import sys
+import tempfile
+
+OPTIONS = {options}
+MINUTES = {minutes}
+
+
+def install(folder):
+    """Installs the lab in a new environment; returns its Python."""
+    python = folder + "/bin/python"
+    subprocess.run([sys.executable, "-I", "-m", "venv", folder], check=True)
+    subprocess.run([python, "-I", "-m", "pip", "install", "-q", "-c", "constraints.txt", "-e", "."], check=True)
+    return python
+
+
+def grade(python):
+    """Writes result.json; returns 0, or another exit code if there are no points to report."""
+    with subprocess.Popen([python, "-m", "tester", "check", "--github", *OPTIONS]) as check:
+        try:
+            check.wait(MINUTES * 60)
+        except subprocess.TimeoutExpired:
+            check.terminate()
+    # There are points to report also if some are lost (1) or the time is over (130).
+    return 0 if check.returncode in (0, 1, 130) else check.returncode
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as environment:
+        sys.exit(grade(install(environment)))
+'''
+
+
+def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
+    """Writes the workflow `file`, `PLAIN_WORKFLOW` or `WORKFLOW`, into the students' tree `tree`; returns its path.
+
+    Raises:
+        UsageError: `tree` is no students' tree of this version, it has another workflow, or there is no such part.
+    """
+    text, needs = (_CLASSROOM, "github_report.py") if file == WORKFLOW else (_PLAIN, "classroom50_result.py")
+    options = " ".join(["", *_options(tree, parts, runs, needs=needs)])
+    text = text.format(options=options, minutes=minutes, job_minutes=minutes + _SET_UP_MINUTES)
+    return _write(tree / file, text, force)
+
+
+def write_autograder(tree: Path, out: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
+    """Writes Classroom 50's autograder.py for the students' tree `tree` into the folder `out`; returns its path.
+
+    Raises:
+        UsageError: as for `write_workflow`.
+    """
+    options = _options(tree, parts, runs, needs="classroom50_result.py")
+    return _write(out / "autograder.py", _AUTOGRADER.format(options=json.dumps(options), minutes=minutes), force)
+
+
+def _options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list[str]:
+    """The options of `tester check` in `tree`, whose lab is new enough if it has the module `needs`."""
+    if marker_in(tree) is None:
+        raise UsageError(f"{tree} is no students' tree: it has no {MARKER}; make one with tester release")
+    if not (is_small_lab(tree) or any(tree.glob(f"tester/**/{needs}"))):
+        raise UsageError(f"the lab in {tree} is too old to report points to GitHub; run tester update {tree} first")
+    course = load_course(tree / FILE if (tree / FILE).exists() else None, parts=parts)
+    return [*(["--parts", ",".join(course.parts)] if parts else []), "--runs", str(runs)]
+
+
+def _write(path: Path, text: str, force: bool) -> Path:
+    with on_os_error(f"{path} cannot be written"):
+        if path.exists() and not force and path.read_bytes().replace(b"\r\n", b"\n") != text.encode():
+            raise UsageError(f"{path} exists, with other content; replace it with --force")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(text.encode())
+    return path

@@ -1,0 +1,88 @@
+"""The command line of `tester gradescope`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from tester.course.commands import WORKERS, on_os_error, say, warn
+from tester.course.commands import names as split
+from tester.instructor.course_defaults import with_course_defaults
+
+__all__ = ["register"]
+
+_DEFAULT_CPUS = 0.5
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    epilog = "Exit codes: 0 written, 2 a usage error, 3 a harness error."
+    app.command("gradescope", epilog=epilog)(with_course_defaults(gradescope_command, "hidden_seed_file"))
+
+
+def gradescope_command(
+    course: Annotated[
+        Path, typer.Option(help="The course's rules; docs/course.toml shows every rule.", show_default=False)
+    ],
+    hidden_seed_file: Annotated[
+        Path,
+        typer.Option(
+            help="A file with a secret of 16 characters or more, from which hidden seeds are made.", show_default=False
+        ),
+    ],
+    parts: Annotated[
+        str, typer.Option(help="The parts to grade, such as 2A,2B.", show_default="those in --course, or all")
+    ] = "",
+    runs: Annotated[int | None, typer.Option(min=1, help="Runs of each test.", show_default="as in --course")] = None,
+    minutes: Annotated[
+        int, typer.Option(help="Gradescope's time limit for a submission, as in its settings: 3 to 40.")
+    ] = 10,
+    workers: Annotated[int | None, WORKERS] = None,
+    allow_unsandboxed: Annotated[
+        bool, typer.Option("--allow-unsandboxed", help="Grade even where submissions cannot be sandboxed.")
+    ] = False,
+    out: Annotated[Path, typer.Option(help="The zip to write.")] = Path("autograder.zip"),
+) -> None:
+    """Make the autograder zip for Gradescope.
+
+    Upload it under Configure Autograder.
+
+    The zip contains this program, the graded tests, the course's rules and the
+    secret, but no solution. Keep it as safe as the secret. For the settings
+    on Gradescope, see docs/course-systems.md.
+
+    For example: tester gradescope --course course.toml --parts 2A --hidden-seed-file secret
+    """
+    from tester.course.rules.course_rules import load_course
+    from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
+    from tester.instructor.cost_of_runs import cpu_seconds
+
+    console = Console(stderr=True, highlight=False)
+    names = split(parts)
+    settings = AutograderSettings(tuple(names), runs, minutes, workers, allow_unsandboxed)
+    rules = load_course(course, parts=names, runs=runs)
+    if rules.slip_days:
+        raise UsageError(
+            f"{course} has slip_days, but Gradescope grades each submission alone and cannot count them: use a copy "
+            "without that line here, and grade Gradescope's export with tester grade for the term's points"
+        )
+    content = autograder_zip(course, hidden_seed_file, settings)
+    with on_os_error(f"--out {out} cannot be written"):
+        out.write_bytes(content)
+        out.chmod(0o600)
+    needed = cpu_seconds(rules) / 60
+    if needed / _DEFAULT_CPUS > minutes - 1:
+        text = (
+            f"a correct submission needs about {needed:.0f} minutes with a whole CPU and {needed / _DEFAULT_CPUS:.0f} "
+        )
+        text += f"with half a CPU, Gradescope's default, but the limit is {minutes}: missing runs are unresolved; use "
+        text += "fewer --runs or --parts, or more --minutes"
+        warn(console, text)
+    if allow_unsandboxed:
+        text = "without a sandbox, a submission can read the secret and write its own result"
+        warn(console, text)
+    say(console, f"{out}: {len(content) / 1e6:.1f} MB; it contains your secret, so show it to nobody")

@@ -1,0 +1,171 @@
+"""Grades one submission on Gradescope: python -m tester.instructor.autograders.gradescope_run /autograder
+
+    submission/, submission_metadata.json --> tester grade, in a process with a time limit --> results/results.json
+
+If the autograder itself fails, results.json says so in place of a result. Only the instructor sees what is printed.
+"""
+
+from __future__ import annotations
+
+import datetime
+import hmac
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import traceback
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from labrpc.errors import HarnessError
+from labrpc.storage.files import replacing
+from tester.course.rules.course_rules import load_course
+from tester.course.rules.days_late import days_between
+from tester.course.runs.grades_database import Store
+from tester.engine.interrupts import STOPPED
+from tester.instructor.results.results_json import as_bytes, fault_json
+from tester.instructor.results.write_results import write
+
+__all__ = ["days_late", "main", "run"]
+
+NAME = "submission"
+"""The name of the submission here. Gradescope knows who handed it in."""
+
+_RESERVE_S = 60.0
+"""Time that is reserved for starting, stopping and writing results."""
+_STOPPING_S = 30.0
+_GRADED = (0, 1)
+_NOT_TAKEN = {".git"}
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Grades the submission below the given folder; returns 0, or 1 if the autograder failed. results.json says why."""
+    root = Path((sys.argv[1:] if arguments is None else arguments)[0])
+    try:
+        results = run(root)
+    except BaseException as error:
+        traceback.print_exc()
+        what = str(error) if isinstance(error, HarnessError) else f"{type(error).__name__} in the autograder"
+        _replace(root / "results" / "results.json", fault_json(what))
+        return 1
+    _replace(root / "results" / "results.json", results)
+    return 0
+
+
+def run(root: Path) -> dict[str, Any]:
+    """Grades the submission below `root`; returns the content of results.json.
+
+    Raises:
+        HarnessError: the grading failed.
+    """
+    source = root / "source"
+    settings = json.loads((source / "settings.json").read_text(encoding="utf-8"))
+    zone = load_course(source / "course.toml", parts=settings["parts"]).timezone
+    late = days_late(root / "submission_metadata.json", zone)
+    with tempfile.TemporaryDirectory(prefix="raftlab-grade-") as temporary:
+        work = Path(temporary)
+        _copy(root / "submission", work / "submissions" / NAME)
+        (work / "submitted.csv").write_text(f"name,days_late\n{NAME},{late:.6f}\n", encoding="utf-8")
+        secret = _secret_of_students(source / "secret", root / "submission_metadata.json", work)
+        command = [
+            sys.executable, *settings["grade"], str(work / "submissions"),
+            "--course", str(source / "course.toml"), "--hidden-seed-file", str(secret),
+            "--submitted", str(work / "submitted.csv"), "--out", str(work / "out"), *settings["options"],
+        ]  # fmt: skip
+        code = _within(command, settings["minutes"] * 60 - _RESERVE_S)
+        print(f"tester grade: exit code {code}")
+        if code == STOPPED:
+            _write_what_is_known(work / "out", source / "course.toml", settings)
+        elif code not in _GRADED:
+            raise HarnessError(f"tester grade ended with exit code {code}")
+        results: dict[str, Any] = json.loads((work / "out" / "submissions" / NAME / "results.json").read_bytes())
+        return results
+
+
+def days_late(metadata: Path, zone: datetime.tzinfo | None = None) -> float:
+    """The days for which the submission is late, from Gradescope's submission_metadata.json; 0 if they are unknown.
+
+    If there are several due dates, for several students or for an extension, the latest one counts. Days follow the
+    clocks of `zone`.
+    """
+    try:
+        data = json.loads(metadata.read_text(encoding="utf-8"))
+        created = datetime.datetime.fromisoformat(data["created_at"])
+        due = max(_due_dates(data))
+        return days_between(due.timestamp(), due.timestamp() + (created - due).total_seconds(), zone)
+    except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
+        print(f"the submission counts as on time, since its lateness is unknown: {type(error).__name__}: {error}")
+        return 0.0
+
+
+def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
+    """A file with a secret for these students alone. All submissions have one name here, so they would share seeds."""
+    try:
+        users = sorted(str(user.get("id") or user["email"]) for user in json.loads(metadata.read_bytes())["users"])
+    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        print("the submission has the seeds of a trial, since its students are unknown")
+        return secret
+    (work / "secret").write_text(hmac.digest(secret.read_bytes(), " ".join(users).encode(), "sha256").hex(), "ascii")
+    return work / "secret"
+
+
+def _due_dates(data: dict[str, Any]) -> Iterator[datetime.datetime]:
+    for holder in (data, *data.get("users", ())):
+        text = (holder.get("assignment") or {}).get("due_date")
+        if text:
+            yield datetime.datetime.fromisoformat(text)
+
+
+def _within(command: Sequence[str], limit_s: float) -> int:
+    """Runs `command`; returns its exit code. After `limit_s` seconds it is told to stop, and killed if it does not."""
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as process:
+        try:
+            return process.wait(limit_s)
+        except subprocess.TimeoutExpired:
+            print(f"stopped after {limit_s:.0f} s; the missing runs are unresolved", flush=True)
+            process.send_signal(signal.SIGTERM)
+        try:
+            code = process.wait(_STOPPING_S)
+        except subprocess.TimeoutExpired:
+            os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+            return STOPPED
+        return code if code in _GRADED else STOPPED
+
+
+def _write_what_is_known(out: Path, course: Path, settings: dict[str, Any]) -> None:
+    with Store(out) as store:
+        if not store.submissions() and not store.refusals():
+            raise HarnessError("the time limit was reached before anything was graded")
+        write(store, load_course(course, parts=settings["parts"], runs=settings["runs"]), out)
+
+
+def _copy(folder: Path, to: Path) -> None:
+    """Copies files, folders and links unchanged, but not a repository's history, nor special files."""
+    to.mkdir(parents=True)
+    for below, folders, files in os.walk(folder):
+        here = Path(below)
+        folders[:] = sorted(name for name in folders if name not in _NOT_TAKEN)
+        for name in [*folders, *sorted(files)]:
+            path = here / name
+            target = to / path.relative_to(folder)
+            if path.is_symlink():
+                target.symlink_to(os.readlink(path))
+            elif path.is_dir():
+                target.mkdir()
+            elif path.is_file():
+                shutil.copyfile(path, target)
+
+
+def _replace(path: Path, results: dict[str, Any]) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with replacing(path) as new:
+        new.write_bytes(as_bytes(results))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

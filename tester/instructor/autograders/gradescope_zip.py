@@ -1,0 +1,176 @@
+"""Makes the zip with which Gradescope grades.
+
+    setup.sh, run_autograder      called by Gradescope: once to build the image, then for each submission
+    settings.json, fault.json     what to grade, and the result to show if the autograder is killed
+    course.toml, secret           the course's rules, and the secret from which hidden seeds are made
+    tests/labs/                   the tests of the course's own parts, if it has any
+    requirements.txt, raftlab/    this program with the graded tests and the skeleton, and its exact dependencies
+
+The same inputs give the same bytes. The zip does not contain the reference solution, so submissions cannot find it.
+"""
+
+from __future__ import annotations
+
+import io
+import tomllib
+import zipfile
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+
+from labrpc.errors import UsageError
+from tester.base.course_parts import course_files
+from tester.base.material import LABS, SKELETON, place_of
+from tester.clusters.run import reference_root
+from tester.course.rules.course_rules import load_course
+from tester.course.rules.seeds import read_secret
+from tester.course.submission.skeleton import skeleton
+from tester.instructor.instructor_table import without_table
+from tester.instructor.release.skeleton_files import skeleton_json
+from tester.instructor.results.results_json import as_bytes, fault_json
+
+__all__ = ["LEAST_MINUTES", "MOST_MINUTES", "AutograderSettings", "autograder_zip"]
+
+LEAST_MINUTES = 3
+"""With less time, hardly anything would be graded."""
+MOST_MINUTES = 40
+"""Gradescope's longest time limit."""
+
+_LONG_AGO = (1980, 1, 1, 0, 0, 0)
+_CODE = (("labrpc", "*"), ("raftlab", "*.py"), ("tester", "*"), ("tests/labs", "*.py"))
+_FILES = ("LICENSE", "constraints.txt", "pyproject.toml")
+_NOT_CODE = {"__pycache__", ".raftlab", "material"}
+_PLACEHOLDER = b'"""Marks the folder of this program; the graded code is in the submission."""\n'
+_INCOMPLETE = "this command needs the project itself, as a checkout or a package"
+_KILLED = "the autograder was killed before it had a result; it may have run out of memory or time"
+
+
+@dataclass(frozen=True)
+class AutograderSettings:
+    """How the autograder grades a submission.
+
+    Attributes:
+        parts: the parts to grade; if empty, those in the course's file, or all.
+        runs: the number of runs of each test; None means as in the course's file.
+        minutes: Gradescope's time limit for a submission. Runs that are not made by then are unresolved.
+        workers: how many runs at the same time; None means as many as the container has CPUs and memory for.
+    """
+
+    parts: tuple[str, ...] = ()
+    runs: int | None = None
+    minutes: int = 10
+    workers: int | None = None
+    allow_unsandboxed: bool = False
+
+    def as_json(self) -> dict[str, object]:
+        """The content of settings.json: the options of the grading command, and the time limit."""
+        options: list[str] = []
+        if self.parts:
+            options += ["--parts", ",".join(self.parts)]
+        if self.runs is not None:
+            options += ["--runs", str(self.runs)]
+        if self.workers is not None:
+            options += ["--workers", str(self.workers)]
+        if self.allow_unsandboxed:
+            options.append("--allow-unsandboxed")
+        return {
+            "version": 1,
+            "grade": ["-P", "-m", "tester", "grade"],
+            "options": options,
+            "parts": list(self.parts),
+            "runs": self.runs,
+            "minutes": self.minutes,
+        }
+
+
+def autograder_zip(course: Path, secret: Path, settings: AutograderSettings, *, root: Path | None = None) -> bytes:
+    """The complete zip.
+
+    Args:
+        course: the file with the course's rules.
+        secret: the file with the secret for hidden seeds.
+        root: the folder with the project's packages; None means the one that is running.
+
+    Raises:
+        UsageError: a file cannot be read or is invalid, or the project is incomplete.
+    """
+    if settings.minutes < LEAST_MINUTES:
+        raise UsageError(
+            f"--minutes {settings.minutes} is too little; Gradescope allows up to {MOST_MINUTES}, and 10 by default"
+        )
+    if settings.minutes > MOST_MINUTES:
+        raise UsageError(
+            f"--minutes {settings.minutes} is more than Gradescope allows: after {MOST_MINUTES} minutes it stops the "
+            "grading, and the submission gets no points; use fewer --runs or --parts"
+        )
+    load_course(course, parts=settings.parts, runs=settings.runs)
+    read_secret(secret)
+    root = root or reference_root()
+    files: dict[str, tuple[bytes, int]] = {
+        "setup.sh": (_resource("setup.sh"), 0o755),
+        "run_autograder": (_resource("run_autograder"), 0o755),
+        "settings.json": (as_bytes(settings.as_json()), 0o644),
+        "fault.json": (as_bytes(fault_json(_KILLED)), 0o644),
+        "course.toml": (without_table(course), 0o644),
+        "secret": (secret.read_bytes(), 0o600),
+        "requirements.txt": (_requirements(root), 0o644),
+    }
+    files |= {path: (file.read_bytes(), 0o644) for path, file in course_files(LABS).items()}
+    for path, content in _code(root):
+        files[f"raftlab/{path}"] = (content, 0o644)
+    for package in ("raft", "kvraft"):
+        files[f"raftlab/{package}/__init__.py"] = (_PLACEHOLDER, 0o644)
+    files[f"raftlab/{SKELETON}"] = (skeleton_json(skeleton()), 0o644)
+    return _zipped(files)
+
+
+def _code(root: Path) -> Sequence[tuple[str, bytes]]:
+    places = {name: place_of(root, name) for name in _FILES}
+    for folder, pattern in _CODE:
+        start = place_of(root, folder)
+        for path in start.rglob(pattern):
+            name = path.relative_to(start)
+            if path.is_file() and not _NOT_CODE & set(name.parts):
+                places[f"{folder}/{name.as_posix()}"] = path
+    try:
+        found = [(name, path.read_bytes()) for name, path in places.items()]
+    except OSError as error:
+        raise UsageError(f"{error.filename} cannot be read: {_INCOMPLETE}") from None
+    if not any(path.startswith("tests/labs/") for path, _ in found):
+        raise UsageError(f"there are no graded tests in {root / 'tests' / 'labs'}: {_INCOMPLETE}")
+    return sorted(found)
+
+
+def _requirements(root: Path) -> bytes:
+    """The project's dependencies, one on each line; their versions are in constraints.txt."""
+    try:
+        project = tomllib.loads(place_of(root, "pyproject.toml").read_text(encoding="utf-8"))["project"]
+        needed: list[str] = project["dependencies"]
+        pinned = place_of(root, "constraints.txt").read_text(encoding="utf-8")
+    except OSError as error:
+        raise UsageError(f"{error.filename} cannot be read: {_INCOMPLETE}") from None
+    versions = {canonicalize_name(line.partition("==")[0]) for line in pinned.splitlines()}
+    for each in needed:
+        name = canonicalize_name(Requirement(each).name)
+        if name not in versions:
+            raise UsageError(f"constraints.txt has no version of {name}; update it with: make constraints")
+    return "".join(f"{each}\n" for each in needed).encode()
+
+
+def _zipped(files: dict[str, tuple[bytes, int]]) -> bytes:
+    """The zip with `files`, uncompressed: compressed bytes would differ between machines."""
+    out = io.BytesIO()
+    with zipfile.ZipFile(out, "w", zipfile.ZIP_STORED) as archive:
+        for path, (content, mode) in sorted(files.items()):
+            info = zipfile.ZipInfo(path, _LONG_AGO)
+            info.create_system = 3  # Unix, so that permissions are stored
+            info.external_attr = (0o100000 | mode) << 16
+            archive.writestr(info, content)
+    return out.getvalue()
+
+
+def _resource(name: str) -> bytes:
+    return (Path(__file__).with_name("autograder") / name).read_bytes()

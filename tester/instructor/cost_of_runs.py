@@ -1,0 +1,72 @@
+"""Estimates what a course's runs cost and catch, and compares them with other choices of `runs`."""
+
+from __future__ import annotations
+
+import statistics
+from dataclasses import replace
+
+from rich.table import Table
+
+from tester.course.rules.course_rules import Course
+from tester.course.rules.run_counts import DEFAULT_RUNS, run_count, tuned_table
+from tester.parts import TABLE
+
+__all__ = ["choices_table", "cpu_seconds"]
+
+_TUNED = "tuned-1"
+"""It also holds the CPU time of each test, and how many mutants each number of runs catches."""
+_CHOICES: tuple[int | str, ...] = (3, 5, _TUNED, DEFAULT_RUNS)
+_RARE = 0.1
+"""The share of one test's runs that a rare failure spoils."""
+
+
+def cpu_seconds(course: Course) -> float:
+    """Roughly the CPU time of a correct submission. A test that was never timed counts as an average one."""
+    table, seconds = tuned_table(_TUNED), 0.0
+    for part in course.parts:
+        timed = {name: test.cpu_s for name, test in table[part].tests.items()} if part in table else {}
+        average, rules = statistics.fmean(timed.values() or [1]), course.of_part(part)
+        weights = [timed.get(rule.test, average) for rule in rules]
+        seconds += TABLE[part].seed_s * statistics.fmean([rule.runs for rule in rules], weights)
+    return seconds
+
+
+def choices_table(course: Course, submissions: int) -> Table:
+    """A row for the course as it is, and one for each usual choice."""
+    shown = Table("runs", "of a test", "CPU time", "mutants caught", "rare failure seen", box=None, pad_edge=False)
+    shown.caption_justify = "left"
+    shown.caption = (
+        f"CPU time is an estimate for {submissions} correct submission{'s' * (submissions != 1)}. A mutant is caught "
+        f"if a run fails. A rare failure occurs in {100 * _RARE:.0f} % of one test's runs."
+    )
+    for name, its in {"this grading": course, **{str(it): _with_runs(course, it) for it in _CHOICES}}.items():
+        runs, minutes = [rule.runs for rule in its.tests], submissions * cpu_seconds(its) / 60
+        time = f"{minutes:.1f} min" if minutes < 90 else f"{minutes / 60:.1f} h"
+        seen = [round(100 * (1 - (1 - _RARE) ** count)) for count in runs]
+        shown.add_row(name, _range(runs), time, _caught(its), f"{_range(seen)} %")
+    return shown
+
+
+def _with_runs(course: Course, setting: int | str) -> Course:
+    rules = (replace(rule, runs=run_count(setting, rule.part, rule.test, rule.policy)) for rule in course.tests)
+    return replace(course, tests=tuple(rules))
+
+
+def _range(numbers: list[int]) -> str:
+    least, most = min(numbers, default=0), max(numbers, default=0)
+    return str(least) if least == most else f"{least} to {most}"
+
+
+def _caught(course: Course) -> str:
+    """The held-out mutants that the runs catch. If just these runs were not measured, fewer runs give a bound."""
+    mutants, caught, is_exact = 0, 0, True
+    for name, part in tuned_table(_TUNED).items():
+        runs = {rule.test: rule.runs for rule in course.of_part(name)}
+        if not runs.keys() >= part.tests.keys():
+            continue
+        tuned = {test: its.runs for test, its in part.tests.items()}
+        least = min(runs[test] for test in tuned)
+        mutants += part.mutants
+        caught += max(part.caught_by(least), part.caught if all(runs[test] >= tuned[test] for test in tuned) else 0)
+        is_exact &= runs in (tuned, *(dict.fromkeys(tuned, count) for count, _ in part.caught_by_equal_runs))
+    return f"{'' if is_exact else 'at least '}{caught} of {mutants}" if caught else "not measured"

@@ -1,0 +1,191 @@
+"""Grades on a Dask cluster. Each thread of a Dask worker has its own worker process, as in `LocalPool`.
+
+    Task --> DaskPool --scheduler--> do_task in a Dask worker --> Worker (a process) --Result--> DaskPool
+
+Submissions never run in Dask's own processes. If a Dask worker dies, Dask gives its jobs to another one. A job is lost
+if its Dask workers keep dying; like any lost job, it is then repeated alone. If the scheduler is lost, the
+grading stops, and its unfinished jobs stay missing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+import logging
+import os
+import platform
+import tempfile
+import threading
+import time
+from collections.abc import Coroutine, Iterable, Iterator
+from concurrent.futures import FIRST_COMPLETED, Future, wait
+from pathlib import Path
+from typing import Any
+
+from labrpc.errors import UsageError
+from tester.base.course_parts import VARIABLE, use_inherited_course
+from tester.course.rules import grading_options
+from tester.course.runs.jobs_and_outcomes import Job
+from tester.course.runs.worker_pool import Limits, Lost, Task, Worker
+from tester.engine.result import Result
+
+__all__ = ["DaskPool", "do_task"]
+
+_PATIENCE_S = 30.0
+_LOGGERS = ("distributed", "distributed.client", "tornado.application", "asyncio")
+"""These log tracebacks about a lost scheduler before the pool can know of it, so they are off while it is open."""
+_AHEAD = 2
+"""How many jobs are sent to the cluster for each of its threads, so that a thread never waits for the next one."""
+
+_of_this_thread = threading.local()
+
+
+def do_task(task: Task, *, limits: Limits, suite: str, allow_unsandboxed: bool) -> Result | Lost:
+    """Runs one job. Dask calls this in its workers; each of their threads keeps its own worker process.
+
+    Raises:
+        UsageError: this machine has another version of the tester than the one where the grading began, or no sandbox.
+    """
+    use_inherited_course()
+    if grading_options.suite_digest() != suite:
+        raise UsageError(
+            f"{platform.node()} has another version of raftlab than the machine where the grading began; install the "
+            f"same version on both; if the course has parts of its own, set {VARIABLE} there to its course.toml"
+        )
+    why_not = "" if allow_unsandboxed else grading_options.why_not_sandboxed()
+    if why_not:
+        raise UsageError(f"submissions would not be sandboxed on {platform.node()} ({why_not})")
+    worker: Worker | None = getattr(_of_this_thread, "worker", None)
+    if worker is None or _of_this_thread.made_for != limits:
+        if worker is not None:
+            worker.end()
+        folder = Path(tempfile.mkdtemp(prefix="raftlab-grade-"))
+        worker = _of_this_thread.worker = Worker(folder, limits=limits)
+        _of_this_thread.made_for = limits
+    return worker.do(task)
+
+
+def _connect(distributed: Any, address: str) -> Any:
+    """Returns a client. Dask's own time-out does not cover a scheduler that accepts the connection and stays silent."""
+    client: Future[Any] = Future()
+
+    def connect() -> None:
+        try:
+            client.set_result(distributed.Client(address, timeout=_PATIENCE_S, set_as_default=False))
+        except Exception as error:  # raised again in the caller's thread
+            client.set_exception(error)
+
+    threading.Thread(target=connect, daemon=True).start()
+    return client.result(2 * _PATIENCE_S)
+
+
+class DaskPool:
+    """The Dask cluster whose scheduler is at `address`.
+
+    Raises:
+        UsageError: `distributed` is not installed, there is no scheduler at `address`, or it has no workers. Also
+            from `size` and `run`, if the scheduler ends or stops answering.
+    """
+
+    def __init__(self, address: str, *, allow_unsandboxed: bool = False, limits: Limits | None = None) -> None:
+        try:
+            import distributed
+        except ImportError:
+            raise UsageError("--scheduler needs Dask; install raftlab with its extra [grade]") from None
+        self._lost = (
+            f"the Dask scheduler at {address} was lost; the results are kept, and the same command continues from "
+            "there, with a running scheduler or without --scheduler"
+        )
+        self._suite = grading_options.suite_digest()
+        self._allow_unsandboxed = allow_unsandboxed
+        self._limits = limits or Limits()
+        self._numbers = itertools.count()
+        with contextlib.ExitStack() as stack:
+            for logger in map(logging.getLogger, _LOGGERS):
+                stack.callback(logger.setLevel, logger.level)
+                logger.setLevel(logging.CRITICAL + 1)
+            try:
+                self._client = _connect(distributed, address)
+            except (OSError, ValueError) as error:
+                raise UsageError(f"there is no Dask scheduler at {address}: {str(error) or 'no answer'}") from None
+            stack.callback(self._disconnect)
+            self._stream, self._loop = self._client.scheduler_comm, self._client.loop.asyncio_loop
+            self._watchdog = self._start(self._watch())
+            stack.callback(self._watchdog.cancel)
+            deadline = time.monotonic() + _PATIENCE_S
+            while not self._threads():
+                if time.monotonic() > deadline:
+                    raise UsageError(f"the Dask scheduler at {address} has no workers")
+                time.sleep(0.1)
+            self._stack = stack.pop_all()
+
+    @property
+    def size(self) -> int:
+        """The cluster's current number of threads, which may change."""
+        return max(1, self._threads())
+
+    def run(self, tasks: Iterable[Task]) -> Iterator[tuple[Job, Result | Lost]]:
+        """See `Pool.run`."""
+        todo = iter(tasks)
+        under_way: dict[Future[Any], Job] = {}
+        try:
+            while True:
+                while len(under_way) < _AHEAD * self.size and (task := next(todo, None)) is not None:
+                    under_way[self._start(self._do(task))] = task.job
+                if not under_way:
+                    return
+                done = self._first_of(*under_way)
+                error = "cancelled" if done.cancelled() else done.exception()
+                if isinstance(error, UsageError):
+                    raise error
+                if error:
+                    self._threads()  # raises if the scheduler is the cause
+                yield under_way.pop(done), Lost(f"Dask gave up the job: {error}") if error else done.result()
+        finally:
+            for future in under_way:
+                with contextlib.suppress(RuntimeError):  # the pool is closed already
+                    future.cancel()
+
+    async def _do(self, task: Task) -> Any:
+        key = f"raftlab-{os.getpid()}-{next(self._numbers)}-{task.job.test}"
+        future = self._client.submit(
+            do_task, task, limits=self._limits, suite=self._suite, allow_unsandboxed=self._allow_unsandboxed, key=key
+        )
+        try:
+            return await future
+        finally:
+            future.release()
+
+    def _threads(self) -> int:
+        answer = self._first_of(self._start(self._ask_for_threads()))
+        if answer.cancelled() or answer.exception():
+            raise UsageError(self._lost)
+        return int(answer.result())
+
+    async def _ask_for_threads(self) -> int:
+        return sum((await asyncio.wait_for(self._client.nthreads(), _PATIENCE_S)).values())
+
+    async def _watch(self) -> None:
+        """Ends when the scheduler does not answer. A machine that loses power closes no connection."""
+        while True:
+            await asyncio.sleep(1)
+            await self._ask_for_threads()
+
+    def _start(self, work: Coroutine[Any, Any, Any]) -> Future[Any]:
+        return asyncio.run_coroutine_threadsafe(work, self._loop)
+
+    def _first_of(self, *futures: Future[Any]) -> Future[Any]:
+        """Waits until one is done. All waiting happens here, since Dask may wait forever for a lost scheduler."""
+        while self._stream is not None and not self._stream.closed() and not self._watchdog.done():
+            for future in filter(Future.done, futures):
+                return future
+            wait(futures, 0.1, FIRST_COMPLETED)
+        raise UsageError(self._lost)
+
+    def _disconnect(self) -> None:
+        with contextlib.suppress(OSError):
+            self._client.close(timeout=_PATIENCE_S)
+
+    def close(self) -> None:
+        self._stack.close()

@@ -1,0 +1,299 @@
+"""`tester grade`: grades submissions, and writes and shows the results."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from decimal import Decimal
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from tester.base.text import some
+from tester.course import commands
+from tester.course.commands import say, warn
+from tester.course.rules import grading_options
+from tester.course.rules.course_rules import FILE, Course, load_course
+from tester.course.rules.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
+from tester.course.runs.grades_database import FILE as GRADES
+from tester.course.runs.grades_database import Store
+from tester.course.runs.job_plan import check_runs, jobs_of
+from tester.course.runs.jobs_and_outcomes import Refusal, Submission
+from tester.course.runs.progress import GradingProgress
+from tester.course.runs.run_jobs import needed_jobs
+from tester.course.runs.scores import Scale, SubmissionScore
+from tester.course.runs.worker_pool import Limits, LocalPool, Pool
+from tester.course.submission.read_submissions import Taken
+from tester.engine.interrupts import STOPPED, stops_on_sigterm
+from tester.engine.worker_count import worker_count
+from tester.instructor.cost_of_runs import choices_table
+from tester.instructor.grade_request import GradeRequest
+from tester.instructor.instructor_table import InstructorTable, has_table
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.release.drift import drift
+from tester.instructor.results.terminal_tables import points_table, submissions_table
+from tester.instructor.results.unrun_work import foreseen_causes, unrun_causes, unrun_lines
+from tester.instructor.results.write_results import check_place, write
+from tester.instructor.similar.similar_code import similar_line
+from tester.instructor.term.changes import changes, days_that_stay, recall_shown
+from tester.instructor.term.facts import Facts, stored_course
+from tester.instructor.term.points import Points, derive, without_work
+from tester.instructor.term.read_class import read_class
+from tester.instructor.term.todays_rules import CourseFile, with_todays_rules
+
+__all__ = ["grade"]
+
+_UNFINISHED = 1
+_WORK = ".raftlab-work"
+"""The workers' folder below --out. It is removed at the end, so its name must not be one that others use."""
+_MOST_NAMES = 8
+
+
+def grade(out: Console, err: Console, request: GradeRequest) -> int:
+    """Grades; returns the exit code: 0, or 1 if a submission was refused or a run is unresolved.
+
+    Raises:
+        UsageError: an argument is invalid, or something that it names does not exist.
+    """
+    seeds = None if request.dry_run else _seeds(err, request)
+    runs = request.runs
+    if runs is None and request.course is None and request.seeds is not None and request.seeds.exists():
+        runs = (seeds or read_seeds(request.seeds)).most
+    course = load_course(request.course, parts=commands.names(request.parts), runs=runs)
+    course = course.with_all_runs() if request.all_runs else course
+    warn(err, *course.unused)
+    if request.course is None and Path(FILE).is_file():
+        warn(err, f"{FILE} in this folder is not used; to grade by its rules, add --course {FILE}")
+    if (request.submitted is not None) + request.late_by_commit + request.at_deadline > 1:
+        raise UsageError(
+            "--submitted, --late-by-commit and --at-deadline each say how late a submission is; use only one of them"
+        )
+    if seeds is None:
+        return _dry_run(out, err, request, course)
+    check_runs(course, seeds)
+    why_not = "" if request.scheduler else _why_not_sandboxed(err, request.allow_unsandboxed)
+    check_place(request.out)
+    warn(err, *(differences := _drift(request, course)))
+    with Store(request.out) as store, stops_on_sigterm():
+        try:
+            earlier = json.loads(store.fact("course", "{}"))
+            course = _as_begun(err, course, earlier)
+            facts, file, whole, download = _read(err, store, request, course)
+            titles = facts.roster.titles()
+            results = [replace(it.result, original=titles.get(key, it.original)) for key, it in download.items()]
+            submissions = [each for each in results if isinstance(each, Submission)]
+            handles = facts.roster.handles()
+            seeded = (replace(each, original=handles[each.name]) for each in submissions)
+            plan = list(jobs_of(course, seeded, seeds, store.seeds_before))
+            kind = "hidden" if isinstance(seeds, HiddenSeeds) else "public"
+            with store.transaction():
+                facts.save(store)
+                store.begin(
+                    results,
+                    plan,
+                    parts=course.parts,
+                    suite=grading_options.suite_digest(),
+                    seeds=seeds.fingerprint,
+                    course=json.dumps(whole.as_json()),
+                    settings={"not_sandboxed": why_not, "seeds": kind},
+                    is_recorded=True,
+                )
+                file.save(store)
+            _tell_of_earlier(err, facts, course, download, course.changed_since(earlier))
+            _do(err, store, course, request, submissions)
+        except KeyboardInterrupt:
+            say(err, "stopped; the results are kept, and the same command continues from there")
+            return STOPPED
+        points = _show(out, err, store, whole, request)
+        warn(err, *changes(facts, points, course.parts), *_missing(facts, course))
+        warn(err, *["the students' lab differs from what was graded, as listed above"] * bool(differences))
+        for line in unrun_lines((each, unrun_causes(each, course.parts)) for each in points.scores.values()):
+            say(err, line, "red")
+        facts.save(store)
+        return _conclude(err, store, whole, [each for each in results if isinstance(each, Refusal)])
+
+
+def _read(
+    err: Console, store: Store, request: GradeRequest, course: Course
+) -> tuple[Facts, CourseFile, Course, dict[str, Taken]]:
+    """The term with this command's input: its facts, its file, the rules of all parts; and the new submissions."""
+    facts, file = Facts.load(store), CourseFile.load(store).after(request.course, request.out, course.parts)
+    whole, said = with_todays_rules(store, course, request.course, file.parts)
+    warn(err, *recall_shown(facts, store), *said)
+    download = read_class(err, facts, request, course, whole, store.outcomes)
+    _record_scales(facts, request.course, course)
+    warn(err, *days_that_stay(facts, stored_course(store), whole))
+    return facts, file, whole, download
+
+
+def _record_scales(facts: Facts, path: Path | None, course: Course) -> None:
+    """Records `of` from the course's file, so that reports show the grade before the first upload."""
+    known = {part for scale in facts.scales for part in scale.parts}
+    table = InstructorTable(path) if path is not None and has_table(path) else None
+    for part in (each for each in course.parts if each not in known and course.points_of(each)):
+        if table is not None and (out_of := table.value("of", [part], "--of")):
+            facts.set_scale(Scale((part,), Decimal(str(out_of))))
+
+
+def _dry_run(out: Console, err: Console, request: GradeRequest, course: Course) -> int:
+    """Shows what would be graded. Nothing is run, and no result in --out changes."""
+    check_place(request.out)
+    with TemporaryDirectory() as empty, Store(request.out if (request.out / GRADES).exists() else Path(empty)) as store:
+        course = course.as_begun(json.loads(store.fact("course", "{}")))
+        facts, _, whole, download = _read(err, store, request, course)
+        points = derive(facts, whole, store.outcomes)
+    out.print(submissions_table(course, facts, points, download))
+    distinct = {each.result.digest for each in download.values() if isinstance(each.result, Submission)}
+    out.print(choices_table(course, len(distinct) or 1))
+    warn(err, *(f"after a grading, {each}" for each in changes(facts, points, course.parts)), *_missing(facts, course))
+    warn(err, *_drift(request, course))
+    causes = ((each, foreseen_causes(each, course.parts)) for each in _scores_of(facts, points, download, course))
+    warn(err, *unrun_lines(causes, "will not run"))
+    say(err, "nothing was graded; to grade, leave out --dry-run")
+    return _UNFINISHED if any(isinstance(each.result, Refusal) for each in download.values()) else 0
+
+
+def _scores_of(facts: Facts, points: Points, keys: Collection[str], course: Course) -> list[SubmissionScore]:
+    """Returns the scores that the work of `keys` counts for."""
+    counted = facts.counted()
+    work = {key: counted.get(key, {}).get(course.parts[0]) for key in points.scores}
+    return [points.scores[key] for key, its in work.items() if its is not None and its.name in keys]
+
+
+def _drift(request: GradeRequest, course: Course) -> list[str]:
+    """Returns warnings about how the students' lab differs from what they are graded with."""
+    lab = request.course and has_table(request.course) and InstructorTable(request.course).value("lab", (), "")
+    return drift(lab, request.course, course.parts) if lab and request.course else []
+
+
+def _missing(facts: Facts, course: Course) -> list[str]:
+    titles = facts.roster.titles()
+    names = "; ".join(sorted(plain(titles[key]) for key in without_work(facts, course.parts)))
+    return [f"no submission for {', '.join(course.parts)}: {names}"] if names else []
+
+
+def _seeds(err: Console, request: GradeRequest) -> Seeds:
+    given = [each for each in (request.seeds, request.hidden_seed, request.hidden_seed_file) if each is not None]
+    if len(given) != 1:
+        raise UsageError(
+            "choose the seeds with either --hidden-seed-file FILE (a secret that only you have) or --seeds FILE "
+            "(public seeds, one on each line)"
+        )
+    if request.seeds is not None:
+        return read_seeds(request.seeds)
+    if request.hidden_seed_file is not None:
+        return read_secret(request.hidden_seed_file)
+    text = "everybody on this machine can see --hidden-seed (ps), and it stays in your shell's history; safer: "
+    warn(err, f"{text}--hidden-seed-file FILE")
+    return HiddenSeeds((request.hidden_seed or "").encode("utf-8", "surrogateescape"))
+
+
+def _why_not_sandboxed(err: Console, allow_unsandboxed: bool) -> str:
+    """The protections that this machine cannot provide; "" if the sandbox is complete.
+
+    Raises:
+        UsageError: the sandbox is incomplete, and that is not allowed.
+    """
+    why_not = grading_options.why_not_sandboxed()
+    if why_not and not allow_unsandboxed:
+        raise UsageError(
+            f"submissions would not be sandboxed ({why_not}); grade on Linux on x86_64 or ARM, or accept with "
+            "--allow-unsandboxed that they run with your user's rights"
+        )
+    if why_not:
+        warn(err, f"not sandboxed: {why_not}")
+    else:
+        say(err, f"sandbox: {grading_options.sandbox()}")
+    return why_not
+
+
+def _as_begun(err: Console, course: Course, earlier: Mapping[str, Any]) -> Course:
+    """`course` without the tests that releases have added to a part since its grading began.
+
+    So a part's total stays what students were told, and all are graded by the same tests.
+    """
+    added = course.added_since(earlier)
+    if added:
+        text = f"left out, since this grading began before there were these tests: {', '.join(added)}; "
+        warn(err, f"{text}to grade by them too, use another --out")
+    return course.as_begun(earlier)
+
+
+def _tell_of_earlier(err: Console, facts: Facts, course: Course, keys: Collection[str], changed: Sequence[str]) -> None:
+    """Says which results of earlier gradings stay.
+
+    Args:
+        changed: the parts that were graded by other rules before.
+    """
+    titles = facts.roster.titles()
+    there = [(key, part, each) for key, its in facts.work.items() for part, each in its.items()]
+    others = sorted(
+        {plain(titles.get(key, it.original)) for key, part, it in there if part in course.parts and key not in keys}
+    )
+    parts = sorted({part for _, part, _ in there} - set(course.parts))
+    if others:
+        text = f"earlier results are kept for: {some(others, _MOST_NAMES)} (drop them with --only)"
+        say(err, text)
+    if others and changed:
+        text = f"{', '.join(changed)} was graded by other rules before, but the new rules now apply to all: "
+        text += "use the earlier --course and --runs, or grade everybody again"
+        warn(err, text)
+    if parts:
+        say(err, f"earlier results are kept for part {', '.join(parts)}")
+
+
+def _do(err: Console, store: Store, course: Course, request: GradeRequest, submissions: Iterable[Submission]) -> None:
+    missing, count = needed_jobs(store, course.tests), store.count()
+    if len(missing) < count:
+        needless = ", or not needed" if len(missing) < len(store.missing()) else ""
+        say(err, f"{count - len(missing)} of {count} runs are already known{needless}")
+    if not missing:
+        return
+    names: dict[str, list[str]] = {}
+    for submission in submissions:
+        names.setdefault(submission.digest, []).append(plain(submission.original or submission.name))
+    with contextlib.closing(_pool(request)) as pool:
+        GradingProgress(err, names, missing).do(store, missing, pool, course)
+
+
+def _pool(request: GradeRequest) -> Pool:
+    limits = Limits(wall_s=request.wall_limit)
+    if request.scheduler is None:
+        return LocalPool(request.workers or worker_count(), request.out / _WORK, limits=limits)
+    from tester.instructor.dask_pool import DaskPool
+
+    return DaskPool(request.scheduler, allow_unsandboxed=request.allow_unsandboxed, limits=limits)
+
+
+# ------------------------------------------------------------------ results
+
+
+def _show(out: Console, err: Console, store: Store, course: Course, request: GradeRequest) -> Points:
+    kept: dict[Path, Path] = {}
+    points = write(store, course, request.out, kept.__setitem__)
+    if request.as_json:
+        said = json.loads((request.out / "class.json").read_text(encoding="utf-8"))
+        out.print(json.dumps(said), soft_wrap=True, markup=False, emoji=False)
+    else:
+        out.print(points_table(course, list(points.scores.values())))
+    for file, copy in kept.items():
+        warn(err, f"{file} was changed by hand, and is written anew without these changes; your version is {copy}")
+    warn(err, *filter(None, [similar_line(store, commands.names(request.parts))]))
+    return points
+
+
+def _conclude(err: Console, store: Store, course: Course, refusals: Sequence[Refusal]) -> int:
+    for refusal in refusals:
+        say(err, f"refused: {plain(refusal.original or refusal.name)}: {refusal.reason}", "red")
+    lost = len(needed_jobs(store, course.tests))
+    if lost:
+        text = (
+            f"{lost} runs failed twice through no fault of the submissions; run the same command again to repeat them"
+        )
+        say(err, text, "red")
+    return _UNFINISHED if refusals or lost else 0

@@ -1,0 +1,163 @@
+"""Finds the students' submissions in an archive of a whole class.
+
+    class.zip:  ann/raft/…                  read at once, with all others like it
+                bob/hand-in.zip, cid.zip    named; each is then read by a process of its own
+
+The class may be in a folder of its own in the archive.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from tester.course.submission.folders_and_archives import (
+    ARCHIVES,
+    MOST_ARCHIVE,
+    FileType,
+    Member,
+    SubmissionSource,
+    archive_source,
+)
+from tester.course.submission.graded_files import checked, is_passed_over, plain_path
+from tester.course.submission.submission_names import PACKAGES
+from tester.instructor.intake.download_names import is_download
+
+__all__ = ["ClassArchive", "archives_below"]
+
+_MOST_WRAPPERS = 3
+_DEEPEST = 2
+
+
+@dataclass
+class _Entry:
+    """A file or folder at the top of the class.
+
+    Attributes:
+        archives: the paths in the whole archive of those that may be the submission.
+        inside: path in the folder -> the member.
+    """
+
+    is_folder: bool = False
+    has_code: bool = False
+    archives: list[str] = field(default_factory=list)
+    inside: list[tuple[str, Member]] = field(default_factory=list)
+
+
+class ClassArchive:
+    """The archive at `path`, opened once.
+
+    Attributes:
+        folder: the folder in the archive that contains the class; "" if its top does.
+        names: the files and folders of the class; empty if the archive is one submission.
+
+    Args:
+        only_downloads: whether an archive without the names of a course system is always one submission.
+
+    Raises:
+        Refused: the archive cannot be read.
+    """
+
+    def __init__(self, path: Path, *, only_downloads: bool) -> None:
+        self._source = archive_source(path, is_class=True)
+        self.folder = ""
+        self.names: list[str] = []
+        members = [(plain_path(member.path), member) for member in checked(self._source.members())]
+        for _ in range(_MOST_WRAPPERS):
+            self._entries = _entries(members)
+            if _is_class(self._entries, self.folder or path.stem, only_downloads=only_downloads):
+                self.names = sorted(self._entries)
+                break
+            inner = next(iter(self._entries), "")
+            if len(self._entries) != 1 or not self._entries[inner].is_folder or inner in PACKAGES:
+                break
+            self.folder = inner
+            members = self._entries[inner].inside
+        self._contents: Mapping[str, bytes] | None = None
+
+    def is_folder(self, name: str) -> bool:
+        return self._entries[name].is_folder
+
+    def archives(self, name: str) -> list[str]:
+        """The paths in this archive of the archives that a student handed in."""
+        return self._entries[name].archives
+
+    def source_of(self, name: str) -> SubmissionSource:
+        """The files of the folder `name`. Their contents are read once, for all students."""
+        if self._contents is None:
+            entries = self._entries.values()
+            code = {member.path for entry in entries for path, member in entry.inside if _is_code(path, member)}
+            self._contents = self._source.read(code)
+        return _Below(self._entries[name].inside, self._contents, self._source)
+
+    def contents_of(self, name: str) -> dict[str, bytes]:
+        """Returns path in the entry `name` -> content, for all its files. The path is "" if the entry is a file."""
+        files = {member.path: path for path, member in self._entries[name].inside if member.kind is FileType.FILE}
+        return {files[path]: content for path, content in self._source.read(files, MOST_ARCHIVE).items()}
+
+
+def _entries(members: Sequence[tuple[str, Member]]) -> dict[str, _Entry]:
+    """The entries at the top of a folder with these members, given by their paths in it."""
+    entries: dict[str, _Entry] = {}
+    for path, member in members:
+        top, *rest = path.split("/")
+        if not path or is_passed_over([top]):
+            continue
+        entry = entries.setdefault(top, _Entry())
+        entry.is_folder |= bool(rest) or member.kind is FileType.FOLDER
+        inside = "/".join(rest)
+        entry.inside.append((inside, member))
+        entry.has_code |= _is_code(inside, member)
+        if member.kind is FileType.FILE and len(rest) <= _DEEPEST and _is_archive(path) and not is_passed_over(rest):
+            entry.archives.append(member.path)
+    return entries
+
+
+def _is_class(entries: Mapping[str, _Entry], folder: str, *, only_downloads: bool) -> bool:
+    if entries.keys() & set(PACKAGES):
+        return False
+    if only_downloads or is_download(entries, folder):
+        return is_download(entries, folder)
+    with_code = sum(entry.has_code for entry in entries.values())
+    with_archives = sum(bool(entry.archives) and not entry.has_code for entry in entries.values())
+    return with_code > 1 or with_archives > 1  # one of each is a student's work with an archive beside it
+
+
+def _is_code(path: str, member: Member) -> bool:
+    """Whether the file at `path` in a student's folder may be graded."""
+    is_code = member.kind is FileType.FILE and path.endswith(".py")
+    return is_code and any(part in PACKAGES for part in path.split("/")[:2])
+
+
+def _is_archive(path: str) -> bool:
+    return path.lower().endswith(ARCHIVES)
+
+
+def archives_below(source: SubmissionSource) -> list[str]:
+    """The archives in a student's folder that may be the submission."""
+    return [
+        member.path
+        for member in source.members()
+        if member.kind is FileType.FILE
+        and _is_archive(member.path)
+        and not is_passed_over(plain_path(member.path).split("/"))
+    ]
+
+
+class _Below:
+    """The files of one student in the archive `whole`, of which `contents` have been read already."""
+
+    def __init__(
+        self, inside: Sequence[tuple[str, Member]], contents: Mapping[str, bytes], whole: SubmissionSource
+    ) -> None:
+        self._inside, self._contents, self._whole = inside, contents, whole
+
+    def members(self) -> Iterator[Member]:
+        return (Member(path, member.kind) for path, member in self._inside)
+
+    def read(self, paths: Collection[str], most: int = 0) -> dict[str, bytes]:
+        places = {path: member.path for path, member in self._inside if path in paths}
+        helpers = {place for place in places.values() if place not in self._contents}
+        more = self._whole.read(helpers) if helpers else {}
+        return {path: more[place] if place in helpers else self._contents[place] for path, place in places.items()}

@@ -1,0 +1,324 @@
+"""Reads lists of who is late: one's own, and those that Moodle, Canvas, Gradescope and GitHub Classroom export.
+
+late.csv --read_late_lists--> LateList: each line, with its time or its days
+"""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import json
+import math
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from labrpc.errors import UsageError
+from tester.base.stored_files import decoded
+from tester.base.text import some
+from tester.course.rules.arrival import Arrival
+from tester.course.rules.course_rules import Course
+from tester.course.rules.days_late import DAY_S, days_between, days_in, depends_on_zone, in_zone
+from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, name_in
+from tester.instructor.lists.spreadsheet import SheetRow, Table, list_bytes, read_tables
+from tester.instructor.platforms.upload_steps import CANVAS_LATE_POLICY
+
+__all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "has_no_submission", "read_late_lists", "remarks"]
+
+_MOST_DAYS = 10_000
+
+EXTENSION = "extension"
+_DAYS = ("days late", "late days")
+_TIMES = ("timestamp", "submission time", "submission timestamp", "submitted at")
+_LATENESS = "lateness h m s"
+"""Gradescope's, with extensions."""
+_SECONDS = "seconds late"
+"""Canvas's."""
+_DEDUCTED, _UNCOUNTED = "points deducted", "late without a time"
+"""Further cells of an entry in Canvas's list; see `_cells_of_entry`."""
+_STATUS, _MODIFIED = "status", "last modified submission"
+"""Moodle's. The status says how late it is, with extensions; the time has no offset from UTC."""
+_MOODLES_TIMES = ("%A, %d %B %Y, %I:%M %p", "%A, %B %d, %Y, %I:%M %p", "%A, %d %B %Y, %H:%M")
+_SOURCES = ((_LATENESS,), (_MODIFIED,), (_SECONDS,), _DAYS, _TIMES)
+"""The columns that may say how late somebody is. The first that a list has decides."""
+_IN_STATUS = re.compile(r"((?:\d+ (?:years?|weeks?|days?|hours?|mins?|secs?) ?)+)late")
+_UNITS_S = {"year": 365 * DAY_S, "week": 7 * DAY_S, "day": DAY_S, "hour": 3600.0, "min": 60.0, "sec": 1.0}
+
+
+@dataclass(frozen=True)
+class LateList:
+    """A list of who is late.
+
+    Attributes:
+        lines: each student's line, with what it says of the time, and with the days if it has no time.
+        has_times: the days were counted from the due date.
+        empty: the students whose line does not say it, in a list that one wrote oneself.
+        is_whole_class: it is a course system's, which also names those whose work is not being graded.
+        near_a_change: the students whose days depend on a time zone, which the course does not name.
+        ignored: warnings about what else is in the file.
+    """
+
+    lines: tuple[tuple[SheetRow, Arrival, float], ...]
+    has_times: bool
+    is_whole_class: bool
+    empty: tuple[str, ...] = ()
+    near_a_change: tuple[str, ...] = ()
+    ignored: tuple[str, ...] = ()
+
+
+def due_of(course: Course, option: str) -> datetime.datetime:
+    """The due date of the graded parts.
+
+    Raises:
+        UsageError: there is none, which `option` needs.
+    """
+    due = course.due_date()
+    if due is None:
+        raise UsageError(f"{option} needs the due date: write due = … in course.toml")
+    return due
+
+
+def extension_in(
+    row: SheetRow, parts: Sequence[str], course: Course, *, is_known: Callable[[float], bool] = lambda until: False
+) -> tuple[float, float | None]:
+    """A line's extension for `parts`: (days, None), or (0, the new deadline in seconds since 1970).
+
+    Args:
+        is_known: whether this deadline was accepted before. The due date may have moved past it since.
+
+    Raises:
+        UsageError: its cell has neither, it moves the deadline forward, or the parts have no common due date.
+    """
+    text, days, until = row.cells.get(EXTENSION, ""), 0.0, None
+    if found := re.fullmatch(r"([+-]?[\d.,]+) *(?:days?)?", text or "0", re.IGNORECASE):
+        days = _number(found[1], row.where, "days", _MOST_DAYS)
+    else:
+        until, dates = _timestamp(text, row.where, course.timezone), {course.due_at(part) for part in parts}
+        if len(dates) > 1 or (due := dates.pop()) is None:
+            raise UsageError(
+                f"{row.where}: a new deadline needs one due date for {', '.join(parts)}: write due = … in course.toml, "
+                "or give the extension in days"
+            )
+        days = 0.0 if until >= due or is_known(until) else -1
+    if days < 0:
+        raise UsageError(f"{row.where}: the extension {text[:40]!r} ends before the due date; correct or remove it")
+    return days, until
+
+
+def has_no_submission(row: SheetRow) -> bool:
+    """Whether Moodle, Gradescope or Canvas says in this line that nothing was handed in."""
+    return row.cells.get(_STATUS, "").startswith(("No submission", "Missing")) or row.cells.get(_SECONDS) == ""
+
+
+def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
+    """Returns warnings about what a course system's list says of submissions, given as (student, line)."""
+
+    def names(has: Callable[[SheetRow], object]) -> str:
+        return some([*dict.fromkeys(name for name, row in named if has(row))])
+
+    said = []
+    if drafts := names(lambda row: row.cells.get(_STATUS, "").startswith(("Draft", "Reopened"))):
+        said.append(f"Moodle has the work of {drafts} as a draft or reopened; it is graded like any other")
+    if course.late.percent_per_day and (charged := names(lambda row: row.cells.get(_DEDUCTED))):
+        text = f"Canvas's own late policy deducts points from {charged}, and so does [late] in course.toml"
+        said.append(f"{text}; remove [late], or {CANVAS_LATE_POLICY}")
+    if course.late.percent_per_day and (marked := names(lambda row: row.cells.get(_UNCOUNTED))):
+        text = f"Canvas has the status Late for {marked}, but no days, so nothing is deducted"
+        said.append(f"{text}; enter the days beside that status, and save the list again")
+    return said
+
+
+def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
+    """The list in the file at `path`: once, or for each encoding that it may have.
+
+    Raises:
+        UsageError: the file cannot be read, a line is invalid, or it has times but the course has no due date.
+    """
+    for table in _from_canvas(path) or read_tables(
+        path,
+        "--submitted",
+        _header_in(path),
+        "name,days_late or name,timestamp, or be that of a course system in English",
+    ):
+        yield _late_list(path, table, course)
+
+
+def _late_list(path: Path, table: Table, course: Course) -> LateList:
+    source = next(column for columns in _SOURCES for column in columns if column in table.columns)
+    table.check_once(path, {source, EXTENSION, *WHO, *TEAM})
+    due = due_of(course, f"--submitted {path}") if source in _TIMES else None
+    lines, near_a_change = [], []
+    for row in table.rows:
+        at = own_due = None
+        if source in _DAYS:
+            days = max(0.0, _number(row.cells[source], row.where, "days", _MOST_DAYS)) if row.cells.get(source) else 0.0
+        elif span := _span(row, source, due, course):
+            days = days_between(span[0].timestamp(), span[1], course.timezone)
+            if due or _handed_in_at(row, span[0].tzinfo) is not None:
+                at, own_due = span[1], None if due else span[0].timestamp()
+            if course.timezone is None and depends_on_zone(*span):
+                near_a_change.append(name_in(row))
+        else:
+            days = 0.0 if due else days_in(_seconds_late(row, source))
+        if name_in(row):
+            arrival = Arrival(at, own_due, None, *extension_in(row, course.parts, course))
+            lines.append((row, arrival, days if at is None else 0.0))
+        elif days:
+            raise UsageError(f"{row.where}: somebody is late, but the line has no name")
+    is_whole_class = source in (_LATENESS, _SECONDS, _MODIFIED, "submission timestamp")
+    empty = [name_in(row) for row, *_ in lines if not is_whole_class and not row.cells.get(source)]
+
+    def is_known(column: str) -> bool:
+        return column in (source, EXTENSION, *WHO, *TEAM) or (is_whole_class and EXPORTED.fullmatch(column) is not None)
+
+    ignored = table.ignored(path, is_known)
+    return LateList(tuple(lines), due is not None, is_whole_class, tuple(empty), tuple(near_a_change), tuple(ignored))
+
+
+def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
+    def is_header(columns: Sequence[str]) -> bool:
+        has = set(columns)
+        if {"id", "section"} <= has and ("student" in has or {"lastname", "firstname"} <= has):
+            raise UsageError(
+                f"{path} is the gradebook of Canvas, which does not say when work was handed in: write a list with the "
+                "columns name,days_late, or save what Canvas's API says of the assignment's submissions"
+            )
+        if has.intersection(_DAYS) and has.intersection(_TIMES):
+            raise UsageError(f"{path} has both days_late and timestamp, which may differ: remove one of these columns")
+        return not has.isdisjoint((*WHO, *TEAM)) and any(map(has.intersection, _SOURCES))
+
+    return is_header
+
+
+def _from_canvas(path: Path) -> list[Table]:
+    """The list of an assignment's submissions as Canvas's API gives it to a browser; empty for other files.
+
+    It comes in pages, which may follow each other in the file.
+    """
+    rows: list[SheetRow] = []
+    try:
+        rest = decoded(list_bytes(path, "--submitted")).strip()
+        while rest:
+            rest = rest.removeprefix("while(1);")  # Canvas puts it there for browsers
+            page, end = json.JSONDecoder().raw_decode(rest)
+            rest = rest[end:].lstrip()
+            for entry in page:
+                rows.append(SheetRow(f"{path}, entry {len(rows) + 1}", _cells_of_entry(entry)))
+    except (ValueError, LookupError, TypeError, AttributeError):
+        return []
+    columns = ("user id", "name", _SECONDS)
+    return [Table(columns, tuple(rows), columns)] if rows else []
+
+
+def _cells_of_entry(entry: dict[str, Any]) -> dict[str, str]:
+    """Follows `Tardiness` in Canvas's app/models/submission.rb.
+
+    `seconds_late` counts from the due date even if the work is excused, or has the status Extended, None, Missing or a
+    custom one. Only `late` says whether it counts. Under the status Late, it is the time that the instructor entered.
+    """
+    status, at = entry.get("late_policy_status"), entry.get("submitted_at")
+    is_waived = entry.get("late") is False or status not in (None, "late")
+    is_waived |= bool(entry.get("excused") or entry.get("custom_grade_status_id"))
+    seconds = 0 if is_waived else entry["seconds_late"]
+    return {
+        "user id": str(entry["user_id"]),
+        "name": (entry.get("user") or {}).get("sortable_name", ""),
+        _SECONDS: str(seconds) if at else "",
+        "submitted at": str(at) if at and status != "late" else "",
+        _DEDUCTED: str(entry.get("points_deducted") or ""),
+        _UNCOUNTED: "yes" if at and status == "late" and not seconds else "",
+    }
+
+
+def _span(
+    row: SheetRow, source: str, due: datetime.datetime | None, course: Course
+) -> tuple[datetime.datetime, float] | None:
+    """A student's due date, and the time of the hand-in in seconds since 1970; None if they are unknown.
+
+    A course system gives the elapsed time, and respects extensions. So its due date is counted back from the hand-in.
+    """
+    if due is not None:
+        text = row.cells.get(source)
+        return (due, _timestamp(text, row.where, course.timezone)) if text else None
+    seconds = max(0.0, _seconds_late(row, source))
+    due = min(course.due.values(), default=None)
+    zone = datetime.UTC if due is None else due.tzinfo
+    at = _handed_in_at(row, course.timezone or zone)
+    if not seconds and (at is None or due is None):
+        return None
+    if not seconds and at is not None and due is not None:  # after the course's date, it has had an extension
+        return datetime.datetime.fromtimestamp(max(at, due.timestamp()), zone), at
+    if at is not None:
+        due = datetime.datetime.fromtimestamp(round(at) - seconds, zone)
+    return None if due is None else (due, due.timestamp() + seconds)
+
+
+def _handed_in_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
+    for form in _MOODLES_TIMES:
+        with contextlib.suppress(ValueError):
+            text = " ".join(row.cells.get(_MODIFIED, "").split())
+            return datetime.datetime.strptime(text, form).replace(tzinfo=zone).timestamp()
+    with contextlib.suppress(UsageError):
+        return _timestamp(row.first(_TIMES), row.where, zone)
+    return None
+
+
+def _seconds_late(row: SheetRow, source: str) -> float:
+    """The seconds in a line of a course system. An empty cell means on time."""
+    if source == _MODIFIED:
+        return _seconds_in_status(row.cells.get(_STATUS, ""))
+    text = row.cells.get(source)
+    if not text:
+        return 0.0
+    if source == _SECONDS:
+        return _number(text, row.where, "seconds", _MOST_DAYS * DAY_S)
+    if found := re.fullmatch(r"(\d{1,5}):(\d\d):(\d\d)", text):
+        return int(found[1]) * 3600 + int(found[2]) * 60 + int(found[3])
+    raise UsageError(f"{row.where}: {text[:40]!r} is not a lateness like 13:05:00, in hours, minutes and seconds")
+
+
+def _seconds_in_status(status: str) -> float:
+    """Moodle's `Submitted for grading - 1 day 2 hours late`. It leaves out all but two units, so a second is added."""
+    found = _IN_STATUS.search(status)
+    if found is None:
+        return 0.0
+    parts = re.findall(r"(\d+) ([a-z]+?)s? ", found[1])
+    return min(sum(int(count) * _UNITS_S[unit] for count, unit in parts) + 1, _MOST_DAYS * DAY_S)
+
+
+def _number(text: str, where: str, unit: str, most: float) -> float:
+    """A number, also with a decimal comma."""
+    try:
+        number = float(text.replace(",", ".", 1) if "." not in text else text)
+    except ValueError:
+        number = math.nan
+    if not -most <= number <= most:
+        raise UsageError(f"{where}: {text[:40]!r} is not a number of {unit} in 0..{most:g}")
+    return number
+
+
+def _timestamp(text: str, where: str, zone: datetime.tzinfo | None) -> float:
+    example = "write it like 2026-10-02T08:30:00+02:00"
+    plain = re.sub(r"\s*(?:UTC|GMT)$", "+00:00", text)
+    plain = re.sub(r"\s+([+-]\d\d:?\d\d)$", r"\1", plain)
+    if found := re.match(r"(\d{4})[/.-](\d\d?)[/.-](\d\d?)(?:[ T]+(\d\d?)(?=:)|$)", plain):
+        date = f"{found[1]}-{found[2]:0>2}-{found[3]:0>2}"
+        plain = f"{date} {found[4]:0>2}{plain[found.end() :]}" if found[4] else date
+    try:
+        at = datetime.datetime.fromisoformat(plain)
+    except ValueError:
+        found = re.match(r"(\d\d?)[/.-](\d\d?)[/.-]\d{2,4}\b", text)
+        if found and max(first := int(found[1]), second := int(found[2])) <= 12 and first != second:
+            raise UsageError(
+                f"{where}: in {text[:40]!r}, {first} and {second} may be day or month; {example}"
+            ) from None
+        raise UsageError(f"{where}: {text[:40]!r} cannot be read as a date and a time; {example}") from None
+    if at.tzinfo is not None:
+        return at.timestamp()
+    if ":" not in text:
+        raise UsageError(f"{where}: {text[:40]!r} has no time of day; {example}")
+    if zone is None:
+        raise UsageError(f"{where}: {text[:40]!r} has no offset from UTC; {example}, or name a timezone in course.toml")
+    return in_zone(at, zone, where).timestamp()

@@ -1,0 +1,84 @@
+"""Turns what was read of a class into one submission for each student.
+
+A course system's download may have several files of a student, and one file of several students. Who these
+students are is for the roster to say.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from tester.course.runs.jobs_and_outcomes import Refusal, Submission
+from tester.course.submission.graded_files import one_line
+from tester.course.submission.submission_names import readable, safe_name
+from tester.instructor.intake.download_names import Owner
+
+__all__ = ["Taken", "one_for_each_student", "one_of"]
+
+
+@dataclass(frozen=True)
+class Taken:
+    """The result of reading one submission.
+
+    Attributes:
+        committed_at: for a git repository, when its graded files were last changed, in seconds since 1970.
+        among: the folder or archive of many submissions that it was in; "" if it was named itself.
+        handed_in: the name of its file or folder.
+        owners: whose it is, if a course system's name says so.
+    """
+
+    result: Submission | Refusal
+    committed_at: float | None = None
+    among: str = ""
+    handed_in: str = ""
+    owners: tuple[Owner, ...] = ()
+
+    @property
+    def original(self) -> str:
+        """The name of the student, or that under which it was handed in."""
+        return self.result.original or self.result.name
+
+
+def one_for_each_student(read: Sequence[Taken]) -> list[Taken]:
+    """One submission for each owner in a download; those without a course system's name stay as they are."""
+    groups: dict[tuple[str, str, str], dict[str, Taken]] = {}
+    for taken in read:
+        for owner in taken.owners:
+            name = safe_name(owner.student)
+            original = "" if name == owner.student else readable(owner.student)
+            result = replace(taken.result, name=name, original=original, handed_in=taken.handed_in)
+            files = groups.setdefault((taken.among, owner.student, owner.number), {})
+            files[taken.handed_in] = replace(taken, result=result, owners=(owner,))
+    return [*(taken for taken in read if not taken.owners), *map(one_of, groups.values())]
+
+
+def one_of(files: Mapping[str, Taken]) -> Taken:
+    """The one of a student's files that is the submission: the only one that can be graded.
+
+    Args:
+        files: the name of each file -> the result of reading it.
+    """
+    if len(files) == 1:
+        return next(iter(files.values()))
+    valid = {file: taken for file, taken in files.items() if isinstance(taken.result, Submission)}
+    refused = {file: taken.result.reason for file, taken in files.items() if isinstance(taken.result, Refusal)}
+    chosen = next(iter((valid or files).values()))
+    if not valid:
+        reasons = "; ".join(reason if file in reason else f"{file}: {reason}" for file, reason in refused.items())
+        return _refused(chosen, reasons, files)
+    if len({taken.result.digest for taken in valid.values() if isinstance(taken.result, Submission)}) > 1:
+        reason = f"{' and '.join(sorted(valid))} differ, and each could be the submission: hand in only one"
+        return _refused(chosen, reason, files)
+    assert isinstance(chosen.result, Submission)
+    notes = [f"{file} was not graded: {reason.removeprefix(f'{file}: ')}" for file, reason in refused.items()]
+    return replace(chosen, result=replace(chosen.result, notes=(*chosen.result.notes, *map(one_line, notes))))
+
+
+def _refused(chosen: Taken, reason: str, files: Mapping[str, Taken]) -> Taken:
+    """Refuses all `files` of a student under the name of the `chosen` one."""
+    results = [each.result for each in files.values()]
+    hashes = sorted(each.content if isinstance(each, Refusal) else each.digest for each in results)
+    content, first = hashlib.sha256(" ".join(hashes).encode()).hexdigest(), chosen.result
+    return replace(chosen, result=Refusal(first.name, one_line(reason), first.original, (), first.handed_in, content))

@@ -1,0 +1,134 @@
+"""The columns of a list that say who a line is about, and the list of names that `--names` takes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.course.submission.submission_names import alike
+from tester.instructor.intake.identity import CANVAS, Identity
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.lists.spreadsheet import SheetRow, read_tables
+from tester.instructor.platforms.classroom50 import ROSTER, names_in_roster
+
+__all__ = ["EXPORTED", "TEAM", "WHO", "identity_in", "name_in", "numbers_in", "read_names", "students_of"]
+
+_NAMES = ("name", "full name", "student", "student name", "submission", "handed in as", "group name")
+_FIRST = ("first name", "firstname", "given name")
+_LAST = ("last name", "lastname", "surname", "family name")
+_OTHERS = (
+    "email", "email address", "e mail", "sid", "sis user id", "sis login id", "login", "username", "user name",
+    "id number", "student id", "github username", "student repository name", "roster identifier", "login id",
+)  # fmt: skip
+_NUMBERS = {
+    "identifier": "Moodle", "canvas user id": "Canvas", "id": "Canvas", "user id": "Canvas",
+    "submission id": "Gradescope",
+}  # fmt: skip
+"""Columns with the numbers that a course system puts into the names of hand-ins. The first of a system counts."""
+WHO = frozenset((*_NAMES, *_FIRST, *_LAST, *_OTHERS, *_NUMBERS))
+"""The columns that say who a line is about."""
+TEAM = ("team", "team name", "group", "group name")
+"""The columns that say in which team a student is."""
+EXPORTED = re.compile(
+    r"status|(maximum )?grade|scale|grade can be changed|last modified .*|feedback comments|online text|marker"
+    r"|marking workflow.*|sections?( name)?|total score|max points|submission (time|count)|view count|.* pts"
+    r"|assignment (name|url)|(starter code|student repository) url|points (awarded|available)|github id"
+    r"|(canvas )?group id|marker \d+|allow submissions from|due date|cut off date"
+)
+"""The other columns that course systems write. Any further one was added by somebody who expects it to count."""
+
+_REPOSITORY = "student repository name"
+_NOTHING = ("", "-", "n/a")
+
+_STUDENT = ("student", "roster identifier", "identifier")
+"""The columns that `--names` takes the student from: its own, and those of GitHub Classroom's lists."""
+
+
+def name_in(row: SheetRow) -> str:
+    """The student's name in a line; "" if it has none."""
+    both = [row.first(_FIRST), row.first(_LAST)]
+    name = row.first(_NAMES) or " ".join(filter(None, both)) or row.first((*_OTHERS, *_NUMBERS, *TEAM))
+    return plain(name)
+
+
+def identity_in(row: SheetRow) -> Identity:
+    """What a line says of its student. The name is "" if it names only a team."""
+    alone = replace(row, cells={column: row.cells[column] for column in WHO.difference(TEAM) & row.cells.keys()})
+    cells, numbers = alone.cells, numbers_in(row)
+    names = [cells.get(column, "") for column in _NAMES]
+    if row.first(_FIRST) and row.first(_LAST):
+        names += [f"{row.first(_FIRST)} {row.first(_LAST)}", f"{row.first(_LAST)}, {row.first(_FIRST)}"]
+    ids = [(column, alike(cells.get(column, ""))) for column in _OTHERS if column != _REPOSITORY]
+    files = cells.get(_REPOSITORY), "Gradescope" in numbers and f"submission_{numbers['Gradescope']}"
+    return Identity(
+        name=name_in(alone),
+        where=row.where,
+        names=tuple(filter(None, names)),
+        ids=tuple(each for each in (*ids, (CANVAS, numbers.get("Canvas", ""))) if each[1] not in _NOTHING),
+        files=tuple(each for each in files if each),
+        hints=tuple(filter(None, map(cells.get, _NUMBERS))),
+        participant=numbers.get("Moodle", ""),
+        is_in_a_team=bool(row.first(TEAM)),
+        is_trial="Canvas" in numbers and _is_test_student(row),
+    )
+
+
+def _is_test_student(row: SheetRow) -> bool:
+    """Canvas translates the name of its test student. The login is a SHA-1 hash, and there is no SIS ID."""
+    login = row.first(("sis login id", "login id"))
+    is_hash = re.fullmatch(r"[0-9a-f]{40}", login) is not None and row.cells.get("sis user id") == ""
+    return name_in(row).lower() in ("student, test", "test student") or is_hash
+
+
+def students_of(rows: Iterable[SheetRow]) -> list[SheetRow]:
+    """Returns the rows without those that Canvas adds to a gradebook above its students."""
+    return [row for row in rows if name_in(row).lower() not in ("", "points possible")]
+
+
+def numbers_in(row: SheetRow) -> dict[str, str]:
+    """System -> its number for the student in a line, which Moodle writes as “Participant 123”."""
+    numbers: dict[str, str] = {}
+    for column, system in _NUMBERS.items():
+        found = re.fullmatch(r"(?:\S+ )?(\d+)", row.cells.get(column, ""))
+        if found and (column != "id" or "section" in row.cells):  # not only Canvas has an ID
+            numbers.setdefault(system, found[1])
+    return numbers
+
+
+def read_names(path: Path, warn: Callable[[str], object] = lambda text: None) -> dict[str, str]:
+    """Reads the list of `--names`; returns each name of a submission, as `alike` gives it, with the student's.
+
+    Args:
+        warn: is told what in the file is ignored.
+
+    Raises:
+        UsageError: the file cannot be read, or gives two students for one name.
+    """
+
+    def student_at(columns: Sequence[str]) -> str:
+        return next((column for column in _STUDENT if column in columns), "")
+
+    def is_header(columns: Sequence[str]) -> bool:
+        return ROSTER.issubset(columns) or (bool(student_at(columns)) and len(WHO.intersection(columns)) > 1)
+
+    table, *others = read_tables(path, "--names", is_header, "name,student")
+    if others:
+        raise UsageError(f"--names {path} is not UTF-8; save it as CSV UTF-8")
+    student = student_at(table.columns)
+    if not student:
+        return names_in_roster(table.rows)
+    table.check_once(path, WHO)
+    for text in table.ignored(path, lambda column: column in WHO or EXPORTED.fullmatch(column) is not None):
+        warn(text)
+    found: dict[str, str] = {}
+    for row in table.rows:
+        if not row.cells.get(student):
+            warn(f"{row.where}: ignored, since it names no student for {name_in(row)}")
+        for column in WHO.intersection(table.columns) - {student}:
+            name, whose = row.cells.get(column, ""), row.cells.get(student, "")
+            if name and whose and found.setdefault(alike(name), whose) != whose:
+                raise UsageError(f"{row.where}: {name} is {whose}, but {found[alike(name)]} in a line before")
+    return found

@@ -1,0 +1,48 @@
+"""Hashes an upload that cannot be graded, so that a later download shows whether the student has replaced it."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+from tester.course.submission.folders_and_archives import MOST_ARCHIVE, Refused
+from tester.course.submission.graded_files import is_passed_over
+from tester.course.submission.submission_names import readable
+from tester.instructor.intake.class_archives import ClassArchive
+
+__all__ = ["upload_hash"]
+
+
+def upload_hash(place: Path, entry: str = "") -> str:
+    """Returns the hash of the file or folder at `place`, or of its `entry` if it is a class.
+
+    Only paths and contents count, so a download has the same hashes whether it is zipped or unpacked.
+
+    Raises:
+        Refused: it cannot be read.
+    """
+    try:
+        files = sorted((readable(path), hashlib.sha256(content).hexdigest()) for path, content in _files(place, entry))
+    except OSError as error:
+        raise Refused(f"{place} cannot be read: {error.strerror}") from None
+    return hashlib.sha256(repr([each for each in files if not is_passed_over(each[0].split("/"))]).encode()).hexdigest()
+
+
+def _files(place: Path, entry: str) -> Iterator[tuple[str, bytes]]:
+    if entry and place.is_file():
+        archive = ClassArchive(place, only_downloads=False)
+        for name in (each for each in archive.names if readable(each) == entry):
+            yield from archive.contents_of(name).items()
+        return
+    top = next((each for each in place.iterdir() if readable(each.name) == entry), place / entry) if entry else place
+    if top.is_symlink():
+        return
+    paths = [top]
+    for folder, folders, names in os.walk(top):
+        folders[:] = [name for name in folders if not is_passed_over([name])]
+        paths += (Path(folder, name) for name in names)
+    for path in (each for each in paths if each.is_file() and not each.is_symlink()):
+        with path.open("rb") as file:
+            yield "/".join(path.relative_to(top).parts), file.read(MOST_ARCHIVE + 1)

@@ -1,0 +1,187 @@
+"""Reads lists as spreadsheets and course systems write them: CSV in any encoding and with any separator, and workbooks.
+
+    late.csv --read_tables--> Table: columns, rows with their line numbers
+
+What is above the line with the columns' names is ignored, and so are empty lines.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import csv
+import io
+import itertools
+import re
+from collections import UserDict
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.base.stored_files import decoded
+from tester.course.commands import on_os_error
+from tester.course.submission.submission_names import alike
+from tester.instructor.lists.safe_text import plain, unescaped
+from tester.instructor.lists.workbook import NOT_CALCULATED, read_workbook
+
+__all__ = ["SheetRow", "Table", "list_bytes", "read_tables"]
+
+_Lines = Iterator[tuple[int, list[str]]]
+"""The number of each line, from 1, with its cells."""
+
+_MOST_BYTES = 64 << 20
+_MOST_ABOVE = 20
+"""The columns' names are looked for in this many lines."""
+_SEPARATORS = (",", ";", "\t", "|")
+_CODE_PAGES = (
+    "cp1252", "cp1250", "mac_roman", "cp1251", "cp1253", "cp1254", "cp1257", "cp850", "gb18030", "big5", "cp932",
+    "cp949",
+)  # fmt: skip
+"""What Excel writes where CSV is not UTF-8, by the country. Nothing in the file says which one it is."""
+_ERROR = re.compile(r"#(N/A|NAME\?|(DIV/0|NULL|NUM|REF|VALUE|SPILL|CALC|ERROR|UNCALCULATED)!)|Err:\d{3}")
+
+
+class _Cells(UserDict[str, str]):
+    """Raises `UsageError` when a cell with an error is read. Otherwise all whose team is #N/A would be one team."""
+
+    where = ""
+
+    def __getitem__(self, column: str) -> str:
+        text = self.data[column]
+        if _ERROR.fullmatch(text):
+            what = "a formula without a result" if text == NOT_CALCULATED else f"the error {text}"
+            raise UsageError(
+                f"{self.where}: {column} is {what}; open the list in a spreadsheet, correct it and save it"
+            )
+        return text
+
+
+@dataclass(frozen=True)
+class SheetRow:
+    """A line of a table.
+
+    Attributes:
+        where: the file and the line, for messages.
+        cells: column -> text without blanks around it, for columns that have a name.
+        written: the cells as they are in the file, one for each column.
+    """
+
+    where: str
+    cells: Mapping[str, str]
+    written: tuple[str, ...] = ()
+
+    def first(self, columns: Collection[str]) -> str:
+        """The first text that is not empty in some columns; "" if there is none."""
+        return next((self.cells[column] for column in columns if self.cells.get(column)), "")
+
+
+@dataclass(frozen=True)
+class Table:
+    """A list.
+
+    Attributes:
+        columns: their names in small letters, with blanks between words: `Lateness (H:M:S)` is `lateness h m s`.
+        written: their names as they are in the file.
+        other_sheets: the names of a workbook's sheets that were not read.
+        numbers: the place of each column in a workbook, from 1. Its empty columns are not among `columns`.
+    """
+
+    columns: tuple[str, ...]
+    rows: tuple[SheetRow, ...]
+    written: tuple[str, ...] = ()
+    other_sheets: tuple[str, ...] = ()
+    numbers: tuple[int, ...] = ()
+
+    def ignored(self, path: Path, is_known: Callable[[str], bool]) -> list[str]:
+        """A warning that names the sheets that were not read, and the columns with content that are not known."""
+        names = [
+            f"column {plain(self.written[at])!r}" if column else f"column {number}, which has no name"
+            for at, (column, number) in enumerate(zip(self.columns, self.numbers or itertools.count(1), strict=False))
+            if not is_known(column) and any(row.written[at].strip() for row in self.rows)
+        ]
+        names += [f"sheet {plain(name)!r}" for name in self.other_sheets]
+        return [f"{path}: ignored: {', '.join(names)}"] if names else []
+
+    def check_once(self, path: Path, columns: Collection[str]) -> None:
+        """Checks that none of these columns occurs twice: `SheetRow.cells` has only the last of a name.
+
+        Raises:
+            UsageError: one does.
+        """
+        for column, written in zip(self.columns, self.written, strict=True):
+            if column in columns and self.columns.count(column) > 1:
+                raise UsageError(f"{path} has several columns called {plain(written)!r}: remove all but one")
+
+
+def read_tables(path: Path, option: str, is_header: Callable[[Sequence[str]], bool], expected: str) -> Iterator[Table]:
+    """The table in the file at `path`: once, or for each encoding that it may have.
+
+    Args:
+        option: the option that names the file, for messages.
+        is_header: whether a line with these columns is the one with the columns' names.
+        expected: what that line must have, for messages.
+
+    Raises:
+        UsageError: the file cannot be read, or has no such line.
+    """
+    data = list_bytes(path, option)
+    if data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0")):
+        sheet = read_workbook(path, data)
+        table = _table(path, [iter(sheet.lines.items())], is_header, expected)
+        yield replace(table, other_sheets=sheet.others, numbers=sheet.columns)
+        return
+    try:
+        texts: Iterable[str] = [decoded(data)]
+    except UnicodeDecodeError:
+        texts = dict.fromkeys(data.decode(encoding, "replace") for encoding in _CODE_PAGES)
+    for text in texts:
+        yield _table(path, _from_csv(text), is_header, expected)
+
+
+def list_bytes(path: Path, option: str) -> bytes:
+    """Returns the content of a list.
+
+    Raises:
+        UsageError: the file cannot be read, or is too large.
+    """
+    with on_os_error(f"{option} {path} cannot be read"), path.open("rb") as file:
+        data = file.read(_MOST_BYTES + 1)
+    if len(data) > _MOST_BYTES:
+        raise UsageError(f"{option} {path} has more than {_MOST_BYTES >> 20} MiB, so it is no list of students")
+    return data
+
+
+def _from_csv(text: str) -> Iterator[_Lines]:
+    """Yields the lines of a CSV file, for each separator that it may have. They are parsed as they are taken."""
+    said = re.match(r"sep=(.)\r?\n", text, re.IGNORECASE)  # Excel's own line, which names the separator
+    for separator in [said[1]] if said else _SEPARATORS:
+        yield enumerate(
+            csv.reader(io.StringIO(text[said.end() :] if said else text, newline=""), delimiter=separator), 1
+        )
+
+
+def _table(path: Path, readings: Iterable[_Lines], is_header: Callable[[Sequence[str]], bool], expected: str) -> Table:
+    for lines in readings:
+        with contextlib.suppress(csv.Error):
+            for _, line in itertools.islice(lines, _MOST_ABOVE):
+                columns = tuple(" ".join(re.sub(r"[\W_]+", " ", alike(cell)).split()) for cell in line)
+                if is_header(columns):
+                    return Table(columns, tuple(_rows(path, columns, lines)), tuple(line))
+    raise UsageError(f"{path}: its first line must name the columns: {expected}")
+
+
+def _rows(path: Path, columns: Sequence[str], lines: _Lines) -> Iterator[SheetRow]:
+    for number, line in lines:
+        if not any(line):
+            continue
+        cells = [cell.strip() for cell in line]
+        if not any(cells):
+            continue
+        where = f"{path}, line {number}"
+        if any(cells[len(columns) :]):
+            hint = "a comma in a number or a name needs quotes around both"
+            raise UsageError(f"{where}: there are {len(line)} cells, but {len(columns)} columns; {hint}")
+        written = (*line[: len(columns)], *[""] * (len(columns) - len(line)))
+        named = _Cells({column: unescaped(cell) for column, cell in zip(columns, cells, strict=False) if column})
+        named.where = where
+        yield SheetRow(where, named, written)

@@ -1,0 +1,97 @@
+"""Reads the first visible sheet of an Excel workbook as the text that it shows.
+
+The cost depends on the cells of that sheet that have content. Other sheets are read only up to their first such cell.
+"""
+
+from __future__ import annotations
+
+import io
+import warnings
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from labrpc.errors import UsageError
+from tester.instructor.lists.number_formats import formatted
+
+__all__ = ["NOT_CALCULATED", "Sheet", "read_workbook"]
+
+NOT_CALCULATED = "#UNCALCULATED!"
+"""The text of a formula whose result was not saved."""
+
+
+@dataclass(frozen=True)
+class Sheet:
+    """The rows and columns of a sheet that have content. Both are numbered from 1.
+
+    Attributes:
+        lines: a row's number -> its text in each of `columns`.
+        others: the names of the other sheets that are not empty.
+    """
+
+    lines: dict[int, list[str]]
+    columns: tuple[int, ...]
+    others: tuple[str, ...]
+
+
+def read_workbook(path: Path, data: bytes) -> Sheet:
+    """Reads `data`, the content of the file at `path`. A merged cell belongs to each of its rows.
+
+    Raises:
+        UsageError: it is no workbook that can be read, or openpyxl is not installed.
+    """
+    how = "save it as CSV UTF-8"
+    if not data.startswith(b"PK"):
+        raise UsageError(f"{path} is a workbook of an old Excel; {how}")
+    try:
+        import openpyxl
+    except ImportError:
+        raise UsageError(
+            f"{path} is an Excel workbook; {how}, or install what reads it: pip install openpyxl"
+        ) from None
+    rows: dict[int, dict[int, str]] = {}
+    merged: list[Any] = []
+    try:
+        with warnings.catch_warnings(action="ignore"):  # about features that openpyxl could not save again
+            book = openpyxl.load_workbook(io.BytesIO(data), read_only=True, keep_links=False)
+            first, *rest = sorted(book.worksheets, key=lambda sheet: sheet.sheet_state != "visible")
+            for row, column, text in _cells(first, merged):
+                rows.setdefault(row, {})[column] = text
+            others = tuple(sheet.title for sheet in rest if next(_cells(sheet, []), None))
+    except Exception as error:  # whatever the library raises over a file that is no workbook
+        raise UsageError(f"{path} cannot be read as an Excel workbook ({str(error)[:100]}); {how}") from None
+    for area in merged:
+        text = rows.get(area.min_row, {}).get(area.min_col, "")
+        spanned = range(area.min_row, area.max_row + 1)
+        for row in [each for each in min(spanned, rows, key=len) if text and each in spanned and each in rows]:
+            rows[row][area.min_col] = text
+    columns = tuple(sorted({column for cells in rows.values() for column in cells}))
+    return Sheet({row: [rows[row].get(column, "") for column in columns] for row in sorted(rows)}, columns, others)
+
+
+def _cells(sheet: Any, merged: list[Any]) -> Iterator[tuple[int, int, str]]:
+    """Yields (row, column, text) for each cell with content. At the end, adds the sheet's merged areas to `merged`.
+
+    This uses openpyxl's parser directly. Its public interface makes every cell up to the last coloured one, gives
+    either formulas or their results, and has merged areas only after it has loaded all sheets.
+    """
+    from openpyxl.cell.read_only import ReadOnlyCell
+    from openpyxl.worksheet._reader import FORMULA_TAG, WorkSheetParser
+
+    class Parser(WorkSheetParser):  # type: ignore[misc]
+        def parse_cell(self, element: Any) -> Any:
+            cell = super().parse_cell(element)
+            # A formula of the type "str" without a value has the result "".
+            if cell["value"] is None and cell["data_type"] != "str" and element.find(FORMULA_TAG) is not None:
+                cell.update(value=NOT_CALCULATED, data_type="e")
+            return cell
+
+    book = sheet.parent
+    with sheet._get_source() as source:
+        parser = Parser(source, sheet._shared_strings, True, book.epoch, book._date_formats, book._timedelta_formats)
+        for _, row in parser.parse():
+            for cell in (ReadOnlyCell(sheet, **each) for each in row if each["value"] is not None):
+                text = cell.value if cell.data_type == "e" else formatted(cell.value, cell.number_format)
+                yield cell.row, cell.column, text
+    merged += parser.merged_cells.mergeCell if parser.merged_cells else ()

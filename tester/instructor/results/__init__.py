@@ -1,0 +1,1 @@
+"""Writes what a grading shows: pages, tables, reports, and uploads for a course system."""

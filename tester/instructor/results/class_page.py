@@ -1,0 +1,305 @@
+"""Writes the page for the class: scores, the hardest tests, common verdicts, problems, and a line for each student."""
+
+from __future__ import annotations
+
+import statistics
+from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
+from types import MappingProxyType
+
+from tester.base.pages.markup import Markup, join, tag
+from tester.course.runs.jobs_and_outcomes import Refusal
+from tester.course.runs.scores import SubmissionScore, TestScore, percent, shown
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.results.class_table import grade_cells
+from tester.instructor.results.html_elements import Column, anchor, badge, code, link, render, table
+from tester.instructor.results.results_json import exception_sentences, why_no_points
+from tester.instructor.results.similar_failures import kinds, verdict_of
+from tester.instructor.results.svg_charts import bar, histogram
+from tester.instructor.results.unrun_work import unrun_causes
+from tester.parts import PARTS
+from tester.report.failures.failure_kinds import alike
+
+__all__ = ["REPORT", "class_page"]
+
+REPORT = "report.html"
+"""The name of a student's page, in submissions/<name>."""
+
+_BINS = 10
+_HARDEST = 8
+_MOST_VERDICTS = 15
+_MOST_NAMES = 8
+
+
+def class_page(
+    everybody: Sequence[SubmissionScore],
+    refusals: Sequence[Refusal],
+    course: str,
+    missing: Mapping[str, Sequence[str]] = MappingProxyType({}),
+) -> bytes:
+    """The complete page.
+
+    Args:
+        everybody: the scores, sorted by name. A test student is listed, but is in no figure.
+        course: the course's name.
+        missing: a student's name -> the parts without a submission.
+    """
+    scores = [score for score in everybody if not score.is_trial]
+    sections = [
+        ("Never ran", "unrun", _unrun(everybody)),
+        ("Scores", "scores", _distribution([score for score in scores if not score.refused])),
+        ("Parts", "parts", _parts(scores)),
+        ("Hardest tests", "hardest", _hardest(scores)),
+        ("Commonest verdicts", "verdicts", _verdicts(scores)),
+        ("Unresolved", "unresolved", _unresolved(everybody)),
+        ("Refused", "refused", _refused(everybody, refusals)),
+        ("No submission", "missing", _missing(missing)),
+        ("Flaky", "flaky", _flaky(scores)),
+        ("Submissions", "submissions", _students(everybody, refusals)),
+        ("All tests", "tests", _tests(scores)),
+    ]
+    there = [(title, name, pieces) for title, name, pieces in sections if pieces]
+    title = f"{course}: results" if course else "Results of the class"
+    jumps = tag("nav", *(tag("a", title, href=f"#{name}") for title, name, _ in there), aria_label="On this page")
+    body = [
+        tag("a", "skip to the submissions", href="#submissions", class_="skip"),
+        tag("h1", title),
+        _cards(scores, refusals, len(missing)),
+        jumps,
+    ]
+    for heading, name, pieces in there:
+        body.append(tag("section", tag("h2", heading, id=name), *pieces))
+    return render(title, [tag("main", *body)])
+
+
+def _table(caption: str, columns: Sequence[Column], rows: Sequence[Sequence[str]]) -> list[Markup]:
+    """The table of a section; nothing without rows, so that the section is left out."""
+    return [table(caption, columns, rows, stacked=True)] if rows else []
+
+
+def _some(pieces: Sequence[Markup], most: int = _MOST_NAMES) -> Markup:
+    """The first few pieces, and the number of the others."""
+    return join([join(pieces[:most], ", "), f" and {len(pieces) - most} more" if len(pieces) > most else ""])
+
+
+def _cards(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal], missing: int) -> Markup:
+    pending = sum(bool(score.unresolved) for score in scores)
+    refused = len(refusals) + sum(bool(score.refused) for score in scores)
+    cards = [("submissions graded", str(len(scores))), ("refused", str(refused))]
+    cards.append(("never ran", str(sum(bool(unrun_causes(score)) for score in scores))))
+    cards.append(("without a submission", str(missing)))
+    cards.append(("with points pending", str(pending)))
+    cards.append(("late", str(sum(any(late.days > late.extension for late in score.lateness) for score in scores))))
+    totals = [score.total for score in scores if not score.refused]
+    if totals:
+        cards.append(("median score", f"{shown(statistics.median(totals))} of {shown(scores[0].of)}"))
+    return tag("dl", *(tag("div", tag("dt", name), tag("dd", value)) for name, value in cards), class_="cards")
+
+
+def _distribution(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    if not scores or not scores[0].of:
+        return []
+    of = scores[0].of
+    counts = [0] * _BINS
+    for score in scores:
+        counts[min(_BINS - 1, int(score.total / of * _BINS))] += 1
+    step = 100 // _BINS
+    edges = [str(edge) for edge in range(0, 101, step)]
+    words = ", ".join(
+        f"{count} at {low} to {high} %" for count, low, high in zip(counts, edges, edges[1:], strict=False) if count
+    )
+    low, quarter, middle, three, high = _five([score.total for score in scores])
+    said = (
+        f"Of {shown(of)} points: lowest {shown(low)}, a quarter of the class at or below {shown(quarter)}, median "
+        f"{shown(middle)}, three quarters at or below {shown(three)}, highest {shown(high)}."
+    )
+    caption = "Submissions by their percentage of all points, after late deductions and without pending points."
+    label = f"Distribution of scores: {words}"
+    return [tag("p", said), histogram(counts, edges, label=label), tag("p", caption, class_="soft")]
+
+
+def _five(totals: Sequence[Decimal]) -> tuple[Decimal, Decimal, Decimal, Decimal, Decimal]:
+    """The lowest, the quartiles and the highest total. Except for the median, each is the total of some submission."""
+    ordered = sorted(totals)
+    last = len(ordered) - 1
+    return (
+        ordered[0], ordered[-(-(last + 1) // 4) - 1], statistics.median(ordered),
+        ordered[-(-3 * (last + 1) // 4) - 1], ordered[last],
+    )  # fmt: skip
+
+
+def _parts(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    rows = []
+    for place, part in enumerate(scores[0].parts if scores else ()):
+        same = [score.parts[place] for score in scores]
+        tests = [test for each in same for test in each.tests]
+        full = sum(each.points == each.of for each in same)
+        mean = sum((each.points for each in same), Decimal(0)) / len(same)
+        name = f"{part.part} {PARTS.get(part.part, '')}"
+        rows.append([name, *_rate(tests), f"{shown(mean)} of {shown(part.of)}", f"{full} of {len(same)}"])
+    columns = [
+        Column("part"), Column("runs that pass"), Column("", "number"), Column("mean points", "number"),
+        Column("full points", "number"),
+    ]  # fmt: skip
+    return _table("Mean pass rates of each part's tests. Mean points do not include pending points.", columns, rows)
+
+
+def _by_test(scores: Sequence[SubmissionScore]) -> Iterator[tuple[Markup, list[TestScore]]]:
+    """Each test's name, and its scores on the submissions that it was run on."""
+    for same in zip(*(score.tests for score in scores), strict=True):
+        yield join([f"{same[0].rule.part} ", code(same[0].rule.test)]), [test for test in same if not test.absent]
+
+
+def _hardest(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    passing = [score for score in scores if any(test.passed for test in score.tests)]
+    hard = [
+        (share, name, same) for name, same in _by_test(passing) if (share := _share(same)) is not None and share < 1
+    ]
+    rows = []
+    for _, name, same in sorted(hard, key=lambda each: each[0])[:_HARDEST]:
+        found = kinds(failure for test in same for failure in test.failed)
+        rows.append([name, *_rate(same), found[0].verdict if found else ""])
+    columns = [Column("test"), Column("runs that pass"), Column("", "number"), Column("commonest verdict", "words")]
+    caption = "The tests of which the fewest runs pass, without submissions of which none does."
+    return _table(caption, columns, rows)
+
+
+def _tests(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    rows = []
+    for name, same in _by_test(scores):
+        counts = [
+            sum(bool(test.passed) and not test.failed and not test.unresolved for test in same),
+            sum(test.flaky for test in same),
+            sum(bool(test.failed or test.never_starts) and not test.passed for test in same),
+            sum(test.unresolved for test in same),
+        ]
+        rows.append([name, *_rate(same), *map(str, counts)])
+    columns = [Column("test"), Column("runs that pass"), Column("", "number"), *(
+        Column(title, "number") for title in ("pass", "flaky", "fail", "unresolved"))]  # fmt: skip
+    caption = (
+        "For each test, the numbers of submissions on which it always passes, is flaky, always fails, or is unresolved."
+    )
+    return _table(caption, columns, rows)
+
+
+def _verdicts(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    failures = [(score, test, failure) for score in scores for test in score.tests for failure in test.failed]
+    rows = []
+    groups = alike(failures, lambda each: each[2].verdict)
+    groups.sort(key=lambda group: -len({score.name for score, _, _ in group}))
+    for same in groups[:_MOST_VERDICTS]:
+        names = list({score.name: score for score, _, _ in same}.values())
+        tests = list(dict.fromkeys(test.rule.test for _, test, _ in same))
+        where = {score.name: test for score, test, _ in reversed(same)}
+        linked = _some([_to(score, anchor(where[score.name])) for score in names])
+        rows.append([verdict_of(same[0][2]), str(len(names)), str(len(same)), _some([*map(code, tests)], 3), linked])
+    columns = [
+        Column("verdict", "words"), Column("submissions", "number"), Column("runs", "number"), Column("tests", "words"),
+        Column("of", "names"),
+    ]  # fmt: skip
+    caption = "Failures that break one rule at one place are grouped; each row shows an example."
+    left = len(groups) - _MOST_VERDICTS
+    rest = [tag("p", f"And {left} more, each in fewer submissions.", class_="soft")] if left > 0 else []
+    return [*_table(caption, columns, rows), *rest]
+
+
+def _unresolved(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    rows = [
+        [_to(score), join([f"{test.rule.part} ", code(test.rule.test)]), "; ".join(_why_open(test))]
+        for score in scores
+        for test in score.unresolved
+    ]
+    caption = (
+        "Runs that were not made, or in which the harness failed. Run the same grading command again to repeat them."
+    )
+    return _table(caption, [Column("submission"), Column("test", "names"), Column("", "words")], rows)
+
+
+def _why_open(test: TestScore) -> Iterator[str]:
+    yield test.sentence
+    if test.broken:
+        yield f"for example: {verdict_of(test.broken[0])}"
+
+
+def _refused(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> list[Markup]:
+    rows = {score.name: [_to(score), plain(score.refused)] for score in scores if score.refused}
+    rows |= {refusal.name: [_to(refusal), plain(refusal.reason)] for refusal in refusals}
+    caption = "Submissions that could not be graded, and so have no total."
+    columns = [Column("submission"), Column("why", "words")]
+    return _table(caption, columns, [row for _, row in sorted(rows.items())])
+
+
+def _unrun(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    rows = [[_to(score), plain(cause)] for score in scores for cause in unrun_causes(score)]
+    caption = "Work that gets 0 because a package is missing, or because its code cannot be imported or started."
+    return _table(caption, [Column("submission"), Column("why", "words")], rows)
+
+
+def _missing(missing: Mapping[str, Sequence[str]]) -> list[Markup]:
+    rows = [[plain(name), ", ".join(parts)] for name, parts in missing.items()]
+    return _table("Students who have no work for some parts.", [Column("student"), Column("parts", "words")], rows)
+
+
+def _flaky(scores: Sequence[SubmissionScore]) -> list[Markup]:
+    rows = []
+    for score in scores:
+        flaky = [test for test in score.tests if test.flaky]
+        if flaky:
+            rows.append([_to(score), str(len(flaky)), _some([*map(_odds, flaky)])])
+    caption = "Submissions with tests that pass only under some seeds, and how often each test passes."
+    columns = [Column("submission"), Column("flaky tests", "number"), Column("which", "words")]
+    return _table(caption, columns, rows)
+
+
+def _odds(test: TestScore) -> Markup:
+    return join([code(test.rule.test), f"\N{NO-BREAK SPACE}{len(test.passed)}/{test.counted}"])
+
+
+def _students(scores: Sequence[SubmissionScore], refusals: Sequence[Refusal]) -> list[Markup]:
+    parts = scores[0].parts if scores else ()
+    rows: dict[str, list[str]] = {}
+    grades = [*dict.fromkeys(column for score in scores for column in grade_cells(score))]
+    for score in scores:
+        cells = [badge("pending", "doubt") if part.unresolved else shown(part.points) for part in score.parts]
+        late = f"−{shown(score.deduction)}" if score.deduction else ""
+        remarks = [*map(plain, filter(None, (why_no_points(score), *score.notes, score.refused)))]
+        remarks += exception_sentences(score)
+        remarks += ["Canvas's test student, who is in no figure"] * score.is_trial
+        uploaded = [grade_cells(score).get(column, "") for column in grades]
+        rows[score.name] = [_to(score), _total(score), *cells, late, *uploaded, join(remarks, "; ")]
+    for refusal in refusals:
+        empty = [""] * (len(parts) + 1 + len(grades))
+        rows[refusal.name] = [_to(refusal), badge("refused", "bad"), *empty, plain(refusal.reason)]
+    columns = [Column("submission"), Column("total", "number"), *(Column(part.part, "number") for part in parts),
+               Column("late", "number"), *(Column(it, "number") for it in grades), Column("notes")]  # fmt: skip
+    of = ", ".join(f"{part.part} {shown(part.of)}" for part in parts)
+    caption = f"A line for each submission. Points to earn: {of}." if of else "A line for each submission."
+    return [table(caption, columns, [row for _, row in sorted(rows.items())])] if rows else []
+
+
+def _total(score: SubmissionScore) -> Markup:
+    if score.refused:
+        return badge("refused", "bad")
+    if not score.unresolved:
+        return Markup(shown(score.total))
+    low, high = score.bounds
+    return join([badge(f"{shown(low)}–{shown(high)}", "doubt")])
+
+
+def _share(tests: Sequence[TestScore]) -> float | None:
+    """The mean share of runs that passed; None if no run counts.
+
+    Each test weighs the same, however many runs it had: one that fails has fewer.
+    """
+    shares = [len(test.passed) / max(test.counted, 1) for test in tests if test.counted or test.never_starts]
+    return statistics.fmean(shares) if shares else None
+
+
+def _rate(tests: Sequence[TestScore]) -> tuple[str, str]:
+    """A bar and its text, for the mean share of runs that passed."""
+    share = _share(tests)
+    return ("", "no run") if share is None else (bar(share), f"{percent(share)} %")
+
+
+def _to(whose: SubmissionScore | Refusal, fragment: str = "") -> Markup:
+    return link(plain(whose.original or whose.name), "submissions", whose.name, REPORT, fragment=fragment)

@@ -1,0 +1,288 @@
+"""Writes points into the list of students that a course system exported, so that it can be uploaded again.
+
+worksheet.csv, grades.sqlite --fill--> Filled --write--> upload.csv: the columns that the system needs, and the points
+                                   `--write_reports--> feedback.zip
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from decimal import Decimal
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.course.commands import on_os_error
+from tester.course.runs.scores import Grade, Scale, SubmissionScore, shown
+from tester.instructor.intake.identity import owner_of, spellings
+from tester.instructor.intake.students_in_list import WHO, identity_in, name_in, students_of
+from tester.instructor.lists.archives import zipped
+from tester.instructor.lists.safe_text import csv_text, plain
+from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.platforms.upload_steps import steps_in_canvas, steps_in_moodle
+from tester.instructor.results.feedback import Reports, name_for_canvas, name_for_moodle, with_summary
+from tester.instructor.results.results_folder import is_edited, keep_copy
+from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
+from tester.instructor.results.upload import Upload
+from tester.instructor.term.facts import open_grading
+from tester.instructor.term.teams import best_reading
+
+__all__ = ["Filled", "fill"]
+
+_MOODLE = {"identifier", "grade", "last modified grade"}
+_MOODLES_MOST = "maximum grade"
+_MOODLES_LOCK = "grade can be changed"
+_MOODLES_COMMENT = "feedback comments"
+_CANVAS = {"id", "section"}
+_CANVAS_MOST = "points possible"
+_ASSIGNMENT = re.compile(r".*\(\d+\)\s*", re.DOTALL)
+"""Canvas writes the number of an assignment behind its name."""
+
+
+@dataclass(frozen=True)
+class Filled:
+    """A list with points.
+
+    Attributes:
+        lines: the columns' names, then the students who have points.
+        column: the name of the column with the points.
+        count: the number of students who have points.
+        left_out: why others have none, if they should.
+        notes: warnings about points that were written.
+        reports: the students' reports, by the names under which the course system takes them.
+        missing: the students who have neither a submission nor points by hand.
+        unrun: the lines that list zeros for work that never ran.
+        steps: what must be done in the course system.
+    """
+
+    lines: tuple[tuple[str, ...], ...]
+    column: str
+    count: int
+    left_out: tuple[str, ...]
+    notes: tuple[str, ...] = ()
+    reports: Mapping[str, bytes] = field(default_factory=dict)
+    missing: tuple[str, ...] = ()
+    unrun: tuple[str, ...] = ()
+    steps: tuple[str, ...] = ()
+
+    def write(self, path: Path) -> Path | None:
+        """Writes the list as CSV, in the form that Moodle and Canvas read.
+
+        Returns:
+            the copy of a file with other content that was there, such as the export itself; None if there was none.
+
+        Raises:
+            UsageError: the file cannot be written.
+        """
+        return _write(path, csv_text(self.lines).encode(), "--out")
+
+    def write_reports(self, path: Path) -> Path | None:
+        """Writes the reports as a zip; otherwise like `write`."""
+        return _write(path, zipped(self.reports), "--feedback")
+
+
+def _write(path: Path, content: bytes, option: str) -> Path | None:
+    with on_os_error(f"{option} {path} cannot be written"):
+        is_other = path.is_file() and path.read_bytes() not in (b"", content)
+        copy = keep_copy(path, path.with_stem(f"{path.stem}-before")) if is_other else None
+        path.write_bytes(content)
+    return copy
+
+
+def fill(
+    gradebook: Path,
+    *,
+    grades: Path,
+    parts: Sequence[str],
+    column: str = "",
+    most: float | None = None,
+    teams: Path | None = None,
+    with_reports: bool = False,
+    course: Path | None = None,
+    names: Path | None = None,
+    missing_as_zero: bool = False,
+) -> Filled:
+    """Writes the points of some parts into a list, and a summary of them into Moodle's column for comments.
+
+    Args:
+        gradebook: the file that was exported.
+        grades: the folder with the results of the gradings.
+        column: the name of the column for the points; "" for the one that is named like the part.
+        most: scales the points so that this is the most; None to leave them as they are.
+        teams: a list of who is in which team, if neither the grading nor the gradebook says it.
+        with_reports: whether to pack the reports of those who get points.
+        course, names: see `Upload`.
+        missing_as_zero: whether an empty cell of a student without a submission gets 0.
+
+    Raises:
+        UsageError: there is no such grading, part or column; the column has another number of points; or a line may
+            mean several students; or there can be no reports.
+    """
+    with open_grading(grades) as store:
+        upload = Upload(store, parts, course, names)
+        of = sum(map(upload.course.points_of, parts), Decimal(0))
+        if most is not None and not of:
+            raise UsageError(
+                f"{', '.join(parts)} has 0 points, which cannot be scaled to {most:g}; leave out --of, or write "
+                f"of = false under [instructor.{parts[0]}] in course.toml"
+            )
+        tables = read_tables(gradebook, "", lambda it: not WHO.isdisjoint(it), "name, and one for the points")
+        table = best_reading(tables, upload.matcher)
+        rows = students_of(table.rows)
+        keys_of_rows = upload.match(rows, teams)
+        at = _column(table, column, parts, gradebook)
+        heads = [row for row in table.rows if row.written[0].strip().lower() == _CANVAS_MOST]
+        is_moodle = _MOODLE.issubset(table.columns)
+        scale = Scale(tuple(sorted(parts)), None if most is None else Decimal(str(most)), is_capped=is_moodle)
+        _check_most(table, at, heads, scale.most(of))
+        upload.set_scale(scale)
+        if with_reports and not is_moodle and not _CANVAS.issubset(table.columns):
+            raise UsageError(
+                f"--feedback needs Moodle's grading worksheet or Canvas's gradebook, and {gradebook} is neither; "
+                f"hand out the reports in {grades / 'submissions'} yourself"
+            )
+        upload.store()
+    listed = {(key, part) for keys in keys_of_rows for part, key in keys.items()}
+    left_out = [
+        f"{name}: {why or f'not in {gradebook}'}"
+        for each, name in upload.graded().items()
+        if (why := upload.obstacle(*each)) or each not in listed
+    ]
+    left_out, notes, missing = list(dict.fromkeys(left_out)), upload.notes, []
+    reports = Reports(grades, upload.points.scores.values(), name_for_moodle if is_moodle else name_for_canvas)
+    filled: dict[str, tuple[str, ...]] = {}
+    written: dict[str, SubmissionScore] = {}
+    titles = upload.matcher.facts.roster.titles()
+    for row, keys, student in zip(rows, keys_of_rows, upload.students, strict=True):
+        name = plain(titles[student.key]) if student and student.key in titles else name_in(row)
+        if not keys and not (student and student.is_trial):
+            missing.append(name)
+            if missing_as_zero and not _why_kept(row, at) and not _number(row.written[at]):
+                filled[row.where] = _with(row.written, at, "0")
+        if not keys or any(upload.obstacle(key, part) for part, key in keys.items()):
+            continue
+        score = upload.score(keys)
+        grade = Grade(scale, score.total, of)
+        new = grade.value
+        if why := _why_kept(row, at):
+            text = f"{why}, so {shown(new)} points are not written; enter them yourself if they count"
+            left_out.append(f"{name}: {text}")
+            continue
+        if why := reports.add(row, score) if with_reports else "":
+            left_out.append(f"{name}: no report, since {why}")
+        line = row.written
+        if is_moodle and _MOODLES_COMMENT in table.columns:
+            comment = table.columns.index(_MOODLES_COMMENT)
+            summary = with_summary(line[comment], score, grade, has_report=with_reports and not why)
+            line = _with(line, comment, summary)
+        filled[row.where] = _with(line, at, shown(new))
+        written[score.name] = score
+        if grade.is_cut:
+            notes.append(f"{name}: {shown(score.total)} of {shown(of)} points, but Moodle takes at most {shown(new)}")
+        if _number(row.written[at]) not in (None, new):
+            notes.append(f"{name}: {shown(new)} replaces {row.written[at].strip()}")
+        if not any(upload.matcher.facts.roster.students[key].is_team for key in keys.values()):
+            notes += _if_of_a_team(row, score, student.name if student else "")
+    if missing_as_zero and missing and any(each not in listed for each in upload.graded()):
+        notes.append("some submissions are in no line, so check that none of them is of a student who gets 0")
+    notes += [
+        f"{grades / file} was changed by hand; these changes are not in the points"
+        for file in ("class.csv", "class.xlsx", "class.json")
+        if is_edited(grades, file)
+    ]
+    lines = [table.written, *(row.written for row in heads)]
+    lines += [filled[row.where] for row in table.rows if row.where in filled]
+    kept = _kept(table, at)
+    return Filled(
+        lines=tuple(tuple(line[each] for each in kept) for line in lines),
+        column=table.written[at],
+        count=len(filled),
+        left_out=tuple(left_out),
+        notes=tuple(dict.fromkeys(notes)),
+        reports=reports.files,
+        missing=tuple(missing),
+        unrun=tuple(unrun_lines((score, unrun_causes(score)) for score in written.values())),
+        steps=tuple(_steps(table, at, written.values(), has_reports=with_reports)),
+    )
+
+
+def _steps(table: Table, at: int, scores: Iterable[SubmissionScore], *, has_reports: bool) -> list[str]:
+    """Returns the steps in the course system that `table` is from; none for another list."""
+    is_late = any(score.deduction for score in scores)
+    if _MOODLE.issubset(table.columns):
+        has_workflow = "marking workflow state" in table.columns
+        return steps_in_moodle(has_reports=has_reports, has_deductions=is_late, has_workflow=has_workflow)
+    if _CANVAS.issubset(table.columns):
+        is_by_hand = any(row.written[at].strip() and not any(row.written[:2]) for row in table.rows[:2])
+        return steps_in_canvas(has_reports=has_reports, has_deductions=is_late, is_posted_by_hand=is_by_hand)
+    return []
+
+
+def _with(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
+    return (*line[:at], text, *line[at + 1 :])
+
+
+def _why_kept(row: SheetRow, at: int) -> str:
+    """Why a student's cell must stay as it is; "" if it may get points. Canvas writes EX for who is excused."""
+    text = row.written[at].strip()
+    if row.cells.get(_MOODLES_LOCK, "").lower() == "no":
+        return "Moodle says that the grade cannot be changed"
+    return f"the cell says {plain(text)!r}" if text not in ("", "-") and _number(text) is None else ""
+
+
+def _number(text: str) -> Decimal | None:
+    """A number, also with a decimal comma; None for any other text."""
+    found = re.fullmatch(r"-?\d*[.,]?\d+", text.strip())
+    return Decimal(found[0].replace(",", ".")) if found else None
+
+
+def _if_of_a_team(row: SheetRow, score: SubmissionScore, handle: str) -> list[str]:
+    """A warning if Canvas's file has another name than its student: a team's has the number of one member."""
+    return [
+        f"{plain(owner.student)} counts for {name_in(row)} alone, by Canvas's ID; if it is a team, name its members "
+        "with --teams FILE"
+        for file in {part.submission.handed_in for part in score.parts}
+        if (owner := owner_of(file)).system == "Canvas"
+        and handle == owner.student
+        and identity_in(row).sought.isdisjoint(spellings([owner.student], (), [file]))
+    ]
+
+
+def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) -> int:
+    """The place of the column for the points."""
+    names = [name.strip() for name in table.written]
+    if column:
+        if names.count(column) != 1:
+            raise UsageError(f"{gradebook} has no column {column!r}; there are {', '.join(filter(None, names))}")
+        return names.index(column)
+    if set(table.columns) >= _MOODLE:
+        return table.columns.index("grade")
+    found = [place for place, name in enumerate(names) if any(part.lower() in name.lower() for part in parts)]
+    if len(found) != 1:
+        which = ", ".join(name for name in names if _ASSIGNMENT.fullmatch(name)) or ", ".join(filter(None, names))
+        raise UsageError(
+            f"which column of {gradebook} is for the points of {', '.join(parts)}? Add --column with one of: {which}"
+        )
+    return found[0]
+
+
+def _check_most(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -> None:
+    """Checks that a full score is one in the course system, too."""
+    if _MOODLE.issubset(table.columns) and "scale" in table.columns:
+        raise UsageError("Moodle grades this assignment on a scale, and skips numbers; set its type of grade to Point")
+    texts = [row.written[at] for row in heads] or [row.cells.get(_MOODLES_MOST, "") for row in table.rows[:1]]
+    for text in texts:
+        most = _number(text)
+        if most is not None and most != of:
+            raise UsageError(
+                f"{table.written[at]!r} is out of {shown(most)} points, but the points are out of {shown(of)}: change "
+                f"that in the course system, or scale them with --of {shown(most)}"
+            )
+
+
+def _kept(table: Table, at: int) -> list[int]:
+    """The columns to upload. Of Canvas's only this assignment's: the others may have changed since the export."""
+    if not _CANVAS.issubset(table.columns):
+        return list(range(len(table.columns)))
+    return [*range(table.columns.index("section") + 1), at]

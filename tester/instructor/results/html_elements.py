@@ -1,0 +1,93 @@
+"""Building blocks of the HTML result pages. A page is a single file that loads nothing and runs no scripts."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+from urllib.parse import quote
+
+from tester.base.pages.document import source, static_page
+from tester.base.pages.markup import Markup, join, tag
+from tester.course.runs.scores import TestScore, percent, shown
+from tester.instructor.results.svg_charts import interval_bar
+
+__all__ = ["Column", "anchor", "badge", "code", "link", "passes", "points", "render", "table"]
+
+
+class Column(NamedTuple):
+    """A table's column: its title, and the CSS class of its cells."""
+
+    title: str
+    kind: str = ""
+
+
+def render(title: str, body: Sequence[Markup]) -> bytes:
+    """The complete page in UTF-8."""
+    return static_page(title, join(body), css=source("tester.instructor.results", "results.css")).encode()
+
+
+def table(
+    caption: str,
+    columns: Sequence[Column],
+    rows: Sequence[Sequence[str]],
+    foot: Sequence[str] = (),
+    *,
+    stacked: bool = False,
+) -> Markup:
+    """A table in which the first cell of each row is its heading.
+
+    Args:
+        stacked: on narrow screens, show the cells of a row below each other; otherwise the table scrolls.
+    """
+    head = tag("tr", *(tag("th", column.title, scope="col", class_=column.kind or None) for column in columns))
+    content = [tag("caption", caption), tag("thead", head), tag("tbody", *(_row(row, columns) for row in rows))]
+    if foot:
+        content.append(tag("tfoot", _row(foot, columns)))
+    whole = tag("table", *content, class_="stacked" if stacked else None)
+    return whole if stacked else tag("div", whole, class_="scroll", tabindex=0, role="region", aria_label=caption)
+
+
+def _row(cells: Sequence[str], columns: Sequence[Column]) -> Markup:
+    first, *rest = cells
+    written = [tag("th", first, scope="row", class_=columns[0].kind or None)]
+    for cell, column in zip(rest, columns[1:], strict=True):
+        written.append(
+            tag("td", cell, class_=column.kind or None, data_label=f"{column.title}:" if column.title else None)
+        )
+    return tag("tr", *written)
+
+
+def code(name: str) -> Markup:
+    """A name from the code. The browser may break it after an underscore."""
+    return tag("code", join(name.split("_"), Markup("_<wbr>")))
+
+
+def badge(text: str, kind: str) -> Markup:
+    """A short text on a coloured background; `kind` is `good`, `bad`, `doubt` or `none`."""
+    return tag("span", text, class_=f"badge {kind}")
+
+
+def link(text: str, *path: str, fragment: str = "") -> Markup:
+    """A link to a file; `path` holds the names of the folders and the file, relative to the page."""
+    target = "/".join(name if name == ".." else quote(name, safe="") for name in path)
+    return tag("a", text, href=target + (f"#{quote(fragment)}" if fragment else ""))
+
+
+def anchor(test: TestScore) -> str:
+    """The ID of a test's section on the student's page."""
+    return f"{test.rule.part}-{test.rule.test}"
+
+
+def points(test: TestScore) -> Markup:
+    """A test's points, such as `3.33 of 5`, or that they are pending."""
+    of = tag("span", f" of {shown(test.of)}", class_="of")
+    return join([badge("pending", "doubt") if test.points is None else shown(test.points), of])
+
+
+def passes(test: TestScore) -> Markup:
+    """How many runs passed, as a bar with the interval and as text."""
+    if test.interval is None:
+        return tag("small", f"{len(test.passed)} of {test.counted}, final") if test.counted else Markup("–")
+    low, high = test.interval
+    said = f"{len(test.passed)} of {test.counted}, {percent(low)}–{percent(high)} %"
+    return join([interval_bar(len(test.passed) / test.counted, low, high), tag("small", said)])

@@ -1,0 +1,256 @@
+"""Writes results.json, a submission's results in Gradescope's format.
+
+`extra_data` holds what Gradescope has no field for: intervals, seeds, and pending points. All text is marked as plain
+text, so nothing that a submission printed is interpreted as markup.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from decimal import Decimal
+from types import MappingProxyType
+from typing import Any
+
+from tester.course.rules.course_rules import VISIBILITIES
+from tester.course.rules.days_late import shown_days
+from tester.course.runs.artefacts import NO_REPLAY
+from tester.course.runs.jobs_and_outcomes import Job, Refusal
+from tester.course.runs.scores import SubmissionScore, TestScore, shown
+from tester.instructor.lists.safe_text import plain, plain_lines
+from tester.instructor.results.similar_failures import kinds
+
+__all__ = [
+    "MOST_KINDS",
+    "as_bytes",
+    "days_sentence",
+    "exception_sentences",
+    "fault_json",
+    "grade_sentences",
+    "pending_sentence",
+    "points_sentence",
+    "refusal_json",
+    "signed",
+    "submission_json",
+    "why_no_points",
+]
+
+MOST_KINDS = 3
+"""For each test, this many kinds of failure are described, each with one run."""
+
+_MOST_REPORT = 12_000
+"""The most bytes of a report in results.json."""
+
+_COMMON = {
+    "output_format": "text",
+    "test_output_format": "text",
+    "test_name_format": "text",
+    "visibility": "visible",
+    "stdout_visibility": "hidden",
+}
+
+_NOT_YET_SEEN = frozenset(VISIBILITIES) - {"visible"}
+"""Gradescope hides such tests, for a time or for ever, but shows what is said about the submission as a whole."""
+
+_FAULT = (
+    "The autograder itself failed, so this 0 is not your score, and says nothing about your submission. "
+    "Please tell your instructor, who can run the autograder again. The error was"
+)
+
+
+def submission_json(score: SubmissionScore, reports: Mapping[Job, bytes] = MappingProxyType({})) -> dict[str, Any]:
+    """The results of a submission. A test whose points are pending has no score.
+
+    Args:
+        reports: reports of failing runs; for each test, the first one is included.
+    """
+    seen = score.without(_NOT_YET_SEEN)
+    lines = [points_sentence(seen, score)]
+    lines += filter(None, [why_no_points(seen)])
+    lines += exception_sentences(seen)
+    lines += grade_sentences(seen)
+    if seen.unresolved:
+        lines.append(pending_sentence(seen))
+    if score.refused:
+        lines.append(f"cannot be graded: {plain(score.refused)}")
+    lines += map(plain, seen.notes)
+    for sentence, command in seen.warnings():
+        lines += [plain(sentence), f"replay: {command}" if command else NO_REPLAY]
+    return {
+        "score": float(score.total),
+        **_COMMON,
+        "output": "\n".join(lines),
+        "tests": [
+            _test_json(test, f"{number}.{place}", reports)
+            for number, part in enumerate(score.parts, 1)
+            for place, test in enumerate(sorted(part.tests, key=_is_hidden_at_first), 1)
+        ],
+        "extra_data": {
+            "raftlab": {
+                "original": plain(score.original),
+                "digests": {part.part: part.submission.digest for part in score.parts},
+                "of": float(score.of),
+                "earned": float(score.earned),
+                "late": {"days": score.days_late, "deduction": float(score.deduction)},
+                **({"by_hand": float(score.by_hand)} if score.by_hand else {}),
+                **({} if score.slip_days_left is None else {"slip_days_left": score.slip_days_left}),
+                "final": score.is_final,
+                "total_between": [float(bound) for bound in score.bounds],
+                "unresolved": [test.rule.test for test in score.unresolved],
+            }
+        },
+    }
+
+
+def refusal_json(refusal: Refusal, of: Decimal) -> dict[str, Any]:
+    """The results of a submission that could not be graded. It has a score, since Gradescope shows nothing without."""
+    return {
+        "score": 0.0,
+        **_COMMON,
+        "output": f"This submission was not graded: {plain(refusal.reason)}. Correct that, and hand it in again.",
+        "tests": [],
+        "extra_data": {
+            "raftlab": {
+                "original": plain(refusal.original or refusal.name),
+                "refused": plain(refusal.reason),
+                "of": float(of),
+                "final": False,
+            }
+        },
+    }
+
+
+def fault_json(fault: str) -> dict[str, Any]:
+    """The results after an error of the autograder itself. Gradescope requires a score, or a test that has one."""
+    output, failed = f"{_FAULT}: {plain(fault)}", {"score": 0.0, "max_score": 0.0, "status": "failed", "tags": []}
+    return {
+        **_COMMON,
+        "output": output,
+        "tests": [{"name": "the autograder failed", **failed, "output": output}],
+        "extra_data": {"raftlab": {"fault": plain(fault), "final": False}},
+    }
+
+
+def points_sentence(seen: SubmissionScore, score: SubmissionScore) -> str:
+    """A sentence about the total of `seen`, which may be `score` without some tests."""
+    which = "" if len(seen.tests) == len(score.tests) else " in the tests that are shown"
+    return f"{shown(seen.total)} of {shown(seen.of)} points{which}"
+
+
+def why_no_points(score: SubmissionScore) -> str:
+    """A sentence with the commonest verdict, if tests have failed and none has earned a point; else ""."""
+    found = kinds(failure for test in score.tests for failure in test.failed)
+    if score.earned or not found:
+        return ""
+    which = "The runs failed like this" if len(found) == 1 else "The commonest failure"
+    return f"No test has earned points. {which}: {found[0].verdict}"
+
+
+def exception_sentences(score: SubmissionScore) -> Iterator[str]:
+    """Why the total is not that of the tests: a sentence on each late submission and each adjustment."""
+    for late in score.lateness:
+        what = "" if len(late.parts) == len(score.parts) else f"{', '.join(late.parts)}: "
+        taken = f"{shown(late.deduction)} of {shown(late.earned)} points are deducted"
+        yield f"{what}{days_sentence(late.days, late.extension, late.slip_days)}: {taken}"
+    if score.slip_days_left is not None:
+        yield f"slip days left: {score.slip_days_left}"
+    for part in score.parts:
+        allowed, done = part.allowed, []
+        if allowed.points is not None:
+            done.append(f"set the points to {shown(allowed.points)}")
+        if allowed.adjustment:
+            done.append(f"adjusted the points by {signed(allowed.adjustment)}")
+        if done:
+            yield f"{part.part}: the instructor {' and '.join(done)}: {'; '.join(allowed.reasons)}"
+
+
+def grade_sentences(score: SubmissionScore) -> Iterator[str]:
+    """Yields a sentence for each grade in the course system that is another number than its points."""
+    for grade in score.grades:
+        most = grade.scale.most(grade.of)
+        if grade.is_cut or most != grade.of:
+            points, cut = f"{shown(grade.total)} of {shown(grade.of)} points", ", its maximum" * grade.is_cut
+            parts = ", ".join(grade.scale.parts)
+            yield f"{parts}: {points} are {shown(grade.value)} of {shown(most)} in the gradebook{cut}"
+
+
+def days_sentence(days: float, extension: float, slip_days: int) -> str:
+    """`3.5 days late, less an extension of 2 days and 1 slip day`."""
+    less = [f"an extension of {shown_days(extension)}"] if extension else []
+    less += [f"{slip_days} slip {'day' if slip_days == 1 else 'days'}"] if slip_days else []
+    return f"{shown_days(days)} late{', less ' if less else ''}{' and '.join(less)}"
+
+
+def signed(points: Decimal) -> str:
+    """`+2`, `-3.5`; "" for 0."""
+    return f"{'+' if points > 0 else ''}{shown(points)}" if points else ""
+
+
+def pending_sentence(score: SubmissionScore) -> str:
+    """A sentence about unresolved tests and the bounds of the total."""
+    low, high = score.bounds
+    count = len(score.unresolved)
+    tests = "1 test is unresolved" if count == 1 else f"{count} tests are unresolved"
+    whose = "its points are" if count == 1 else "their points are"
+    bounds = f"{shown(low)} to {shown(high)}" if low < high else shown(low)
+    return f"{tests}, since some runs are missing, and {whose} pending: the total will be {bounds} points"
+
+
+def as_bytes(data: object) -> bytes:
+    """Indented JSON in ASCII, with keys in their original order."""
+    return (json.dumps(data, indent=2, ensure_ascii=True, allow_nan=False) + "\n").encode("ascii")
+
+
+def _is_hidden_at_first(test: TestScore) -> bool:
+    return test.rule.visibility in _NOT_YET_SEEN
+
+
+def _test_json(test: TestScore, number: str, reports: Mapping[Job, bytes]) -> dict[str, Any]:
+    rule = test.rule
+    data: dict[str, Any] = {}
+    if test.points is not None:
+        data["score"] = float(test.points)
+    data["max_score"] = float(test.of)
+    if not test.unresolved:
+        data["status"] = "failed" if test.failed or not test.passed else "passed"
+    tags = [rule.part, *(["flaky"] if test.flaky else []), *(["unresolved"] if test.unresolved else [])]
+    return {
+        **data,
+        "name": f"{rule.part} {rule.test}",
+        "name_format": "text",
+        "number": number,
+        "output": "\n".join(_output(test, reports)),
+        "output_format": "text",
+        "tags": tags,
+        "visibility": rule.visibility,
+        "extra_data": {
+            "runs": rule.runs,
+            "passes": len(test.passed),
+            "counted": test.counted,
+            "interval": None if test.interval is None else [round(bound, 4) for bound in test.interval],
+            "flaky": test.flaky,
+            "points_between": [float(test.lowest), float(test.highest)],
+            "failing_seeds": [failure.job.seed for failure in test.failed],
+        },
+    }
+
+
+def _output(test: TestScore, reports: Mapping[Job, bytes]) -> Iterator[str]:
+    yield test.sentence
+    if test.failed:
+        yield f"it {test.rule.condition}"
+    found = kinds(test.failed)
+    for kind in found[:MOST_KINDS]:
+        count = len(kind.failures)
+        yield ""
+        yield f"{count} {'run' if count == 1 else 'runs'}: {kind.verdict}"
+        command = kind.failures[0].job.replay_command()
+        yield NO_REPLAY if test.rule.is_secret else f"replay: {command}"
+    if len(found) > MOST_KINDS:
+        yield f"\nand {len(found) - MOST_KINDS} more kinds of failure"
+    told = next((failure.job for failure in test.failed if failure.job in reports), None)
+    if told is not None:
+        text, whole = plain_lines(reports[told], _MOST_REPORT)
+        yield f"\nreport of seed {told.seed}:\n\n{text.rstrip()}"
+        if not whole:
+            yield "…"

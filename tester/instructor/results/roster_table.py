@@ -1,0 +1,28 @@
+"""The roster as a table, in which an instructor can see who is taken for whom."""
+
+from __future__ import annotations
+
+import csv
+import io
+from collections.abc import Sequence
+
+from tester.instructor.lists.safe_text import cell
+from tester.instructor.term.facts import Facts
+from tester.instructor.term.points import missing_students
+
+__all__ = ["roster_csv"]
+
+
+def roster_csv(facts: Facts, parts: Sequence[str]) -> bytes:
+    """A line for each student, with or without work."""
+    teams = {part: its for part in parts if (its := facts.roster.teams_in(part))}
+    missing = missing_students(facts, parts)
+    lines = [["student", "key", "names", "addresses and IDs", "no submission", *(f"team in {it}" for it in teams)]]
+    for key, title in sorted(facts.roster.titles().items(), key=lambda each: each[1]):
+        if not (student := facts.roster.students[key]).is_team:
+            lists = student.names, {value for _, value in student.ids}, missing.get(title, ())
+            in_teams = (its[key].name if key in its else "" for its in teams.values())
+            lines.append([title, key, *(" / ".join(sorted(each)) for each in lists), *in_teams])
+    out = io.StringIO()
+    csv.writer(out, lineterminator="\n").writerows(map(cell, line) for line in lines)
+    return out.getvalue().encode("utf-8-sig")

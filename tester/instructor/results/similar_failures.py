@@ -1,0 +1,51 @@
+"""Groups similar failures: those that break one rule at one place (see tester.report.failures.failure_kinds)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from tester.course.runs.jobs_and_outcomes import Outcome
+from tester.course.runs.scores import TestScore
+from tester.instructor.lists.safe_text import plain
+from tester.report.failures.failure_kinds import alike
+
+__all__ = ["NO_VERDICT", "SimilarFailures", "failing_alike", "kinds", "verdict_of"]
+
+NO_VERDICT = "the run failed without a verdict"
+
+
+@dataclass(frozen=True)
+class SimilarFailures:
+    """Similar failures in their original order; the first serves as the example."""
+
+    failures: tuple[Outcome, ...]
+
+    @property
+    def verdict(self) -> str:
+        """The verdict of the example, safe to show."""
+        return verdict_of(self.failures[0])
+
+
+def kinds(failures: Iterable[Outcome]) -> list[SimilarFailures]:
+    """Groups `failures`; the largest group comes first, and of groups of equal size the one that began first."""
+    return [SimilarFailures(tuple(same)) for same in alike(failures, lambda failure: failure.verdict)]
+
+
+def failing_alike(tests: Iterable[TestScore]) -> list[list[TestScore]]:
+    """Groups the failing tests. Tests of which all runs fail in the same way form one group.
+
+    If the code does not even start, that is a single group of all tests.
+    """
+    found: dict[object, list[TestScore]] = {}
+    for test in tests:
+        if test.failed:
+            ways = {failure.verdict and failure.verdict.kind for failure in test.failed}
+            is_always = not test.passed and len(ways) == 1
+            found.setdefault(ways.pop() if is_always else test.rule.test, []).append(test)
+    return list(found.values())
+
+
+def verdict_of(failure: Outcome) -> str:
+    """The failure's verdict, safe to show."""
+    return plain(str(failure.verdict or "")) or NO_VERDICT

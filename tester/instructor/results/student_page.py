@@ -1,0 +1,200 @@
+"""Writes a student's page: the points, what failed, and the commands that repeat the failures."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from tester.base.pages.markup import Markup, join, tag
+from tester.course.runs.artefacts import NO_REPLAY
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Refusal
+from tester.course.runs.scores import PartScore, SubmissionScore, TestScore, shown
+from tester.instructor.lists.safe_text import plain, plain_lines
+from tester.instructor.results.html_elements import Column, anchor, badge, code, link, passes, points, render, table
+from tester.instructor.results.results_json import (
+    MOST_KINDS,
+    exception_sentences,
+    grade_sentences,
+    pending_sentence,
+    points_sentence,
+    why_no_points,
+)
+from tester.instructor.results.similar_failures import SimilarFailures, failing_alike, kinds
+from tester.instructor.results.svg_charts import bar
+from tester.parts import PARTS
+
+__all__ = ["failure_folder", "refusal_page", "student_page", "verdict_badge"]
+
+_MOST_REPORT = 48_000
+"""The most bytes of a report on the page; the whole report is in its own file."""
+
+_LABELS = {"timeline.html": "timeline of the run", "report.txt": "report", "history.html": "clients' history"}
+
+_HOW_TO_READ = (
+    "Every test runs under many seeds. A seed determines the whole run: messages, delays, faults, and the order of "
+    "threads. The share of runs that pass is an estimate for all seeds, and the 95 % interval shows how precise it is. "
+    "In a bar, the mark is the share of runs that passed, and the band is the interval. Where the runs ended as soon "
+    "as the points were final, there is no interval.",
+    "A replay command repeats a run exactly. Use it in the course's lab folder, with the submitted code in it. "
+    "tester replay --help explains how to stop at an instant, or to debug a server with pdb.",
+)
+
+
+def failure_folder(job: Job) -> str:
+    """The folder for a failing run's files, below failures/."""
+    return f"{job.test}-seed-{job.seed}"
+
+
+def student_page(score: SubmissionScore, course: str, artefacts: Mapping[Job, Mapping[str, bytes]]) -> bytes:
+    """The complete page.
+
+    Args:
+        course: the course's name.
+        artefacts: the files of failing runs, as far as there are any; they are in failures/<failure_folder>.
+    """
+    name = plain(score.original)
+    seen = score.without({"hidden"})
+    failing = [test for test in seen.tests if test.failed]
+    body: list[Markup] = [_head(name, course, seen, score), *_notes(seen)]
+    if seen.tests:
+        body += [tag("h2", "Parts"), _parts_table(seen)]
+    for part in (each for each in seen.parts if seen.tests and each.submission.digest):
+        body += [tag("h2", f"{part.part}: {PARTS.get(part.part, '')}"), _tests_table(part)]
+    if failing:
+        body.append(tag("h2", "What failed", id="failed"))
+        for alike in failing_alike(failing):
+            body += _failing_test(alike[0], artefacts) if len(alike) == 1 else _failing_alike(alike, artefacts)
+    body += _warnings(seen)
+    body.append(tag("footer", *(tag("p", text) for text in _HOW_TO_READ)))
+    return render(f"{name}: results", [tag("main", *body)])
+
+
+def refusal_page(refusal: Refusal, course: str) -> bytes:
+    """The page of a submission that could not be graded."""
+    name = plain(refusal.original or refusal.name)
+    head = [tag("p", course, class_="soft"), tag("h1", name)]
+    score = tag("p", "not graded", class_="score")
+    why = tag("p", f"This submission cannot be graded: {plain(refusal.reason)}", class_="note bad")
+    return render(f"{name}: results", [tag("main", tag("div", tag("div", *head), score, class_="head"), why)])
+
+
+def verdict_badge(test: TestScore) -> Markup:
+    """The test's result in one or two words."""
+    if test.absent or (test.never_starts and not test.counted):
+        return badge("not run", "none")
+    if test.unresolved:
+        return badge("unresolved", "doubt")
+    if test.flaky:
+        return badge("flaky", "doubt")
+    return badge("fails", "bad") if test.failed else badge("passes", "good")
+
+
+def _head(name: str, course: str, seen: SubmissionScore, score: SubmissionScore) -> Markup:
+    titles = [tag("p", course, class_="soft")] if course else []
+    points, _, of = points_sentence(seen, score).partition(" ")
+    total = tag("p", points, " ", tag("small", f"{'' if seen.is_final else 'so far, '}{of}"), class_="score")
+    return tag("header", tag("div", *titles, tag("h1", name)), total, class_="head")
+
+
+def _notes(score: SubmissionScore) -> Iterator[Markup]:
+    if score.refused:
+        yield tag("p", f"Not graded: {plain(score.refused)}", class_="note bad")
+    if why := why_no_points(score):
+        yield tag("p", why, " ", tag("a", "What failed", href="#failed"), class_="note bad")
+    for sentence in (*exception_sentences(score), *grade_sentences(score)):
+        yield tag("p", sentence, class_="note")
+    if score.unresolved:
+        yield tag("p", pending_sentence(score), class_="note doubt")
+    for note in score.notes:
+        yield tag("p", plain(note), class_="note")
+
+
+def _warnings(score: SubmissionScore) -> Iterator[Markup]:
+    if warnings := score.warnings():
+        yield tag("h2", "Warnings")
+        yield tag("p", "They cost no points in these runs.", class_="soft")
+    for sentence, command in warnings:
+        yield tag("p", plain(sentence), class_="note doubt")
+        yield tag("code", command, class_="command", tabindex=0) if command else tag("p", NO_REPLAY, class_="soft")
+
+
+def _parts_table(score: SubmissionScore) -> Markup:
+    rows = []
+    for part in score.parts:
+        pending = join([" ", badge("pending", "doubt")]) if part.unresolved else Markup("")
+        earned = join([shown(part.points), tag("span", f" of {shown(part.of)}", class_="of"), pending])
+        rows.append([f"{part.part} {PARTS.get(part.part, '')}", bar(_share(part)), earned])
+    foot = ["sum", "", join([shown(score.earned), tag("span", f" of {shown(score.of)}", class_="of")])]
+    columns = [Column("part", "test"), Column("", "odds"), Column("points", "number worth")]
+    return table("Points by part, before late deductions and adjustments.", columns, rows, foot, stacked=True)
+
+
+def _share(part: PartScore) -> float:
+    return float(part.points / part.of) if part.of else 0.0
+
+
+def _tests_table(part: PartScore) -> Markup:
+    rows = []
+    conditions = {test.rule.condition for test in part.tests}
+    for test in part.tests:
+        named = code(test.rule.test)
+        heading = tag("a", named, href=f"#{anchor(test)}") if test.failed else named
+        remarks = [test.sentence] if test.unresolved or test.absent else []
+        remarks += [f"It {test.rule.condition}."] if len(conditions) > 1 else []
+        remark = join(tag("p", text, class_="soft") for text in remarks)
+        rows.append([join([heading, remark]), verdict_badge(test), passes(test), points(test)])
+    caption = "The share of passing runs of each test, with its 95 % interval."
+    if len(conditions) == 1:
+        caption += f" A test {conditions.pop()}."
+    columns = [Column("test", "test"), Column("", "state"), Column("passes", "odds"), Column("points", "number worth")]
+    return table(caption, columns, rows, stacked=True)
+
+
+def _failing_test(test: TestScore, artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
+    yield tag("h3", f"{test.rule.part} ", code(test.rule.test), id=anchor(test))
+    yield tag("p", test.sentence)
+    found = kinds(test.failed)
+    for kind in found[:MOST_KINDS]:
+        yield _kind(kind, artefacts, is_secret=test.rule.is_secret)
+    if len(found) > MOST_KINDS:
+        rest = [failure for kind in found[MOST_KINDS:] for failure in kind.failures]
+        seeds = ", ".join(str(failure.job.seed) for failure in rest[:10])
+        yield tag("p", f"And {len(found) - MOST_KINDS} more kinds of failure, under seeds {seeds}.", class_="soft")
+
+
+def _failing_alike(tests: Sequence[TestScore], artefacts: Mapping[Job, Mapping[str, bytes]]) -> Iterator[Markup]:
+    """Tests that always fail in the same way are described once."""
+    yield tag("h3", f"{len(tests)} tests fail in every run, all in the same way")
+    names = [tag("span", f"{test.rule.part} ", code(test.rule.test), id=anchor(test)) for test in tests]
+    yield tag("p", join(names, ", "))
+    yield _kind(kinds(tests[0].failed)[0], artefacts, is_secret=tests[0].rule.is_secret)
+
+
+def _kind(kind: SimilarFailures, artefacts: Mapping[Job, Mapping[str, bytes]], *, is_secret: bool) -> Markup:
+    count = len(kind.failures)
+    kept = [failure for failure in kind.failures if artefacts.get(failure.job)]
+    example = kept[0] if kept else kind.failures[0]
+    command = tag("code", example.job.replay_command(), class_="command", tabindex=0)
+    pieces = [
+        tag("p", kind.verdict, class_="verdict"),
+        tag("p", "1 run" if count == 1 else f"{count} runs that fail alike", class_="soft"),
+        tag("p", NO_REPLAY, class_="soft") if is_secret else command,
+    ]
+    for place, failure in enumerate(kept):
+        files = artefacts[failure.job]
+        pieces.append(_links(failure, files, several=len(kept) > 1))
+        if place == 0 and "report.txt" in files:
+            pieces.append(_report(failure, files["report.txt"]))
+    return tag("article", *pieces, class_="failure")
+
+
+def _links(failure: Outcome, files: Mapping[str, bytes], *, several: bool) -> Markup:
+    folder = ("failures", failure_folder(failure.job))
+    names = sorted(files, key=lambda name: (name not in _LABELS, name == "report.txt", name))
+    which = f"seed {failure.job.seed}: " if several else ""
+    return tag("p", which, join((link(_LABELS.get(name, name), *folder, name) for name in names), ", "))
+
+
+def _report(failure: Outcome, content: bytes) -> Markup:
+    text, whole = plain_lines(content, _MOST_REPORT)
+    rest = [] if whole else [tag("p", "The whole report is in its file.", class_="soft")]
+    return tag("details", tag("summary", f"Report of seed {failure.job.seed}"), tag("pre", text, tabindex=0), *rest)

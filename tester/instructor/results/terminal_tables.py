@@ -1,0 +1,85 @@
+"""The tables that `tester grade` prints: the points, and for a dry run the submissions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from decimal import Decimal
+
+from rich.table import Table
+from rich.text import Text
+
+from tester.base.text import some
+from tester.course.rules.course_rules import Course
+from tester.course.runs.jobs_and_outcomes import Refusal
+from tester.course.runs.scores import PartScore, SubmissionScore, shown
+from tester.course.submission.given_files import own_files
+from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.results.results_json import days_sentence, signed
+from tester.instructor.results.similar_failures import kinds
+from tester.instructor.term.facts import Facts
+from tester.instructor.term.points import Points
+
+__all__ = ["points_table", "submissions_table"]
+
+_MOST_NAMES = 8
+
+
+def points_table(course: Course, scores: Sequence[SubmissionScore]) -> Table:
+    """A table with a row for each submission: its points by part, and its failing tests with their passing runs."""
+    extras = {
+        "slip days left": ["" if score.slip_days_left is None else str(score.slip_days_left) for score in scores],
+        "by hand": [signed(score.by_hand) for score in scores],
+    }
+    extras = {column: cells for column, cells in extras.items() if any(cells)}
+    table = Table(title=course.name or None)
+    table.add_column("submission", overflow="fold")
+    for column in (*(f"{part} of {shown(course.points_of(part))}" for part in course.parts), "late", *extras, "points"):
+        table.add_column(column, justify="right")
+    table.add_column("tests that fail", overflow="fold")
+    for place, score in enumerate(scores):
+        points = [shown(part.points) if part.is_graded else "" for part in score.parts]
+        total = "refused" if score.refused else shown(score.total) + (" ?" if score.unresolved else "")
+        more = [cells[place] for cells in extras.values()]
+        table.add_row(
+            Text(plain(score.original)), *points, signed(-score.deduction), *more, total, Text(_failing(score))
+        )
+    return table
+
+
+def _failing(score: SubmissionScore) -> str:
+    failing = [test for test in score.tests if test.failed]
+    if failing and not any(test.passed for test in score.tests):
+        return f"all runs: {kinds(failing[0].failed)[0].verdict}"
+    names = [f"{test.rule.test} {len(test.passed)}/{test.counted}" for test in failing]
+    more = [f"and {len(names) - _MOST_NAMES} more"] if len(names) > _MOST_NAMES else []
+    return ", ".join([*names[:_MOST_NAMES], *more])
+
+
+def submissions_table(course: Course, facts: Facts, points: Points, download: Mapping[str, Taken]) -> Table:
+    """Who has handed in which files for the parts of `course`, and what lateness costs."""
+    table = Table(title=course.name or None)
+    for column in ("student", "handed in as", "graded files", "late"):
+        table.add_column(column, overflow="fold")
+    titles, first = facts.roster.titles(), course.parts[0]
+    mine = {key: its[first] for key, its in facts.counted().items() if first in its and its[first].name in download}
+    for title, key in sorted((titles.get(key, work.original), key) for key, work in mine.items()):
+        work, late = mine[key], ""
+        if isinstance(work, Refusal):
+            files = Text(f"refused: {work.reason}", "red")
+        else:
+            files = Text(some(sorted(own_files(work.files)), _MOST_NAMES))
+            texts = {each.part: _late(each) for each in points.scores[key].parts if each.part in course.parts}
+            late = texts[first] if len({*texts.values()}) == 1 else "\n".join(map(": ".join, texts.items()))
+        table.add_row(Text(plain(title)), Text(plain(download[work.name].handed_in)), files, late)
+    return table
+
+
+def _late(part: PartScore) -> str:
+    allowed, days = part.allowed, part.submission.days_late
+    if allowed.points is not None:
+        return f"{shown(allowed.points)} points by hand"
+    if not days:
+        return "on time"
+    percent = shown(part.deduction_from(Decimal(100)))
+    return f"{days_sentence(days, allowed.extension, allowed.slip_days)}: {percent} % off"

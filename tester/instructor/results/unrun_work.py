@@ -1,0 +1,122 @@
+"""Finds work that gets no points because it never ran: a package is missing, or the code cannot be started.
+
+Such a zero is often a mistake in packing, so every command shows it with its cause.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+import warnings
+from collections.abc import Collection, Iterable, Iterator, Mapping
+
+from labrpc.base.code_rules import IS_IMPLEMENTED, STARTS
+from labrpc.base.verdict import Verdict
+from labrpc.hosts.code.allowed_modules import OVERLAYS, REFUSED
+from labrpc.hosts.code.outline import outline_of
+from tester.course.runs.scores import PartScore, SubmissionScore
+from tester.course.submission.folders_and_archives import Refused
+from tester.course.submission.given_files import as_run
+from tester.course.submission.imported_modules import module_of
+from tester.course.submission.limited_process import apart
+from tester.instructor.lists.safe_text import plain
+from tester.parts import packages_of
+
+__all__ = ["REMEDY", "foreseen_causes", "unrun_causes", "unrun_lines"]
+
+REMEDY = "such work gets 0; to repair it, correct a copy in a folder with the student's name, and grade that alone"
+
+_IMPORT_ERRORS = ("ImportError", "ModuleNotFoundError", "SyntaxError", "IndentationError", "TabError")
+
+
+def unrun_causes(score: SubmissionScore, parts: Collection[str] = ()) -> list[str]:
+    """Returns "2A, 2B: the cause" for each cause for which some of `parts` never ran. No parts means all."""
+    return _by_cause((part.part, _cause(part)) for part in _of_tests(score, parts))
+
+
+def foreseen_causes(score: SubmissionScore, parts: Collection[str]) -> list[str]:
+    """Like `unrun_causes`, but from the source alone. It misses what only a run shows, such as a misspelt name."""
+    return _by_cause((part.part, _absent(part) or _foreseen(part)) for part in _of_tests(score, parts))
+
+
+def unrun_lines(causes: Iterable[tuple[SubmissionScore, list[str]]], title: str = "never ran") -> list[str]:
+    """Returns the lines that a command prints for each student's causes; none if there are no causes."""
+    lines = [plain(f"{title}: {score.original}, {cause}") for score, its in causes for cause in its]
+    return [*lines, REMEDY] if lines else []
+
+
+def _of_tests(score: SubmissionScore, parts: Collection[str]) -> Iterator[PartScore]:
+    """Yields the parts whose points come from the tests of a submission."""
+    chosen = (part for part in score.parts if not parts or part.part in parts)
+    return (part for part in chosen if part.submission.digest and part.allowed.points is None and part.tests)
+
+
+def _by_cause(causes: Iterable[tuple[str, str]]) -> list[str]:
+    parts: dict[str, list[str]] = {}
+    for part, cause in causes:
+        parts.setdefault(cause, []).append(part)
+    return [f"{', '.join(names)}: {cause}" for cause, names in parts.items() if cause]
+
+
+def _absent(part: PartScore) -> str:
+    return part.tests[0].absent
+
+
+def _cause(part: PartScore) -> str:
+    verdicts = [run.verdict for test in part.tests for run in test.failed if run.verdict]
+    if any(test.passed for test in part.tests):
+        return ""
+    at_start = (verdict.text for verdict in verdicts if _did_not_start(verdict))
+    return _absent(part) or next(at_start, "").partition("\n")[0]
+
+
+def _did_not_start(verdict: Verdict) -> bool:
+    return verdict.breaks(STARTS, IS_IMPLEMENTED) or verdict.facts.get("type") in _IMPORT_ERRORS
+
+
+# ------------------------------------------------------------------ without running it
+
+
+def _foreseen(part: PartScore) -> str:
+    try:
+        return str(apart(lambda: next(_import_faults(as_run(part.submission.files), packages_of(part.part)), "")))
+    except Refused as error:
+        return str(error)
+
+
+def _import_faults(files: Mapping[str, bytes], packages: Iterable[str]) -> Iterator[str]:
+    """Yields the faults that importing `packages` meets. Imports in functions or under `try` are left out."""
+    paths = {module_of(path): path for path in files}
+    known = {name.rsplit(".", up)[0] for name in paths for up in range(name.count(".") + 1)}
+    waiting, seen = list(packages), set()
+    while waiting:
+        name = waiting.pop()
+        if name in seen or name not in known:
+            continue
+        seen.add(name)
+        waiting.append(name.rpartition(".")[0])
+        if (path := paths.get(name)) is None:  # a folder without __init__.py
+            continue
+        yield from _syntax_errors(path, files[path])
+        for each in (each for each in outline_of(files[path]).imports if not each.is_nested):
+            module = each._replace(name="").full_name(name, path.endswith("/__init__.py"))
+            waiting += (module, f"{module}.{each.name}")
+            is_own = module.partition(".")[0] in known
+            if module not in known and (is_own or (each.is_used and not _is_provided(module))):
+                why = REFUSED.get(module) or f"it is not in the submission{' or the standard library' * (not is_own)}"
+                yield f"{path}:{each.line} cannot import {module}: {why}"
+
+
+def _is_provided(module: str) -> bool:
+    top = module.partition(".")[0]
+    return module not in REFUSED and (top == "labrpc" or top in OVERLAYS or top in sys.stdlib_module_names)
+
+
+def _syntax_errors(path: str, source: bytes) -> Iterator[str]:
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            compile(ast.parse(source), path, "exec", dont_inherit=True)
+    except SyntaxError as error:
+        yield f"{path}:{error.lineno} has a syntax error: {error.msg}"
+    except (ValueError, RecursionError):  # the run reports that
+        return

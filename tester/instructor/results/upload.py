@@ -1,0 +1,169 @@
+"""Brings a term up to date for an upload, and finds the points of each line of the gradebook."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.base.text import some
+from tester.course.rules.course_rules import Course
+from tester.course.runs.grades_database import Store
+from tester.course.runs.scores import Scale, SubmissionScore
+from tester.instructor.intake.identity import CANVAS, owner_of
+from tester.instructor.intake.students_in_list import identity_in, name_in, read_names
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.lists.spreadsheet import SheetRow
+from tester.instructor.results.class_table import grade_cells
+from tester.instructor.results.write_results import write, write_roster
+from tester.instructor.term.changes import changes, days_that_stay, recall_shown
+from tester.instructor.term.exceptions_list import apply_exceptions
+from tester.instructor.term.facts import Facts, stored_course
+from tester.instructor.term.matching import Matcher
+from tester.instructor.term.points import Points, derive, missing_students
+from tester.instructor.term.renaming import apply_names
+from tester.instructor.term.roster import Student
+from tester.instructor.term.teams import claim_work, read_teams, set_teams
+from tester.instructor.term.todays_rules import CourseFile, with_todays_rules
+
+__all__ = ["Upload"]
+
+
+class Upload:
+    """The points of `parts` under today's rules. Nothing is stored before `store`. Warnings gather in `notes`.
+
+    Args:
+        course: the course's file, if it is not where the grading has last seen it.
+        names: the list of `--names`.
+
+    Raises:
+        UsageError: a part was not graded, or a file is invalid.
+    """
+
+    def __init__(self, store: Store, parts: Sequence[str], course: Path | None, names: Path | None) -> None:
+        self._store, self._parts, self._out, stored = store, parts, store.path.parent, stored_course(store)
+        if not parts or not set(parts) <= set(stored.parts):
+            raise UsageError(f"--parts must name some of the parts in {self._out}: {', '.join(stored.parts)}")
+        self._facts, known = Facts.load(store), CourseFile.load(store)
+        self._path = course or known.find(self._out)
+        self._file = known.after(self._path, self._out, parts if course else ())
+        self.course, said = with_todays_rules(store, Course(stored.name, ()), self._path, self._file.parts)
+        corrected = recall_shown(self._facts, store)
+        self._on_pages = self._beside_points()
+        self._is_outdated = bool(corrected) or self.course.as_json() != stored.as_json()
+        self.notes = [*corrected, *said, *days_that_stay(self._facts, stored, self.course)]
+        if self._path is None and known.places:
+            text = f"{known.places[-1]} is gone, so the rules and exceptions of the last grading stay"
+            self.notes.append(f"{text}; if it has moved, name it with --course")
+        self.matcher = Matcher(self._facts, parts, {} if names is None else read_names(names, self.notes.append))
+        self.matcher.notes = self.notes
+        apply_names(self.matcher)
+        self.points = Points()
+        self.students: list[Student | None] = []
+        """The student of each line, after `match`."""
+
+    def match(self, rows: Sequence[SheetRow], teams: Path | None) -> list[dict[str, str]]:
+        """For each line: part -> the key that has its points or its refusal. That may be a team's.
+
+        Raises:
+            UsageError: see `Matcher.find`; or two lines are of one student, or `teams` contradicts the grading.
+        """
+        facts, matcher = self._facts, self.matcher
+        of_teams = () if teams is None else read_teams(teams, matcher)
+        claim_work(facts, of_teams or rows)
+        students = matcher.record([*map(identity_in, rows)], enrols=True)
+        if teams is None:
+            self.notes += [f"{each}, which counts" for each in set_teams(matcher, rows, students, replaces="none")]
+        else:
+            self._set_teams(teams, of_teams)
+        facts.check_uncontested()
+        if self._path is not None:
+            self.notes += apply_exceptions(facts, self._path, self.course)
+        self.points = derive(facts, self.course, self._store.outcomes)
+        graded, in_teams = self.graded(), {part: facts.roster.teams_in(part) for part in self._parts}
+        self.students = students
+        found, first = [], dict[str, SheetRow]()
+        for row, key in zip(rows, (each.key if each else "" for each in students), strict=True):
+            authors = {part: its[key].author for part, its in in_teams.items() if key in its}
+            found.append(
+                {part: it for part in self._parts for it in (authors.get(part, ""), key) if (it, part) in graded}
+            )
+            if first.setdefault(key, row) is not row and found[-1]:
+                raise UsageError(
+                    f"{row.where}: {name_in(row)} may be the same student as in {first[key].where}: remove the line "
+                    "of the one who handed in nothing"
+                )
+        return found
+
+    def graded(self) -> dict[tuple[str, str], str]:
+        """(key, part) -> the name, for all points and refusals in its parts."""
+        scores, refused = self.points.scores.items(), self.points.refused.items()
+        found = {(key, part): it.original or it.name for key, its in refused for part, it in its.items()}
+        found |= {(key, it.part): score.original for key, score in scores for it in score.parts if it.is_graded}
+        return {(key, part): plain(name) for (key, part), name in found.items() if part in self._parts}
+
+    def obstacle(self, key: str, part: str) -> str:
+        """Why these points cannot be uploaded; "" if they can."""
+        if part in self.points.refused.get(key, {}):
+            return "refused, so there are no points"
+        is_pending = any(each.unresolved for each in self.points.scores[key].parts if each.part == part)
+        return "some points are pending; repeat the grading" if is_pending else ""
+
+    def score(self, keys: dict[str, str]) -> SubmissionScore:
+        """The score of a line with these keys, in the parts of this upload alone."""
+        scores = {part: self.points.scores[keys.get(part) or min(keys.values())] for part in sorted(self._parts)}
+        parts = (each for part, score in scores.items() for each in score.parts if each.part == part)
+        return SubmissionScore(tuple(each for each in parts if each.part in keys or not each.is_graded))
+
+    def set_scale(self, scale: Scale) -> None:
+        """Records how the points are uploaded, for tables and reports."""
+        self._facts.set_scale(scale)
+
+    def store(self) -> None:
+        """Stores what the lists have shown. If points or rules have changed, writes tables and reports again."""
+        before = self._facts.shown
+        self.notes += changes(self._facts, self.points, ())
+        now, self._facts.shown = self._facts.shown, before
+        with self._store.transaction():
+            self._facts.save(self._store)
+            self._file.save(self._store)
+            self._store.set_fact("course", json.dumps(self.course.as_json()))
+        scores, scales = self.points.scores.values(), tuple(self._facts.scales)  # the scores have the earlier scales
+        is_rescaled = any(grade_cells(each) != grade_cells(replace(each, scales=scales)) for each in scores)
+        if now != before or self._is_outdated or is_rescaled or self._beside_points() != self._on_pages:
+            write(self._store, self.course, self._out, self._note_edit)
+            self._facts.shown = now
+            self._facts.save(self._store)
+        else:
+            write_roster(self._facts, self.course, self._out, self._note_edit)
+
+    def _beside_points(self) -> tuple[object, ...]:
+        """Returns what the pages show beside points, and a gradebook can change."""
+        facts = self._facts
+        trials = [key for key, each in facts.roster.students.items() if each.is_trial]
+        return facts.roster.titles(), missing_students(facts, self.course.parts), trials
+
+    def _note_edit(self, file: Path, copy: Path) -> None:
+        self.notes.append(
+            f"{file} was changed by hand, and is written anew without these changes; your version is {copy}"
+        )
+
+    def _set_teams(self, path: Path, rows: Sequence[SheetRow]) -> None:
+        roster = self._facts.roster
+        members = self.matcher.record([replace(identity_in(row), participant="") for row in rows], enrols=False)
+        if unknown := [name_in(row) for row, each in zip(rows, members, strict=True) if each is None]:
+            self.notes.append(f"{path} names {some(unknown)}, but the gradebook has no such student")
+        for each in set_teams(self.matcher, rows, members, replaces="unshared"):
+            raise UsageError(f"--teams {path}: {each}; leave out --teams, or grade that part again with this list")
+        by_id = {value: each for each in roster.students.values() for kind, value in each.ids if kind == CANVAS}
+        for part, team in ((each, it) for each in self._parts for it in roster.teams.get(each, ())):
+            work = self._facts.work.get(team.author, {}).get(part)
+            owner = owner_of(work.handed_in if work and team.members and not team.is_shared else "")
+            if owner.system == "Canvas" and (sender := by_id.get(owner.number)) and sender.key not in team.members:
+                both = plain(f"{sender.name} and {roster.students[team.members[0]].name}")
+                raise UsageError(
+                    f"{path}: {both} would get the points of one submission, but are not listed in the same team: "
+                    "correct their teams, or their names in the list of teams"
+                )

@@ -1,0 +1,108 @@
+"""Writes the results of a grading, for people and for programs.
+
+    Store, Course --write--> OUT/index.html, class.csv, class.xlsx, class.json, students.csv
+                             OUT/submissions/<name>/results.json, report.html, failures/<test>-seed-<n>/…
+
+The same outcomes always give the same bytes: no file contains a date, a duration, or anything about the machine.
+
+`failures/` has the first two failing runs of each test. Where several tests always fail in the same way, only the first
+has them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from decimal import Decimal
+from pathlib import Path
+
+from labrpc.errors import HarnessError, UsageError
+from tester.course.rules.course_rules import Course
+from tester.course.runs.grades_database import Store
+from tester.course.runs.jobs_and_outcomes import Job
+from tester.course.runs.scores import SubmissionScore
+from tester.instructor.results.class_page import REPORT, class_page
+from tester.instructor.results.class_table import class_csv, class_json, class_workbook
+from tester.instructor.results.results_folder import ResultsWriter, is_ours
+from tester.instructor.results.results_json import as_bytes, refusal_json, submission_json
+from tester.instructor.results.roster_table import roster_csv
+from tester.instructor.results.similar_failures import failing_alike
+from tester.instructor.results.student_page import failure_folder, refusal_page, student_page
+from tester.instructor.term.facts import Facts
+from tester.instructor.term.points import Points, derive, missing_students
+
+__all__ = ["check_place", "write", "write_roster"]
+
+_WRITTEN = ("class.csv", "class.xlsx", "class.json", "index.html", "submissions")
+_ROSTER = "students.csv"
+_ARTEFACT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
+
+
+def check_place(out: Path) -> None:
+    """Checks before a grading, which may take hours, that its results can be written into `out`.
+
+    Raises:
+        UsageError: `out` contains files with the names of results that no grading has written.
+    """
+    there = [name for name in _WRITTEN if (out / name).exists()]
+    if there and not is_ours(out):
+        raise UsageError(
+            f"{out} holds {', '.join(there)}, which no grading has written; name another folder with --out"
+        )
+
+
+def write(
+    store: Store, course: Course, out: Path, on_kept: Callable[[Path, Path], object] = lambda file, copy: None
+) -> Points:
+    """Writes all results below `out`, and removes outdated ones; returns the points.
+
+    Args:
+        on_kept: see `ResultsWriter`.
+
+    Raises:
+        UsageError: `out` cannot be written.
+    """
+    facts = Facts.load(store)
+    points = derive(facts, course, store.outcomes)
+    scores, refusals = list(points.scores.values()), points.refusals
+    of = sum(map(course.points_of, course.parts), Decimal(0))
+    with ResultsWriter(out, on_kept) as tree:
+        for each in scores:
+            _write_submission(tree, each, store, course.name)
+        for refusal in refusals:
+            folder = f"submissions/{refusal.name}"
+            tree.write(f"{folder}/results.json", as_bytes(refusal_json(refusal, of)))
+            tree.write(f"{folder}/{REPORT}", refusal_page(refusal, course.name))
+        tree.write("class.csv", class_csv(scores, refusals, course.tests))
+        workbook = class_workbook(scores, refusals, course.tests)
+        if workbook is not None:
+            tree.write("class.xlsx", workbook)
+        tree.write("class.json", as_bytes(class_json(scores, refusals, course.name, course.tests)))
+        tree.write("index.html", class_page(scores, refusals, course.name, missing_students(facts, course.parts)))
+        tree.write(_ROSTER, roster_csv(facts, course.parts))
+    return points
+
+
+def write_roster(facts: Facts, course: Course, out: Path, on_kept: Callable[[Path, Path], object]) -> None:
+    """As `write`, but only the table of the roster."""
+    with ResultsWriter(out, on_kept) as tree:
+        tree.write(_ROSTER, roster_csv(facts, course.parts))
+        tree.keep_others()
+
+
+def _write_submission(tree: ResultsWriter, score: SubmissionScore, store: Store, course: str) -> None:
+    folder = f"submissions/{score.name}"
+    artefacts: dict[Job, dict[str, bytes]] = {}
+    for test, *_ in failing_alike(score.without({"hidden"}).tests):
+        for failure in test.failed:
+            files = store.artefacts(failure.job)
+            if files:
+                artefacts[failure.job] = files
+    reports = {job: files["report.txt"] for job, files in artefacts.items() if "report.txt" in files}
+    for job, files in artefacts.items():
+        for name, content in sorted(files.items()):
+            if not _ARTEFACT.fullmatch(name):
+                raise HarnessError(f"{name!r} is not a valid name for a file of {job.test}, seed {job.seed}")
+            tree.write(f"{folder}/failures/{failure_folder(job)}/{name}", content)
+    tree.write(f"{folder}/results.json", as_bytes(submission_json(score, reports)))
+    tree.write(f"{folder}/{REPORT}", student_page(score, course, artefacts))

@@ -1,0 +1,1 @@
+"""`tester similar`: finds submissions that may contain copied code."""

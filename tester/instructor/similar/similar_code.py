@@ -1,0 +1,206 @@
+"""Finds submissions whose code is largely that of another one, or of the reference.
+
+    Store --comparisons--> for each part: everybody's files, the skeleton, the reference --pairs_in--> Pair
+
+A pair is a hint for the instructor. Nothing here is stored, so it reaches neither points nor reports.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from labrpc.hosts.code.project import modules_in
+from tester.base.shell_words import command_line
+from tester.clusters.options import reference_root
+from tester.course.commands import on_os_error
+from tester.course.runs.grades_database import Store
+from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.imported_modules import imported_modules, module_of
+from tester.course.submission.skeleton import skeleton
+from tester.course.submission.submission_names import safe_name
+from tester.instructor.intake.students_in_list import identity_in
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.similar.fingerprints import Function, Index, functions_in
+from tester.instructor.term.facts import Facts, stored_course
+from tester.instructor.term.matching import Matcher
+from tester.instructor.term.teams import read_teams, set_teams
+from tester.parts import LAB_PACKAGES, PACKAGES, course_folder, packages_of
+
+__all__ = ["LEAST", "REFERENCE", "Comparison", "Pair", "Work", "comparisons", "pairs_in", "similar_line"]
+
+LEAST = 60
+"""A pair is flagged if this percentage of either one's fingerprints is in the other."""
+REFERENCE = "the reference"
+
+_FEWEST = 8
+"""Fewer shared fingerprints, about 15 lines, may be chance."""
+
+Files = Mapping[str, bytes]
+
+
+@dataclass(frozen=True)
+class Work:
+    """The code that a student or a team handed in for one package.
+
+    Attributes:
+        name: unique in a comparison, and a valid folder name.
+        students: the names of all who handed it in, as one text.
+        team: equal for the works of one team, and for no others.
+    """
+
+    name: str
+    students: str
+    team: tuple[str, str]
+    files: Files
+
+
+@dataclass(frozen=True)
+class Comparison:
+    """The code of a package, as it was graded for some parts."""
+
+    parts: tuple[str, ...]
+    package: str
+    works: tuple[Work, ...]
+    skeleton: Files
+    reference: Files
+
+
+@dataclass(frozen=True)
+class Pair:
+    """Two works with much the same code.
+
+    Attributes:
+        first, second: their students; `second` may be `REFERENCE`.
+        percent: how much of one is in the other: the larger of the two shares, rounded down.
+        is_equal: whether neither has a fingerprint that the other lacks.
+    """
+
+    first: str
+    second: str
+    percent: int
+    is_equal: bool
+
+
+def comparisons(store: Store, parts: Sequence[str], teams: Path | None = None) -> tuple[list[Comparison], list[str]]:
+    """What there is to compare, and warnings. Parts with the same package and the same code are compared once.
+
+    Args:
+        parts: empty for all that were graded.
+        teams: a list of who is in which team, in place of the teams that the grading knows.
+
+    Raises:
+        UsageError: a part was not graded, or the list of teams or the reference cannot be read.
+    """
+    graded = stored_course(store).parts
+    if not set(parts) <= set(graded):
+        raise UsageError(f"--parts must name some of the parts in {store.path.parent}: {', '.join(graded)}")
+    facts = Facts.load(store)
+    counted, titles = facts.counted(), facts.roster.titles()
+    if teams is not None:
+        matcher = Matcher(facts, parts or graded)
+        rows = read_teams(teams, matcher)
+        set_teams(
+            matcher, rows, matcher.find([replace(identity_in(row), participant="") for row in rows]), replaces="all"
+        )
+    found: list[Comparison] = []
+    notes = []
+    for part in [each for each in graded if each in parts or not parts]:
+        if not packages_of(part):
+            notes.append(f"{part} is not compared, since it is a course's own part; add --course FILE")
+            continue
+        package = packages_of(part)[-1]
+        keys = sorted((key for key in titles if part in counted.get(key, ())), key=lambda key: safe_name(titles[key]))
+        work = {key: each for key in keys if isinstance(each := counted[key][part], Submission)}
+        its = [replace(each, name=safe_name(titles[key]), original=titles[key]) for key, each in work.items()]
+        in_teams = facts.roster.teams_in(part)
+        listed = {at: in_teams[key].name for at, key in enumerate(work) if key in in_teams}
+        works = _works(its, package, listed)
+        same = next((at for at, each in enumerate(found) if (each.package, each.works) == (package, works)), None)
+        if same is None:
+            found.append(Comparison((part,), package, works, *_skeleton_and_reference(package)))
+        else:
+            found[same] = replace(found[same], parts=(*found[same].parts, part))
+    return found, notes
+
+
+def pairs_in(comparison: Comparison, least: int = LEAST) -> tuple[list[Pair], list[str]]:
+    """The pairs that share `least` percent or more, the most similar first; and warnings."""
+    given, _ = _functions_of(comparison.skeleton)
+    index, read, notes = Index(), [], []
+    for work in (*comparison.works, Work("", REFERENCE, ("reference", ""), comparison.reference)):
+        functions, unread = _functions_of(work.files)
+        notes += [f"{work.students}: {path} is not compared, since it is not valid Python" for path in unread]
+        read.append((work, functions, index.add(functions)))
+    in_skeleton = index.contained_in(given)
+    own = [(work, found - in_skeleton, index.contained_in(functions)) for work, functions, found in read]
+    pairs = []
+    for (first, its, in_first), (second, others, in_second) in itertools.combinations(own, 2):
+        shares = (len(its & in_second), len(its)), (len(others & in_first), len(others))
+        percent = max(100 * shared // total if shared >= _FEWEST else 0 for shared, total in shares)
+        if percent >= least and first.team != second.team:
+            pairs.append(Pair(first.students, second.students, percent, its == others))
+    return sorted(pairs, key=lambda pair: (-pair.percent, not pair.is_equal)), notes
+
+
+def similar_line(store: Store, parts: Sequence[str]) -> str:
+    """One line for the end of a grading of `parts`: how many pairs are flagged; "" if none is."""
+    try:
+        found, _ = comparisons(store, parts)
+    except UsageError as error:  # a hint must not make a grading fail
+        return f"submissions were not compared for similar code: {error}"
+    count = len({(pair.first, pair.second) for each in found for pair in pairs_in(each)[0]})
+    words = ["tester", "similar", "--grades", str(store.path.parent), *(["--parts", ",".join(parts)] if parts else [])]
+    pairs = "1 pair has" if count == 1 else f"{count} pairs have"
+    return f"{pairs} largely the same code, which changes no points; see: {command_line(words)}" if count else ""
+
+
+def _functions_of(files: Files) -> tuple[list[Function], list[str]]:
+    """The functions of all files, and the paths of those that are not Python."""
+    each = {path: functions_in(source) for path, source in files.items()}
+    return [it for functions in each.values() for it in functions or ()], [path for path in each if each[path] is None]
+
+
+def _works(submissions: Iterable[Submission], package: str, listed: Mapping[int, str]) -> tuple[Work, ...]:
+    """One work for each submission, or for those of a team that are identical.
+
+    Args:
+        listed: the place of a submission -> its team.
+    """
+    groups: dict[tuple[tuple[str, str], str], list[Submission]] = {}
+    for at, each in enumerate(submissions):
+        alone = ("file", each.handed_in) if each.handed_in else ("name", each.name)  # a team's file has several names
+        groups.setdefault((("team", listed[at]) if at in listed else alone, each.digest), []).append(each)
+    return tuple(
+        Work(members[0].name, " + ".join(plain(each.original or each.name) for each in members), team, files)
+        for (team, _), members in groups.items()
+        if (files := _files_of(package, members[0].files))
+    )
+
+
+def _files_of(package: str, files: Files) -> dict[str, bytes]:
+    """The files of a package, and the modules beside it that it imports."""
+    inside = {path: source for path, source in files.items() if path.startswith(f"{package}/")}
+    beside = {path: source for path, source in files.items() if path.partition("/")[0] not in PACKAGES}
+    return inside | (_imported(inside, inside | beside) if beside else {})
+
+
+def _imported(paths: Collection[str], files: Files) -> dict[str, bytes]:
+    """Those of `files` that are in `paths`, or that these import."""
+    used = imported_modules(map(module_of, paths), files)
+    return {path: source for path, source in files.items() if module_of(path) in used}
+
+
+def _skeleton_and_reference(package: str) -> tuple[Files, Files]:
+    """What students are given of a package, and its solution without the modules that the lab does not use."""
+    root = reference_root() if package in LAB_PACKAGES else course_folder()
+    assert root is not None
+    with on_os_error(f"the reference in {root / package} cannot be read"):
+        files = {
+            file.relative_to(root).as_posix(): file.read_bytes() for _, file in modules_in(package, root / package)
+        }
+    given = {path: source for path, source in skeleton().items() if path in files}
+    return given, _imported(given, files) if package in LAB_PACKAGES else files

@@ -1,0 +1,74 @@
+"""Writes graded code and its skeleton as JPlag, Dolos and MOSS read them. The reference is never written.
+
+FOLDER/2A/submissions/NAME/raft.raft.py    flat, since MOSS takes each folder for one program
+          skeleton/raft.raft.py
+          dolos.zip                        info.csv, and one file for each submission: Dolos compares files
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.base.shell_words import command_line, quoted
+from tester.course.commands import on_os_error
+from tester.instructor.lists.archives import zipped
+from tester.instructor.lists.safe_text import cell
+from tester.instructor.similar.similar_code import Comparison
+
+__all__ = ["export"]
+
+
+def export(comparisons: Sequence[Comparison], folder: Path) -> list[str]:
+    """Writes a folder for each comparison into `folder`; returns the commands that read them.
+
+    Raises:
+        UsageError: `folder` is not empty, or cannot be written.
+    """
+    commands = []
+    with on_os_error(f"--export {folder} cannot be written"):
+        if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
+            raise UsageError(f"--export {folder} is in use; name a folder that is empty, or not there yet")
+        for comparison in (each for each in comparisons if each.works):
+            top = folder / "-".join(comparison.parts)
+            given = _write(top / "skeleton", comparison.skeleton)
+            for work in comparison.works:
+                _write(top / "submissions" / work.name, work.files)
+            (top / "dolos.zip").write_bytes(_for_dolos(comparison))
+            jplag = ["java", "-jar", "jplag.jar", "-l", "python3", "-bc", top / "skeleton", top / "submissions"]
+            moss = ["perl", "moss", "-l", "python", "-d", *(word for file in given for word in ("-b", str(file)))]
+            commands += [
+                command_line(map(str, jplag)),
+                f"dolos run -f web -l python {quoted(top / 'dolos.zip')}",
+                f"{command_line(moss)} {quoted(top / 'submissions')}/*/*.py",
+            ]
+    return commands
+
+
+def _write(folder: Path, files: Mapping[str, bytes]) -> list[Path]:
+    folder.mkdir(parents=True)
+    flat = {folder / path.replace("/", "."): source for path, source in sorted(files.items())}
+    for file, source in flat.items():
+        file.write_bytes(source)
+    return list(flat)
+
+
+def _for_dolos(comparison: Comparison) -> bytes:
+    """Dolos takes the one file whose line says `ignored` for the skeleton."""
+    info = io.StringIO()
+    lines = csv.writer(info, lineterminator="\n")
+    lines.writerows([("filename", "full_name", "ignored"), ("skeleton.py", "skeleton", "true")])
+    files = {"skeleton.py": _joined(comparison.skeleton)}
+    for work in comparison.works:
+        path = f"submissions/{work.name}.py"
+        files[path] = _joined(work.files)
+        lines.writerow((path, cell(work.students), "false"))
+    return zipped({**files, "info.csv": info.getvalue().encode()})
+
+
+def _joined(files: Mapping[str, bytes]) -> bytes:
+    sources = {path: source.removeprefix(b"\xef\xbb\xbf") for path, source in sorted(files.items())}
+    return b"".join(b"# %b\n%b\n" % (path.encode(), source) for path, source in sources.items())

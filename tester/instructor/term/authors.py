@@ -1,0 +1,84 @@
+"""Finds the student or the team that each submission of a download belongs to."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from labrpc.errors import UsageError
+from tester.course.runs.jobs_and_outcomes import Refusal
+from tester.course.submission.submission_names import alike
+from tester.instructor.intake.identity import CANVAS, Identity, identity_of
+from tester.instructor.intake.one_for_each_student import Taken, one_of
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.term.facts import SECOND
+from tester.instructor.term.matching import Matcher
+from tester.instructor.term.roster import Student
+from tester.instructor.term.team_index import TeamIndex
+
+__all__ = ["by_author"]
+
+
+def by_author(matcher: Matcher, download: Sequence[Taken]) -> dict[str, Taken]:
+    """Key -> submission. Unknown students are enrolled. Of several that have one author, the others are refused.
+
+    Raises:
+        UsageError: see `Matcher.find`; or nothing tells two namesakes apart, or a member of a team has own work too.
+    """
+    students, identities = matcher.facts.roster.students, [identity_of(each) for each in download]
+    known = {alike(name): each for each in students.values() if each.key in matcher.facts.work for name in each.names}
+    index = TeamIndex(matcher.facts.roster)
+    teams = [_team(matcher, index, each) for each in identities]
+    alone = [each for each, team in zip(identities, teams, strict=True) if team is None]
+    before = {*students}
+    found = iter(matcher.record(alone, enrols=True))
+    groups: dict[str, list[Taken]] = {}
+    first: dict[str, tuple[Student, Identity]] = {}
+    for taken, identity, team in zip(download, identities, teams, strict=True):
+        author = team or next(found)
+        assert author is not None
+        other, its = first.setdefault(identity.name, (author, identity))
+        if other is not author and not any(each.is_named or each.ids for each in (author, other)):
+            clash = plain(f"{taken.among} has two students called {identity.name}: {its.where} and {identity.where}")
+            how = "with --names FILE, a list with the columns name,student and a line for each of the two"
+            raise UsageError(f"{clash}; tell them apart {how}")
+        if author.key not in before and identity.ids and not (team or author.is_named) and alike(author.name) in known:
+            text = f"{identity.where} has another ID than the {identity.name} who was graded before, so these are two "
+            matcher.notes.append(plain(f"{text}students; if it is the work of a team, name its members with --teams"))
+        file = taken.handed_in if team else taken.result.handed_in
+        result = replace(taken.result, name=author.key, original=identity.name, handed_in=file)
+        groups.setdefault(author.key, []).append(replace(taken, result=result))
+    for part in matcher.parts:
+        for key, its_team in matcher.facts.roster.teams_in(part).items():
+            if its_team.is_shared and key in groups and its_team.author in groups:
+                both = plain(f"{students[key].name} would have 2 submissions, alone and in {its_team.name}")
+                raise UsageError(f"{both}; keep only one of them, or correct the team with --teams")
+    return {key: each for author, its in groups.items() for key, each in _one_counts(students[author], its).items()}
+
+
+def _team(matcher: Matcher, index: TeamIndex, identity: Identity) -> Student | None:
+    """The author of a team's file; None if it is a student's."""
+    given = [matcher.names[each] for each in (*identity.aliases, alike(identity.name)) if each in matcher.names][:1]
+    roster, author = matcher.facts.roster, None
+    for part in matcher.parts:
+        if (team := index.of_file(part, [*given, identity.name], identity.where, matcher.notes)) is None:
+            continue
+        author = index.author_of(team, identity.name)
+        team.author, author.name = author.key, [*given, author.name][0]
+        if team.is_shared and not team.members:
+            matcher.notes.append(plain(f"{identity.where} counts for nobody: {team.name} has no members in {part}"))
+        ids = [[each for each in roster.students[key].ids if each[0] == CANVAS] for key in team.members]
+        if identity.ids and ids and all(its and identity.ids[0] not in its for its in ids):
+            matcher.notes.append(plain(f"{identity.where} has the ID of no member of {team.name}: check the team"))
+    return author
+
+
+def _one_counts(author: Student, files: Sequence[Taken]) -> dict[str, Taken]:
+    if all(each.owners for each in files) and len({each.among for each in files}) == 1:
+        return {author.key: one_of({each.handed_in: each for each in files})}
+    first, *others = sorted(files, key=lambda each: isinstance(each.result, Refusal))
+    reason = f"there is another submission called {author.name}; only that one is graded"
+    keys = {f"{author.key}{SECOND}{number}": each for number, each in enumerate(others, 2)}
+    return {author.key: first} | {
+        key: replace(it, result=Refusal(key, reason, author.name)) for key, it in keys.items()
+    }

@@ -1,0 +1,106 @@
+"""Lists the points that differ from those that the last command showed: whose, from what to what, and why.
+
+The shown points are stored, so a change is also listed if the command that caused it was interrupted.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+from collections.abc import Collection
+from decimal import Decimal
+
+from tester.base.text import some
+from tester.course.rules.course_rules import Course
+from tester.course.rules.days_late import shown_days
+from tester.course.runs.grades_database import Store
+from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.runs.scores import PartScore, shown
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.term.facts import Facts, Shown, stored_course
+from tester.instructor.term.points import Points, derive
+
+__all__ = ["changes", "days_that_stay", "recall_shown"]
+
+_DEDUCTION = "late deduction"
+
+
+def recall_shown(facts: Facts, store: Store) -> list[str]:
+    """Fills `facts.shown` for a grading of format 2. Returns the totals that its release had computed otherwise."""
+    if store.fact("shown") or not facts.work:
+        return []
+    points, said = derive(facts, stored_course(store), store.outcomes), []
+    changes(facts, points, ())
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError, ArithmeticError):  # it may be gone, or edited
+        written = json.loads((store.path.parent / "class.json").read_bytes())["submissions"]
+        for each in points.scores.values():
+            if each.is_final and (old := Decimal(str(written[each.name]["score"]))) != each.total:
+                said.append(
+                    f"{plain(each.original)}: now {shown(each.total)} points in all instead of {shown(old)} in "
+                    "class.json; rounding, penalties and slip days have been corrected, as the changelog says"
+                )
+    return said
+
+
+def changes(facts: Facts, points: Points, graded: Collection[str]) -> list[str]:
+    """A sentence for each change. `facts.shown` becomes `points`. First points in a `graded` part are no change."""
+    before, facts.shown, said, titles = facts.shown, {}, [], facts.roster.titles()
+    for key, score in points.scores.items():
+        for part in score.parts:
+            old = before.get(key, {}).get(part.part)
+            is_counted = part.is_graded and part.part not in points.refused.get(key, {})
+            if is_counted and (new := old if part.unresolved else Shown(score.original, part.total, _causes(part))):
+                facts.shown.setdefault(key, {})[part.part] = new
+    for key in dict.fromkeys((*before, *facts.shown)):
+        olds, news = before.get(key, {}), facts.shown.get(key, {})
+        for name in sorted(olds.keys() | news.keys() - {*graded}):
+            old, new = olds.get(name), news.get(name)
+            if old and new and old.points == new.points:
+                continue
+            student = titles.get(key) or (new or olds[name]).name
+            gone = "the submission is refused" if name in points.refused.get(key, {}) else "nothing counts any more"
+            said.append(
+                plain(
+                    f"{student}, {name}: now {shown(new.points) if new else 'no'} points instead of "
+                    f"{shown(old.points) if old else 'none'} ({_why(old, new) if new else gone}); "
+                    f"{'upload that part again' if new else 'correct what you have uploaded'}"
+                )
+            )
+    return said
+
+
+def days_that_stay(facts: Facts, before: Course, now: Course) -> list[str]:
+    """A warning for each part whose due date has moved, if some lateness in it is known only in days."""
+    titles, said = facts.roster.titles(), []
+    for part in (each for each in before.due if now.due_at(each) != before.due_at(each)):
+        work = (its.get(part) for its in facts.work.values())
+        late = (it for it in work if isinstance(it, Submission) and it.days_late)
+        if names := [plain(titles[it.name]) for it in late if it.arrival.due_then != now.due_at(part)]:
+            text = f"the due date of {part} has moved, but no list gave the times of {some(names)}, so their late days"
+            said.append(f"{text} stay; to change them, grade their work again with a new --submitted")
+    return said
+
+
+def _causes(part: PartScore) -> dict[str, str]:
+    allowed, work = part.allowed, part.submission
+    deduction = part.deduction_from(part.points)
+    causes = {
+        "submission": work.digest[:8],
+        "points of the tests": work.digest and shown(part.points),
+        "lateness": work.days_late and shown_days(work.days_late),
+        "extension": allowed.extension and shown_days(allowed.extension),
+        "slip days": allowed.slip_days,
+        _DEDUCTION: deduction and shown(deduction),
+        "points by hand": allowed.points is not None and shown(allowed.points),
+        "adjustment": allowed.adjustment and shown(allowed.adjustment),
+        "reason": " and ".join(map(repr, allowed.reasons)),
+    }
+    return {name: str(value) for name, value in causes.items() if value}
+
+
+def _why(old: Shown | None, new: Shown) -> str:
+    before, now = old.causes if old else {}, new.causes
+    names = [name for name in now | before if before.get(name) != now.get(name)]
+    if names == [_DEDUCTION]:
+        return "the rules under [late] have changed"
+    return "; ".join(f"{name}: {now.get(name, 'none')}, before {before.get(name, 'none')}" for name in names)

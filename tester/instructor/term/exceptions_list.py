@@ -1,0 +1,201 @@
+"""Reads the instructor's list of exceptions, which lies beside course.toml: extensions, and points set by hand.
+
+name,part,extension,points,adjustment,reason
+Ann Lee,2A,2,,,                                     two more days
+Team Red,2B,2026-10-20 18:00,,,                     a new deadline
+Bo Li,2A,,,5,the handout was unclear                five more points
+Cid Cole,2B,,40,,oral exam                          40 points, whatever the tests and the date say
+"""
+
+from __future__ import annotations
+
+import functools
+import re
+from collections import defaultdict
+from collections.abc import Sequence
+from decimal import Decimal
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.course.rules.course_rules import Course
+from tester.course.runs.allowances import Allowance
+from tester.course.runs.scores import shown
+from tester.course.submission.submission_names import alike
+from tester.instructor.intake.identity import Identity, owner_of, team_spelling
+from tester.instructor.intake.late_list import EXTENSION, extension_in
+from tester.instructor.intake.students_in_list import TEAM, WHO, identity_in, name_in
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.term.facts import Exceptions, Facts
+from tester.instructor.term.matching import Matcher, near
+from tester.instructor.term.old_teams import names_of_copies
+from tester.parts import PARTS
+
+__all__ = ["apply_exceptions", "read_exceptions"]
+
+_FILES = ("exceptions.csv", "exceptions.xlsx")
+_PART = ("part", "parts")
+_REASON = ("reason", "reasons")
+_WHAT = (EXTENSION, "points", "adjustment")
+_COLUMNS = frozenset((*WHO, *TEAM, *_PART, *_WHAT, *_REASON))
+
+
+def apply_exceptions(facts: Facts, course_file: Path | None, course: Course) -> list[str]:
+    """Sets the exceptions to those in the list beside `course_file`. Without a list they stay. Returns warnings."""
+    path = _beside(course_file)
+    if path is None:
+        kept = "there is no exceptions.csv beside --course, so the exceptions of the last grading stay"
+        return [kept] if facts.exceptions else []
+    facts.exceptions, said = read_exceptions(path, course, facts)
+    return said
+
+
+def _beside(course: Path | None) -> Path | None:
+    """The list of exceptions beside the file `course`; None if there is none.
+
+    Raises:
+        UsageError: there are two.
+    """
+    found = [] if course is None else [path for path in course.parent.iterdir() if path.name.lower() in _FILES]
+    if len(found) > 1:
+        raise UsageError(f"there are both {' and '.join(sorted(map(str, found)))}; keep only one of them")
+    return next(iter(found), None)
+
+
+def read_exceptions(path: Path, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
+    """The exceptions for the parts of `course`, and warnings. Lines for other parts wait until those are graded.
+
+    Raises:
+        UsageError: the file cannot be read, a line is invalid, or two lines contradict each other.
+    """
+
+    def is_header(columns: Sequence[str]) -> bool:
+        return all(not {*columns}.isdisjoint(names) for names in ((*WHO, *TEAM), _PART, _WHAT))
+
+    tables = read_tables(path, "the list", is_header, "name,part,extension,points,adjustment,reason")
+    readings = (_read(path, table, course, facts) for table in tables)
+    return min(readings, key=lambda each: len(each[1]))  # in a wrong encoding, names meet nobody
+
+
+def _read(path: Path, table: Table, course: Course, facts: Facts) -> tuple[Exceptions, list[str]]:
+    table.check_once(path, _COLUMNS)
+    said = table.ignored(path, _COLUMNS.__contains__)
+    names_in = functools.cache(lambda part: _Names(facts, part))
+    counted, titles, teams_in = facts.counted(), facts.roster.titles(), functools.cache(facts.roster.teams_in)
+    found: Exceptions = {}
+    with_points = {
+        (key, part)
+        for row in table.rows
+        if row.cells.get("points")
+        for part in filter(course.parts.__contains__, _parts_in(row, course))
+        for key in names_in(part).meant_by(row)
+    }
+    for row in table.rows:
+        if not row.first(_WHAT):
+            said.append(f"{row.where} has no effect: it has no extension, points or adjustment")
+            continue
+        for part in filter(course.parts.__contains__, _parts_in(row, course)):
+            meant = names_in(part).meant_by(row)
+            if not meant:
+                name = name_in(row)
+                said.append(f"{row.where} has no effect: no download or list has {name}{near(name, titles.values())}")
+            for key in meant:
+                if part not in counted.get(key, {}):
+                    team, who = teams_in(part).get(key), plain(titles[key])
+                    if team is not None and part in facts.work.get(team.author, {}) and (key, part) not in with_points:
+                        said.append(
+                            f"{row.where} has no effect: in {part}, {who} has the points of {plain(team.name)}; name "
+                            "the team, or grade it with --teams"
+                        )
+                        continue
+                    if not row.cells.get(EXTENSION):
+                        said.append(f"{row.where}: {who} has handed in nothing for {part}, and gets these points alone")
+                its, stored = found.setdefault(key, {}), facts.exceptions.get(key, {}).get(part, Allowance())
+                its[part] = _with_line(its.get(part, Allowance()), row, part, course, stored)
+    return found, said
+
+
+def _parts_in(row: SheetRow, course: Course) -> list[str]:
+    parts = re.findall(r"[^\s,;]+", row.first(_PART).upper())
+    if not parts or not set(parts) <= {*PARTS, *course.parts}:
+        raise UsageError(f"{row.where}: the part is {plain(row.first(_PART))!r}, not some of {', '.join(PARTS)}")
+    return list(dict.fromkeys(parts))
+
+
+class _Names:
+    """What a line may call a student or a team in one part."""
+
+    def __init__(self, facts: Facts, part: str) -> None:
+        self._matcher = Matcher(facts, [part])
+        self._keys: dict[tuple[str, str], list[str]] = defaultdict(list)
+        """(the kind of name, its text) -> keys."""
+        keys, students = self._keys, facts.roster.students
+        self._files = files = {
+            key: its[part].handed_in for key, its in facts.work.items() if part in its and its[part].handed_in
+        }
+        for team in facts.roster.teams.get(part, ()):
+            file = next((files[key] for key in (team.author, *team.members) if key in files), "")
+            names = [("team", team_spelling(team.name))]
+            names += [("Canvas's team", team_spelling(team.name, is_canvas=True))] * (owner_of(file).system == "Canvas")
+            names += [("team's work", file), ("team's work", students[team.author].name)] if team.author else []
+            for name in names:
+                keys.setdefault(name, team.members if team.is_shared or not team.author else [team.author])
+        for key, file in files.items():
+            owner = alike(owner_of(file).student)
+            keys["file", file].append(key)
+            keys["owner", owner].append(key)
+            # Older Moodles have a folder for each member of a team: `Team Red-Bo Li`.
+            for dash in re.finditer("-", owner) if owner_of(file).system == "Moodle" else ():
+                keys["before a dash", owner[: dash.start()]].append(key)
+                keys["after a dash", owner[dash.end() :]].append(key)
+        for key, authors in names_of_copies(facts, part).items():
+            for author in authors:
+                keys["copy", team_spelling(author, is_canvas=True)].append(key)
+        for key, each in students.items():
+            if each.is_team and key in facts.shown:  # it has a row of its own, and perhaps no work in this part
+                keys["row", alike(each.name)].append(key)
+
+    def meant_by(self, row: SheetRow) -> list[str]:
+        """The keys that a line is about. A team's name, or that of its file, means its members in this part."""
+        keys, name, identity = self._keys, name_in(row), identity_in(row)
+        team = keys["team", team_spelling(name)] or keys["Canvas's team", team_spelling(name, is_canvas=True)]
+        if holders := ([] if identity.marks else team or keys["team's work", name]) or keys["file", name]:
+            return holders
+        [student] = self._matcher.find([identity if identity.name else Identity(name, row.where, (name,))])
+        if student is not None:
+            return [student.key]
+        alone = keys["owner", alike(name)] or keys["after a dash", alike(name)]
+        copies = keys["copy", team_spelling(name, is_canvas=True)]
+        copies = copies if len({self._files[key] for key in copies}) == 1 else []
+        return keys["before a dash", alike(name)] or copies or (alone if len(alone) == 1 else keys["row", alike(name)])
+
+
+def _with_line(before: Allowance, row: SheetRow, part: str, course: Course, stored: Allowance) -> Allowance:
+    extension, until = extension_in(row, [part], course, is_known=lambda at: at == stored.until or stored.extension > 0)
+    points, is_extended_twice = _points(row, "points"), (extension or until) and (before.extension or before.until)
+    adjustment, reason = _points(row, "adjustment"), plain(row.first(_REASON))
+    is_by_hand = points is not None or adjustment is not None
+    if is_by_hand and not reason:
+        raise UsageError(f"{row.where}: points by hand need a reason, which the student will see")
+    if points is not None and not 0 <= points <= course.points_of(part):
+        raise UsageError(
+            f"{row.where}: {shown(points)} is not in 0..{shown(course.points_of(part))}, the points of {part}; to add "
+            "or take points, use the column adjustment"
+        )
+    if is_extended_twice or (points is not None and before.points is not None):
+        what = "an extension" if is_extended_twice else "points"
+        raise UsageError(f"{row.where}: an earlier line gives {name_in(row)} {what} for {part}; keep only one of them")
+    return Allowance(
+        extension=extension or before.extension,
+        until=until or before.until,
+        points=before.points if points is None else points,
+        adjustment=before.adjustment + (adjustment or 0),
+        reasons=(*before.reasons, reason) if is_by_hand else before.reasons,
+    )
+
+
+def _points(row: SheetRow, column: str) -> Decimal | None:
+    text = row.cells.get(column, "").replace("\N{MINUS SIGN}", "-").replace(",", ".")
+    if text and not re.fullmatch(r"[+-]?(\d{1,7}|\d{0,7}\.\d+)", text):
+        raise UsageError(f"{row.where}: {column} is {row.cells[column][:40]!r}, not a number such as 2.5 or -3")
+    return Decimal(text).quantize(Decimal("0.01")) if text else None

@@ -1,0 +1,204 @@
+"""All that is stored of a term, beside its runs. No points are among it that anything is computed from."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from pathlib import Path
+
+import msgspec
+
+from labrpc.errors import UsageError
+from tester.base.garbage_collection import collection_paused
+from tester.course.rules.arrival import Arrival
+from tester.course.rules.course_rules import Course
+from tester.course.runs.allowances import Allowance
+from tester.course.runs.grades_database import FILE, Store
+from tester.course.runs.jobs_and_outcomes import Refusal, Submission
+from tester.course.runs.scores import Scale
+from tester.instructor.intake.download_names import Owner
+from tester.instructor.intake.identity import Identity, identity_of, owner_of
+from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.term.roster import Roster, Student, Team
+
+__all__ = ["SECOND", "Exceptions", "Facts", "Shown", "Work", "open_grading", "stored_course"]
+
+Work = Submission | Refusal
+Exceptions = dict[str, dict[str, Allowance]]
+"""Key -> part -> what the instructor has allowed."""
+
+SECOND = "~"
+"""`KEY~2` holds the refusal of a student's second submission in one command. No key has this character."""
+
+
+class Shown(msgspec.Struct, frozen=True):
+    """A student's points in a part as a command last showed them, with what they followed from."""
+
+    name: str
+    points: Decimal
+    causes: dict[str, str]
+
+
+@dataclass
+class Facts:
+    """`work`, `exceptions`, `shown` and `replaced` each map a key to parts.
+
+    Attributes:
+        replaced: the marks of uploads whose place the stored work has taken; see `repairs`.
+        scales: how points become the grades that are uploaded. Invariant: a part is in at most one.
+        dates: part -> the due dates under which it has been graded.
+        contested: (key, part) -> a sentence, where this command has given a student two submissions. It is not stored.
+    """
+
+    roster: Roster = field(default_factory=Roster)
+    work: dict[str, dict[str, Work]] = field(default_factory=dict)
+    exceptions: Exceptions = field(default_factory=dict)
+    shown: dict[str, dict[str, Shown]] = field(default_factory=dict)
+    dates: dict[str, list[float]] = field(default_factory=dict)
+    replaced: dict[str, dict[str, list[str]]] = field(default_factory=dict)
+    scales: list[Scale] = field(default_factory=list)
+    contested: dict[tuple[str, str], str] = field(default_factory=dict)
+
+    @classmethod
+    @collection_paused()
+    def load(cls, store: Store) -> Facts:
+        facts = cls(
+            roster=msgspec.json.decode(store.fact("roster", "{}"), type=Roster),
+            exceptions=msgspec.json.decode(store.fact("exceptions", "{}"), type=Exceptions),
+            shown=msgspec.json.decode(store.fact("shown", "{}"), type=dict[str, dict[str, Shown]]),
+            dates=json.loads(store.fact("dates", "{}")),
+            replaced=json.loads(store.fact("replaced", "{}")),
+            scales=msgspec.json.decode(store.fact("scales", "[]"), type=list[Scale]),
+        )
+        for each in store.handed_in():
+            facts.put(each.name, each, each.parts)
+        if unknown := [key for key in facts.work if key not in facts.roster.students and SECOND not in key]:
+            facts._adopt(unknown, json.loads(store.fact("ids", "{}")), stored_course(store))
+        return facts
+
+    def save(self, store: Store) -> None:
+        with store.transaction():
+            store.replace_all(each for its in self.work.values() for each in its.values())
+            for name in ("roster", "exceptions", "shown", "dates", "replaced", "scales"):
+                store.set_fact(name, msgspec.json.encode(getattr(self, name)).decode())
+
+    def put(self, key: str, work: Work, parts: Iterable[str]) -> None:
+        """Makes `work` that of `key` in these parts."""
+        self.work.setdefault(key, {}).update({part: replace(work, name=key, parts=(part,)) for part in parts})
+
+    def drop(self, key: str, parts: Iterable[str]) -> None:
+        for part in list(parts):
+            self.work.get(key, {}).pop(part, None)
+            self.replaced.get(key, {}).pop(part, None)
+        if not self.work.get(key):
+            self.work.pop(key, None)
+
+    def move(self, source: Student, target: Student, parts: Iterable[str]) -> None:
+        """Gives `target` the work of `source` in these parts, with the files' names and Moodle's numbers."""
+        for part in list(parts):
+            work, marks = self.work[source.key][part], self.replaced.get(source.key, {}).get(part)
+            self.drop(source.key, [part])
+            if marks:
+                self.replaced.setdefault(target.key, {})[part] = marks
+            self.put(target.key, work, [part])
+            target.participants.setdefault(part, []).extend(source.participants.pop(part, ()))
+            if work.handed_in in source.files:
+                source.files.remove(work.handed_in)
+                target.files.append(work.handed_in)
+
+    def set_scale(self, scale: Scale) -> None:
+        """Records how some parts are uploaded, in place of what was known of them."""
+        others = [each for each in self.scales if {*each.parts}.isdisjoint(scale.parts)]
+        self.scales = sorted([*others, scale], key=lambda each: each.parts)
+
+    def check_uncontested(self) -> None:
+        """Call it before the facts are stored.
+
+        Raises:
+            UsageError: a student has two submissions for a part, and this command has replaced neither.
+        """
+        for (_, part), both in sorted(self.contested.items()):
+            raise UsageError(f"{both}; grade the right one of the two for {part} first, with the same --names")
+
+    def merge(self, source: Student, target: Student) -> None:
+        """Makes two entries one student. Parts for which they have different work become `contested`."""
+        own, others = self.work.get(source.key, {}), self.work.get(target.key, {})
+        for part in own.keys() & others.keys():
+            if getattr(own[part], "digest", "") != getattr(others[part], "digest", ""):
+                both = f"{source.name} and {target.name} are one student by --names, but each has work for {part}"
+                self.contested[target.key, part] = plain(both)
+        self.move(source, target, own.keys() - others.keys())
+        self.work.pop(source.key, None)
+        target.learn(Identity("", "", tuple(source.names), tuple(source.ids), tuple(source.files)), ())
+        for part, numbers in source.participants.items():
+            target.participants.setdefault(part, []).extend(numbers)
+        target.is_listed |= source.is_listed
+        target.listed_name = target.listed_name or source.listed_name
+        if source.key in self.exceptions:
+            self.exceptions[target.key] = self.exceptions.pop(source.key) | self.exceptions.get(target.key, {})
+        for part in self.shown.get(source.key, {}).keys() - self.shown.get(target.key, {}).keys():
+            self.shown.setdefault(target.key, {})[part] = self.shown[source.key].pop(part)
+        for teams in self.roster.teams.values():
+            for team in [each for each in teams if source.key in each.members]:
+                team.members.remove(source.key)
+                team.members += [target.key] * all(target.key not in each.members for each in teams)
+        self.roster.remove(source)
+
+    def counted(self) -> dict[str, dict[str, Work]]:
+        """As `work`, but a shared team's work is that of each member who has none of their own."""
+        found = {key: dict(its) for key, its in self.work.items()}
+        for part, teams in self.roster.teams.items():
+            for team in teams:
+                if team.is_shared and (work := found.get(team.author, {}).pop(part, None)):
+                    for key in team.members:
+                        found.setdefault(key, {}).setdefault(part, work)
+        return {key: its for key, its in found.items() if its}
+
+    def _adopt(self, keys: Iterable[str], ids: dict[str, list[str]], course: Course) -> None:
+        """Makes the roster of a grading of format 2. Each name in it is one student, so all points stay."""
+        holders = Counter((part, each.handed_in) for its in self.work.values() for part, each in its.items())
+        teams: dict[tuple[str, str], Team] = {}
+        self.dates = {part: [due.timestamp()] for part, due in course.due.items()}
+        for key in keys:
+            for part, each in self.work[key].items():
+                name, file = each.original or key, each.handed_in
+                student = self.roster.students.setdefault(key, Student(key, name, [name], old_title=name))
+                if not file and owner_of(name).system:  # version 0.1 kept a course system's numbers in names
+                    name, file = owner_of(name).student, name
+                    self.work[key][part] = each = replace(each, original=name, handed_in=file)
+                if isinstance(each, Submission):
+                    self.work[key][part] = replace(each, arrival=Arrival(due_then=course.due_at(part)))
+                owner = owner_of(file)
+                if file and holders[part, file] > 1 and owner.system != "Gradescope":  # a copy for each member
+                    teams.setdefault((part, file), Team(owner.student, is_shared=True)).members.append(key)
+                    continue
+                is_renamed = owner.system in ("Moodle", "Canvas") and owner.student != name
+                student.is_named |= is_renamed
+                owner = Owner(name, owner.system, owner.number, also=tuple(ids.get(key, ())))
+                student.learn(identity_of(Taken(each, handed_in=file, owners=(owner,))), [part])
+        for (part, _), team in teams.items():
+            self.roster.teams.setdefault(part, []).append(team)
+
+
+def open_grading(folder: Path) -> Store:
+    """The grading in `folder`.
+
+    Raises:
+        UsageError: there is none.
+    """
+    if (folder / FILE).exists():
+        store = Store(folder)
+        if stored_course(store).parts:  # a grading that ended with an error leaves an empty file
+            return store
+        store.close()
+    raise UsageError(f"{folder} has no results of tester grade; grade first, or name the folder that was its --out")
+
+
+def stored_course(store: Store) -> Course:
+    """The rules of all graded parts, as the last command knew them."""
+    earlier = json.loads(store.fact("course", "{}"))
+    return Course(earlier.get("name", ""), ()).with_parts_of(earlier)

@@ -1,0 +1,208 @@
+"""Finds out when each submission was handed in, from a list or from the dates of a repository's commits.
+
+name,days_late            name,timestamp
+student-42,1.5            student-42,2026-10-02T08:30:00+02:00      with due in course.toml
+"""
+
+from __future__ import annotations
+
+import itertools
+import time
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.base.text import some
+from tester.course.rules.arrival import Arrival
+from tester.course.rules.course_rules import Course
+from tester.course.rules.days_late import depends_on_zone
+from tester.course.runs.jobs_and_outcomes import Refusal, Submission
+from tester.instructor.intake.identity import owner_of, team_spelling
+from tester.instructor.intake.late_list import LateList, due_of, has_no_submission, remarks
+from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.intake.students_in_list import TEAM, identity_in, name_in, numbers_in
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.lists.spreadsheet import SheetRow
+from tester.instructor.term.facts import Work
+from tester.instructor.term.matching import Matcher, near
+
+__all__ = ["Times", "by_commit", "by_file", "by_system", "counted_from_earlier"]
+
+_MOST_HINTS = 10
+"""Each search for a similar name goes through the whole class."""
+
+Times = dict[str, tuple[Arrival, float]]
+"""An author's key -> the arrival, and the days if it has no time."""
+
+
+def by_file(path: Path, late_list: LateList, course: Course, matcher: Matcher, download: Mapping[str, Taken]) -> Times:
+    """The times that the list at `path` gives the submissions in `download`. It may also name others in the roster.
+
+    Raises:
+        UsageError: lines contradict each other, or somebody who is late cannot be found.
+    """
+    facts, said, part = matcher.facts, matcher.notes, course.parts[0]
+    teams, when = facts.roster.teams_in(part), (course.due_at(part), course.timezone)
+    students = matcher.record([identity_in(row) for row, *_ in late_list.lines], enrols=False, among=download)
+    titles = {key: each.original for key, each in download.items()} | facts.roster.titles()
+    times: Times = {}
+    author_of = _authors(matcher, download)
+    senders = {it.number: key for key, each in download.items() for it in each.owners if it.system == "Canvas"}
+    late: dict[str, float] = {}
+    lost, unknown, unchanged = [], [], []
+    is_newer: dict[str, bool] = {}
+    graded: list[tuple[str, SheetRow]] = []
+    for (row, arrival, listed), student in zip(late_list.lines, students, strict=True):
+        days, own = arrival.days_late(listed, *when), student.key if student else ""
+        of_team = teams[own].author if own in teams else ""
+        team = row.first(TEAM) or ("" if own else name_in(row))  # an unknown name may be that of a team or its file
+        sent = senders.get(numbers_in(row).get("Canvas", "-"))  # a team's file has the ID of one member
+        key = own if own in download else of_team or (team and author_of(team)) or sent or own
+        if key not in download:
+            before = facts.work.get(key, {}).get(part)
+            if isinstance(before, Submission) and before.arrival.days_late(before.days_late, *when) != days:
+                unchanged.append(name_in(row))
+            elif key not in facts.work and days:
+                lost.append(row)
+            elif not key and not late_list.is_whole_class:
+                unknown.append(row)
+            continue
+        graded.append((key, row))
+        is_newer[key] = is_newer.get(key, True) and _is_newer(
+            download[key], row, arrival, facts.work.get(key, {}).get(part)
+        )
+        if late.setdefault(key, days) != days:
+            both = f"{late[key]:g} and {days:g} days late"
+            if key == own:
+                raise UsageError(f"{row.where}: {name_in(row)} occurs twice, and is {both}")
+            differ = f"{row.where}: members of {plain(titles[key])} are {both}"
+            if not late_list.is_whole_class:
+                raise UsageError(f"{differ}; give them all the same days")
+            said.append(f"{differ}; the fewest days count for all")  # one of them has an extension
+        if days <= late[key]:
+            late[key], times[key] = days, (arrival, listed)
+    unnamed = [titles[key] for key, it in download.items() if key not in times and isinstance(it.result, Submission)]
+    if lost and (unnamed or not late_list.is_whole_class):
+        others = unnamed or [each.original for each in download.values()]
+        names = some(
+            [name_in(row) + near(name_in(row), others if at < _MOST_HINTS else ()) for at, row in enumerate(lost)]
+        )
+        raise UsageError(
+            f"{lost[0].where}: there is no submission of {names}, so nobody knows who is late: write the names as the "
+            "submissions have them, or remove these lines"
+        )
+    said += late_list.ignored
+    said += remarks([(plain(titles[key]), row) for key, row in graded], course)
+    said += _doubts(course, is_anybody_late=any(late.values())) if late_list.has_times else []
+    said += _without_zone(course, late_list.near_a_change)
+    if late_list.empty:
+        said.append(f"{path} does not say when {some(late_list.empty)} handed in, so that counts as on time")
+    if lost or unknown:
+        said.append(
+            f"{path} names {some([name_in(row) for row in (*lost, *unknown)])}, but there is no such submission"
+        )
+    if late_list.is_whole_class and (newer := [plain(titles[key]) for key in is_newer if is_newer[key]]):
+        text = f"{path} seems older than the work of {some(newer)}, whose lateness may therefore be wrong"
+        said.append(f"{text}; download it again, or give another list with --submitted")
+    if unchanged:
+        said.append(f"{path} gives {some(unchanged)} other days than before; to apply them, grade their work again")
+    if unnamed:
+        which = plain(unnamed[0]) if len(unnamed) == 1 else f"{len(unnamed)} submissions"
+        said.append(f"{path} does not name {which}, so that work counts as on time")
+    said += by_system(
+        course, [each for key, each in download.items() if key not in times and isinstance(each.result, Submission)]
+    )
+    return dict.fromkeys(download, (Arrival(), 0.0)) | times
+
+
+def _is_newer(taken: Taken, row: SheetRow, arrival: Arrival, before: Work | None) -> bool:
+    """Whether a course system's line knows no submission, or has the time of one with other files."""
+    if not isinstance(taken.result, Submission):
+        return False
+    if arrival.at is None:
+        return has_no_submission(row)
+    return isinstance(before, Submission) and before.arrival.at == arrival.at and before.digest != taken.result.digest
+
+
+def _authors(matcher: Matcher, download: Mapping[str, Taken]) -> Callable[[str], str]:
+    """Returns a function from the name of a team or a file to the key of its work, or "". The download comes first."""
+    new: dict[tuple[bool | None, str], str] = {}
+    old: dict[tuple[bool | None, str], str] = {
+        (False, team_spelling(it.name)): it.author for it in matcher.facts.roster.teams.get(matcher.parts[0], ())
+    }
+    stored = ((old, key, each) for key, its in matcher.facts.work.items() for each in its.values())
+    for keys, key, work in itertools.chain(((new, key, each.result) for key, each in download.items()), stored):
+        is_canvas = owner_of(work.handed_in).system == "Canvas"
+        keys[None, work.handed_in] = keys[is_canvas, team_spelling(work.original or key, is_canvas=is_canvas)] = key
+
+    def author_of(name: str) -> str:
+        sought = [(None, name), *((each, team_spelling(name, is_canvas=each)) for each in (False, True))]
+        return next((keys[each] for keys in (new, old) for each in sought if keys.get(each)), "")
+
+    return author_of
+
+
+def by_commit(course: Course, download: Mapping[str, Taken], said: list[str]) -> Times:
+    """The time of the last commit to each submission's graded files. Warnings are added to `said`.
+
+    Raises:
+        UsageError: there is no due date.
+    """
+    due = due_of(course, "--late-by-commit")
+    said += _doubts(course, is_anybody_late=any((it.committed_at or 0) > due.timestamp() for it in download.values()))
+    near_a_change = []
+    for taken in download.values():
+        if taken.committed_at is None and isinstance(taken.result, Submission):
+            said.append(f"{plain(taken.original)} is not a git repository, so it counts as on time")
+        if course.timezone is None and depends_on_zone(due, taken.committed_at or 0):
+            near_a_change.append(plain(taken.original))
+    said += _without_zone(course, near_a_change)
+    return {key: (Arrival(each.committed_at), 0.0) for key, each in download.items()}
+
+
+def by_system(course: Course, submissions: Sequence[Taken]) -> list[str]:
+    """Warnings about submissions that a course system marks as late, where no list says how late they are.
+
+    Raises:
+        UsageError: the course deducts points for lateness.
+    """
+    late = [plain(taken.original) for taken in submissions if any(owner.is_late for owner in taken.owners)]
+    if not late:
+        return []
+    if course.late.percent_per_day:
+        raise UsageError(
+            f"handed in late: {some(late)}; the course deducts points for each day, but the names of the files do not "
+            "say how many: say it with --submitted FILE, a list with the columns name,days_late"
+        )
+    return [f"handed in late: {some(late)}; the course deducts nothing for that"]
+
+
+def counted_from_earlier(course: Course, work: Sequence[Submission | Refusal]) -> list[str]:
+    """A warning if a course system counts lateness from an earlier date than the course does."""
+    due = course.due_at(course.parts[0])
+    timed = (each for each in work if isinstance(each, Submission) and each.arrival.at is not None)
+    # Moodle's times have no seconds and no zone, so summer time may move them by an hour.
+    names = [plain(each.original) for each in timed if due and (each.arrival.deadline(due) or due) < due - 3660]
+    text = f"the course system counts the lateness of {some(names)} from an earlier date than due in course.toml"
+    return [f"{text}; if the later date holds, set it there too, and export the list again"] if names else []
+
+
+def _without_zone(course: Course, names: Sequence[str]) -> list[str]:
+    """A warning about students who pay for a day more or less if summer time began or ended after the due date."""
+    if not names or not course.late.percent_per_day:
+        return []
+    return [
+        f"the late days of {some(names)} depend on summer time, and are counted as 24 hours each: name the course's "
+        'time zone in course.toml, like timezone = "America/New_York", and grade again'
+    ]
+
+
+def _doubts(course: Course, *, is_anybody_late: bool) -> list[str]:
+    """Warns of a due date in the future: then the date in course.toml is probably that of the example."""
+    due = course.due_date()
+    if due is None or due.timestamp() <= time.time():
+        return []
+    effect = (
+        "but some work has an even later time, and counts as late" if is_anybody_late else "so everybody is on time"
+    )
+    return [f"part {', '.join(course.parts)} is due only on {due}, {effect}: look at due in course.toml"]

@@ -1,0 +1,325 @@
+"""Finds the student whom a file or a line means. Every download and every list goes through this.
+
+    --names --> ids, and Moodle's number in this part --> names, from those that are equal to those that are alike
+
+Whoever is found by an id is nobody else in the same list, so namesakes with ids need no help. What fits two students,
+or contradicts a known id, is an error.
+"""
+
+from __future__ import annotations
+
+import difflib
+import re
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+
+from labrpc.errors import UsageError
+from tester.course.submission.submission_names import alike, readable
+from tester.instructor.intake.identity import CANVAS, STEPS, Id, Identity, Spelling, owner_of, spellings, team_spelling
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.term.facts import Facts
+from tester.instructor.term.roster import Student
+
+__all__ = ["Matcher", "near"]
+
+
+class Matcher:
+    """Matches input about `parts` with the roster in `facts`. Warnings gather in `notes`.
+
+    Args:
+        names: the list of `--names`: a text, as `alike` gives it, -> the student's name.
+    """
+
+    def __init__(self, facts: Facts, parts: Sequence[str], names: Mapping[str, str] | None = None) -> None:
+        self.facts, self.parts, self.names = facts, parts, names or {}
+        self.notes: list[str] = []
+        self.refresh()
+
+    def refresh(self) -> None:
+        """Must be called after others have changed the roster."""
+        self._spelt: dict[Spelling, set[Student]] = defaultdict(set)
+        self._marked: dict[Id, set[Student]] = defaultdict(set)
+        roster = self.facts.roster
+        self._members = {key for part in self.parts for key in roster.teams_in(part)}
+        self._titles = roster.titles()
+        people = [each for each in roster.students.values() if not each.is_team]
+        handles = roster.handles()
+        self._titled = {its[each.key]: each for its in (self._titles, handles) for each in people}
+        for each in people:
+            names = {self._titles[each.key], handles[each.key], *each.names}
+            for spelling in spellings(names, (it for _, it in each.ids), each.files):
+                self._spelt[spelling].add(each)
+            for mark in self._marks_of(each):
+                self._marked[_comparable(mark)].add(each)
+
+    def knows(self, identity: Identity) -> bool:
+        """Whether any student has a name like it."""
+        return not self._spelt.keys().isdisjoint(identity.sought)
+
+    def record(
+        self, identities: Sequence[Identity], *, enrols: bool, among: Collection[str] = ()
+    ) -> list[Student | None]:
+        """As `find`. The roster learns what is new, and if it `enrols`, who is."""
+        self.refresh()
+        found = self.find(identities, among=among)
+        self._check_namesakes(identities, found)
+        new: dict[object, Student] = {}
+        for at, identity in enumerate(identities):
+            student = found[at]
+            if student is None and enrols and identity.name:
+                same = identity.marks or identity.name
+                student = found[at] = new[same] = new.get(same) or self.facts.roster.enrol(identity.name)
+            if student is not None:
+                self._learn(student, identity)
+                if enrols and not identity.is_file:
+                    student.is_listed = True
+                    student.listed_name = _listed_name(student, identity)
+        self.refresh()
+        return found
+
+    def find(self, identities: Sequence[Identity], *, among: Collection[str] = ()) -> list[Student | None]:
+        """The student whom each line of one list means, or each file of one download; None if there is none.
+
+        Args:
+            among: the keys of those who are meant if a name also fits others.
+
+        Raises:
+            UsageError: one fits two students, two fit one, or one contradicts what is known.
+        """
+        found = [self._by_names(each, each.aliases) for each in identities]
+        taken = {student: each for student, each in zip(found, identities, strict=True) if student}
+        for step in (None, *STEPS):
+            now: dict[Student, Identity] = {}
+            for at, each in enumerate(identities):
+                if found[at] is not None:
+                    continue
+                found[at] = student = self._surely(each) if step is None else self._by_name(each, step, taken, among)
+                if student is not None and _differ(other := now.setdefault(student, each), each):
+                    raise self._unclear(each, f"and {_described(other)} both fit {self._title(student)}")
+            taken = now | taken
+        for student, each in list(taken.items()):
+            self._join_work(student, each, taken)
+        joined = self._join_names(taken)
+        return [student and joined.get(student, student) for student in found]
+
+    def called(self, name: str, holders: Collection[Student]) -> Student | None:
+        """The student whom `--names` calls so, if there is one. Among namesakes, `holders` of its line come first."""
+        if name in self._titled and self._titled[name].key in self.facts.roster.students:
+            return self._titled[name]
+        identity = Identity(name, "--names", (name,))
+        fitting = ({each for each in self._fitting(identity, step) if not each.is_named} for step in STEPS)
+        found: set[Student] = next(filter(None, fitting), set())
+        return self._one(found.intersection(holders) or found, identity)
+
+    def rename(self, student: Student, name: str) -> Student:
+        """Gives a student the name that `--names` has."""
+        if self._titled.get(student.name) is student:
+            del self._titled[student.name]
+        student.name, student.is_named, self._titled[name] = readable(name), True, student
+        student.learn(Identity(name, names=(student.name,)), ())
+        return student
+
+    # -------------------------------------------------------------- the steps
+
+    def _by_names(self, identity: Identity, aliases: Iterable[str]) -> Student | None:
+        name = next((self.names[each] for each in aliases if each in self.names), "")
+        if not name:
+            return None
+        holders = [each for each in self._holders(identity) if not each.is_named]
+        student = self.called(name, holders) or (holders[0] if holders else self.facts.roster.enrol(name))
+        for holder in holders:
+            if holder is not student and holder.name not in self.names.values():
+                self.facts.merge(holder, student)
+        return self.rename(student, name)
+
+    def _surely(self, identity: Identity) -> Student | None:
+        holders = self._holders(identity)
+        if not any(each.is_named for each in holders) and (
+            named := self._by_names(identity, map(alike, identity.names))
+        ):
+            return named
+        if len(holders) > 1 and sum(each.key in self.facts.work for each in holders) <= 1:
+            first, *others = sorted(holders, key=lambda each: each.key not in self.facts.work)
+            if not any(_conflict(self._marks_of(first), self._marks_of(each)) for each in others):
+                for each in others:  # two lists have known one student by different ids
+                    self.facts.merge(each, first)
+                holders = [first]
+        if len(holders) > 1 and set.intersection(*({*each.ids} for each in holders)):  # in a grading of format 2
+            holders = [each for each in holders if self.facts.work.get(each.key, {}).keys() & {*self.parts}] or holders
+        student = self._one(holders, identity)
+        if student is not None and _conflict(identity.ids, student.ids) == CANVAS:
+            raise self._unclear(identity, f"has another ID in Canvas than {self._title(student)}")
+        return student
+
+    def _holders(self, identity: Identity) -> list[Student]:
+        """Those who have one of its ids."""
+        found = {
+            each
+            for mark in identity.marks
+            for each in self._marked.get(_comparable(mark), ())
+            if each.key in self.facts.roster.students and (mark in identity.ids or self._is_participant(identity, each))
+        }
+        return sorted(found, key=lambda each: each.key)
+
+    def _is_participant(self, identity: Identity, student: Student) -> bool:
+        """Moodle numbers teams and participants separately: `Team Blue_13` is not the work of Participant 13."""
+        files, names = (identity.files, student.names) if identity.is_file else (student.files, identity.names)
+        in_files = [owner.student for owner in map(owner_of, files) if owner.number == identity.participant]
+        words = _words(" ".join(in_files or student.names))
+        if not names or not words or identity.participant in words:  # Moodle may hide the names
+            return True
+        if identity.is_in_a_team or student.key in self._members:  # older Moodles have `Team Blue-Cid Cole_12`
+            return any(_words(name) <= words for name in names)
+        return any(_words(name) & words for name in names)
+
+    def _fitting(self, identity: Identity, step: int) -> Counter[Student]:
+        found = (each for it in identity.sought if it[0] == step for each in self._spelt.get(it, ()))
+        return Counter(each for each in found if each.key in self.facts.roster.students)
+
+    def _by_name(
+        self, identity: Identity, step: int, taken: Mapping[Student, Identity], among: Collection[str]
+    ) -> Student | None:
+        counts = {
+            each: count
+            for each, count in self._fitting(identity, step).items()
+            if not (each in taken and _differ(taken[each], identity)) and _conflict(identity.ids, each.ids) != CANVAS
+        }
+        fitting = [each for each in counts if not _conflict(identity.marks, self._marks_of(each))]
+        if not fitting and (other := next(iter(counts), None)):
+            raise self._unclear(identity, f"may be {self._title(other)} or a namesake")
+        fitting = [each for each in fitting if counts[each] == max(map(counts.__getitem__, fitting))]
+        if not identity.is_file and not identity.marks:
+            fitting = [each for each in fitting if not _is_renamed(each, identity.name)] or fitting
+        return self._one([each for each in fitting if each.key in among] or fitting, identity)
+
+    def _join_work(self, student: Student, identity: Identity, taken: dict[Student, Identity]) -> None:
+        """A list may show at last which submission is that of a listed student, as when it has her login too."""
+        if student.key in self.facts.work or student.is_named or identity.is_file or not identity.ids:
+            return
+        by_ids = replace(identity, names=(), files=(), hints=())
+        others = {each for step in STEPS for each in self._fitting(by_ids, step)} - taken.keys()
+        if len(others) == 1 and not (other := others.pop()).is_listed and not other.ids:
+            student.name, student.is_named = other.name, other.is_named
+            self.facts.merge(other, student)
+
+    def _join_names(self, taken: Mapping[Student, Identity]) -> dict[Student, Student]:
+        """One list may have only a student's id, and another only the name. Returns the first entry -> the second."""
+        nameless: dict[Student, Student] = {}
+        for student, identity in taken.items():
+            if student.names or student.key not in self.facts.roster.students:
+                continue
+            fitting = ([it for it in self._fitting(identity, step) if not it.ids and it not in taken] for step in STEPS)
+            other = self._one(next(filter(None, fitting), []), identity)
+            if other is not None and (first := nameless.setdefault(other, student)) is not student:
+                raise self._unclear(identity, f"and {_described(taken[first])} both fit {self._title(other)}")
+        for other, student in nameless.items():
+            self.facts.merge(student, other)
+        return {student: other for other, student in nameless.items()}
+
+    def _learn(self, student: Student, identity: Identity) -> None:
+        is_sure = student in self._holders(identity) or not self.names.keys().isdisjoint(identity.aliases)
+        known, given = ([value for _, value in ids if "@" in value] for ids in (student.ids, identity.ids))
+        if known and given and not is_sure and {*known}.isdisjoint(given):
+            text = f"{identity.name} ({given[0]}) is matched by name alone with {' or '.join(known)}: check that"
+            self.notes.append(f"{identity.where}: {plain(text)}")
+            identity = replace(identity, ids=())
+        if identity.is_file and not student.is_named and identity.name != student.name:
+            is_first = student.key not in self.facts.work and student.key not in self.facts.shown
+            is_new = all(owner_of(file).student != identity.name for file in student.files)
+            if is_new and not is_first and (is_sure or identity.name not in student.names):
+                self.notes.append(plain(f"{identity.where} counts for {self._title(student)}, who was graded before"))
+            if is_first or (is_new and is_sure):
+                student.name = readable(identity.name)
+            if is_new and is_sure and not is_first and not any(kind == CANVAS for kind, _ in identity.ids):
+                student.listed_name = ""  # the student has a new name, which the lists do not have yet
+        if identity.names and not student.names and student.name.isdigit():  # only an id was known
+            student.name = readable(identity.name)
+        own = (each for each in identity.ids if self._is_free(each, student))
+        student.learn(replace(identity, ids=tuple(own)), self.parts)
+
+    def _is_free(self, mark: Id, student: Student) -> bool:
+        holders = self._marked.get(_comparable(mark), ())
+        return all(each is student or each.key not in self.facts.roster.students for each in holders)
+
+    def _marks_of(self, student: Student) -> list[Id]:
+        numbers = (number for part in self.parts for number in student.participants.get(part, ()))
+        return [*student.ids, *(("participant", number) for number in numbers)]
+
+    # -------------------------------------------------------------- errors
+
+    def _check_namesakes(self, identities: Sequence[Identity], found: Sequence[Student | None]) -> None:
+        """Work of several parts that only a name has joined may be that of a namesake whom a list now shows."""
+        pairs = [(each, student) for each, student in zip(identities, found, strict=True) if not each.is_file]
+        new = {each.name for each, student in pairs if student is None and each.marks}
+        for each, student in pairs:
+            if student is None or student.ids or student.is_named or each.name not in new.intersection(student.names):
+                continue
+            if len(files := {work.handed_in for work in self.facts.work.get(student.key, {}).values()} - {""}) > 1:
+                clash = f"two students are called {each.name}, so {' and '.join(sorted(files))} may not be by the same"
+                how = "with --names FILE, a list with the columns name,student and a line for each of these files"
+                raise UsageError(plain(f"{each.where}: {clash}; settle it {how}"))
+
+    def _one(self, students: Collection[Student], identity: Identity) -> Student | None:
+        if len(students) > 1:
+            raise self._unclear(identity, f"may be {' or '.join(sorted(map(self._title, students)))}")
+        return next(iter(students), None)
+
+    def _title(self, student: Student) -> str:
+        title = self._titles.get(student.key, student.name)
+        marks = [*(value for _, value in student.ids), *(each for each in student.files[::-1] if each != title)]
+        return f"{title} [{marks[0]}]" if marks and marks[0] not in title else title
+
+    def _unclear(self, identity: Identity, what: str) -> UsageError:
+        how = "write the name as it is there, or an address, an ID or the name of a file"
+        if identity.is_file or identity.marks:
+            alias = identity.where if identity.is_file else (*identity.ids, ("", identity.participant))[0][1]
+            how = (
+                "settle it with --names FILE, a list with the columns name,student: in a line for "
+                f"{alias}, write the known student's name, or a new name for another student"
+            )
+        return UsageError(plain(f"{identity.where}: {_described(identity)} {what}; {how}"))
+
+
+def near(name: str, names: Iterable[str]) -> str:
+    """A question that has the most similar of `names`; "" if none is similar."""
+    known = {alike(each): each for each in names}
+    found = difflib.get_close_matches(alike(" ".join(name.split(",")[::-1])), known, 1)
+    return f" (did you mean {plain(known[found[0]])}?)" if found else ""
+
+
+def _comparable(mark: Id) -> Id:
+    """An address or a login is the same in any column. A course system's own numbers are not."""
+    return mark if mark[0] in (CANVAS, "participant") else ("", mark[1])
+
+
+def _conflict(some: Collection[Id], others: Collection[Id]) -> str:
+    """A kind of id that both have, without a common value; Canvas's before the others, since it never changes."""
+    kinds = ({kind for kind, _ in some} & {kind for kind, _ in others}) - {each[0] for each in some if each in others}
+    return CANVAS if CANVAS in kinds else min(kinds, default="")
+
+
+def _differ(first: Identity, second: Identity) -> bool:
+    """Whether two lines of one list, or two files of one download, are of two people."""
+    if first.marks and second.marks:
+        return bool(_conflict(first.marks, second.marks))
+    return first.is_file and first.name != second.name
+
+
+def _listed_name(student: Student, line: Identity) -> str:
+    """Returns the student's name after a list's `line`. An ID, or some of the known name's words, is no new name."""
+    is_id = not line.names or any(alike(line.name) == value for _, value in student.ids) or "@" in line.name
+    return student.listed_name if is_id or _words(line.name) <= _words(student.listed_name) else readable(line.name)
+
+
+def _is_renamed(student: Student, name: str) -> bool:
+    """Whether `--names` has given the student another name. `Wei Li (wei@example.edu)` is still Wei Li."""
+    return student.is_named and student.name not in (name, *(f"{name} ({value})" for _, value in student.ids))
+
+
+def _described(identity: Identity) -> str:
+    return f"{identity.name} ({min(identity.marks)[1]})" if identity.marks else identity.name
+
+
+def _words(name: str) -> set[str]:
+    return set(re.findall(r"\w+", team_spelling(name)))

@@ -1,0 +1,54 @@
+"""Recovers teams from a grading of format 2, which has only a copy of the team's work for each member.
+
+There a team of one looks like a student whom `--names` has renamed, and a team on GitHub has only the name of its
+repository. A later list shows which is which.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable
+
+from tester.course.submission.submission_names import alike
+from tester.instructor.intake.identity import Identity, owner_of, spellings
+from tester.instructor.term.facts import Facts
+from tester.instructor.term.roster import Team
+from tester.instructor.term.team_index import TeamNames
+
+__all__ = ["name_old_teams", "names_of_copies"]
+
+
+def names_of_copies(facts: Facts, part: str) -> dict[str, list[str]]:
+    """Key -> what its author may be called, for work that is stored under another name than that of its file.
+
+    `lab-2a-team-red` beside `lab-2a-team-blue` may be the work of `red`, `team-red`, and so on.
+    """
+    work = {key: its[part] for key, its in facts.work.items() if part in its and its[part].handed_in}
+    common = os.path.commonprefix([each.handed_in for each in work.values()])  # noqa: RUF071 (these are no paths)
+    starts, found = [0, *(dash.end() for dash in re.finditer("-", common))], {}
+    for key, each in work.items():
+        student, owner = facts.roster.students.get(key), owner_of(each.handed_in)
+        names = [owner.student] if owner.system else [owner.student[start:] for start in starts]
+        if student is not None and student.old_title and alike(each.original or key) not in map(alike, names):
+            found[key] = names
+    return found
+
+
+def name_old_teams(facts: Facts, teams: TeamNames, listed: Iterable[Identity]) -> None:
+    """Makes each `listed` student a member of that one of `teams` of whose work the student has a copy."""
+    sought = {spelling for each in listed for spelling in each.sought}
+    for part in sorted({part for its in facts.work.values() for part in its}):
+        stored = facts.roster.teams_in(part)
+        for key, names in names_of_copies(facts, part).items():
+            student, file = facts.roster.students[key], facts.work[key][part].handed_in
+            team = next(filter(None, (teams.of_file([name], file) for name in names)), None)
+            if team is None:
+                continue
+            if key in stored:
+                if stored[key].name == names[0]:
+                    stored[key].name = team.name
+            elif not sought.isdisjoint(spellings(student.names, (), student.files)):
+                facts.roster.teams.setdefault(part, []).append(Team(team.name, [key], is_shared=True))
+                student.files = [each for each in student.files if each != file]
+                student.participants.pop(part, None)  # it was the team's number

@@ -1,0 +1,127 @@
+"""Derives lateness, slip days, penalties and points from the facts and the rules. Everything shows this result."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from msgspec import structs
+
+from tester.base.garbage_collection import collection_paused
+from tester.course.rules.course_rules import Course
+from tester.course.runs.allowances import Allowance, with_slip_days
+from tester.course.runs.current_score import score
+from tester.course.runs.jobs_and_outcomes import Outcome, Refusal, Submission
+from tester.course.runs.scores import PartScore, SubmissionScore, score_submission
+from tester.instructor.term.facts import Facts, Work
+
+__all__ = ["Outcomes", "Points", "derive", "missing_students", "without_work"]
+
+Outcomes = Callable[[str], Sequence[Outcome]]
+"""A submission's digest -> its runs."""
+
+
+@dataclass
+class Points:
+    """The result of a term, by key and sorted by name.
+
+    Attributes:
+        scores: of those who have a submission or points by hand.
+        refused: part -> the refusal, unless the instructor has set its points.
+    """
+
+    scores: dict[str, SubmissionScore] = field(default_factory=dict)
+    refused: dict[str, dict[str, Refusal]] = field(default_factory=dict)
+
+    @property
+    def refusals(self) -> list[Refusal]:
+        """One for each student of whom nothing could be graded."""
+        only = (list(its.values()) for key, its in self.refused.items() if key not in self.scores)
+        return [replace(its[0], reason="; ".join(dict.fromkeys(each.reason for each in its))) for its in only]
+
+
+@collection_paused()
+def derive(facts: Facts, course: Course, outcomes: Outcomes) -> Points:
+    """A pure function. Its time is proportional to the number of students."""
+    found, counted, titles = Points(), facts.counted(), facts.roster.titles()
+    by_hand = {key for key, its in facts.exceptions.items() if any(each.is_by_hand for each in its.values())}
+    handles = facts.roster.handles()
+    folders = {
+        key: facts.roster.students[key].folder(handles[key]) if key in titles else key
+        for key in counted.keys() | by_hand & titles.keys()
+    }
+    for key, folder in sorted(folders.items(), key=lambda each: each[1]):
+        its, allowed = counted.get(key, {}), facts.exceptions.get(key, {})
+        title = titles.get(key) or next(iter(its.values())).original
+        nothing = Submission(folder, "", {}, original="" if title == folder else title)
+        work = {
+            part: replace(its[part], name=folder, original=nothing.original) for part in course.parts if part in its
+        }
+        refused = {
+            part: each
+            for part, each in work.items()
+            if isinstance(each, Refusal) and allowed.get(part, Allowance()).points is None
+        }
+        if refused:
+            found.refused[key] = refused
+        if work.keys() - refused.keys() or any(allowed[part].is_by_hand for part in allowed.keys() - work.keys()):
+            found.scores[key] = replace(
+                _score(work, nothing, allowed, course, outcomes),
+                refused=_reasons(refused),
+                scales=tuple(scale for scale in facts.scales if refused.keys().isdisjoint(scale.parts)),
+                is_trial=key in titles and facts.roster.students[key].is_trial,
+            )
+    return found
+
+
+def without_work(facts: Facts, parts: Collection[str]) -> list[str]:
+    """The keys of the students who have no work for any of `parts`, alone or in a team, and no points by hand."""
+    done = {key for key, its in facts.work.items() if not its.keys().isdisjoint(parts)}
+    done |= {key for part in parts for key, team in facts.roster.teams_in(part).items() if team.author in done}
+    done |= {key for key, its in facts.exceptions.items() for part in parts if part in its and its[part].is_by_hand}
+    return [
+        key for key, each in facts.roster.students.items() if key not in done and not (each.is_team or each.is_trial)
+    ]
+
+
+def missing_students(facts: Facts, parts: Sequence[str]) -> dict[str, list[str]]:
+    """Returns a student's name -> those of `parts` for which the student has no work, sorted by name."""
+    titles, found = facts.roster.titles(), dict[str, list[str]]()
+    for part in parts:
+        for key in without_work(facts, [part]):
+            found.setdefault(titles[key], []).append(part)
+    return dict(sorted(found.items()))
+
+
+def _score(
+    work: Mapping[str, Work],
+    nothing: Submission,
+    exceptions: Mapping[str, Allowance],
+    course: Course,
+    outcomes: Outcomes,
+) -> SubmissionScore:
+    submissions, allowed = {}, dict(exceptions)
+    for part, each in work.items():
+        if isinstance(each, Submission):
+            when = course.due_at(part), course.timezone
+            submissions[part] = replace(each, days_late=each.arrival.days_late(each.days_late, *when))
+            if part in allowed and (until := allowed[part].until) is not None:
+                allowed[part] = structs.replace(allowed[part], extension=each.arrival.days_until(until, *when))
+    allowed, left = with_slip_days(allowed, submissions.values(), course)
+    scored: dict[str, PartScore] = {}
+    for part in course.parts:
+        if part not in submissions:
+            why, file = ("it was refused", work[part].handed_in) if part in work else ("nothing was handed in", "")
+            absent = score_submission(replace(nothing, handed_in=file), course.of_part(part), (), absent={part: why})
+            scored[part] = absent.parts[0]
+        elif part not in scored:  # a run of one part may show that the same code starts in no part
+            same = [other for other, each in submissions.items() if each.digest == submissions[part].digest]
+            for its in score(submissions[part], outcomes(submissions[part].digest), course, same).parts:
+                scored[its.part] = replace(its, submission=submissions[its.part])
+    parts = (replace(scored[part], allowed=allowed.get(part, Allowance())) for part in course.parts)
+    return SubmissionScore(tuple(parts), slip_days_left=left)
+
+
+def _reasons(refused: Mapping[str, Refusal]) -> str:
+    reasons = dict.fromkeys(each.reason for each in refused.values())
+    return "; ".join(f"{', '.join(part for part in refused if refused[part].reason == why)}: {why}" for why in reasons)

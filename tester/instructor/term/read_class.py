@@ -1,0 +1,234 @@
+"""Reads what a grading is about: who handed in what and how late, and the instructor's exceptions."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from msgspec import structs
+from rich.console import Console
+
+from labrpc.errors import UsageError
+from tester.base.text import some
+from tester.course.commands import warn
+from tester.course.rules.arrival import Arrival
+from tester.course.rules.course_rules import Course
+from tester.course.rules.days_late import shown_days, time_after
+from tester.course.runs.allowances import Allowance
+from tester.course.runs.current_score import score
+from tester.course.runs.jobs_and_outcomes import Refusal, Submission
+from tester.course.submission.read_submissions import Taken, doubtful, passed_over, take_all
+from tester.course.submission.submission_names import readable
+from tester.instructor.grade_request import GradeRequest
+from tester.instructor.intake.identity import identity_of, owner_of, spellings
+from tester.instructor.intake.late_list import LateList, due_of, read_late_lists
+from tester.instructor.intake.students_in_list import WHO, identity_in, read_names, students_of
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.lists.spreadsheet import SheetRow, read_tables
+from tester.instructor.platforms.classroom50 import all_new
+from tester.instructor.term import lateness
+from tester.instructor.term.authors import by_author
+from tester.instructor.term.exceptions_list import apply_exceptions
+from tester.instructor.term.facts import SECOND, Facts, Work
+from tester.instructor.term.matching import Matcher
+from tester.instructor.term.points import Outcomes
+from tester.instructor.term.renaming import apply_names
+from tester.instructor.term.repairs import Repairs
+from tester.instructor.term.teams import best_reading, claim_work, read_teams, set_teams
+
+__all__ = ["read_class", "record_download"]
+
+_MOST_NAMES = 8
+
+
+def read_class(
+    err: Console, facts: Facts, request: GradeRequest, course: Course, term: Course, outcomes: Outcomes
+) -> dict[str, Taken]:
+    """Adds the command's submissions and lists to `facts`. Returns the submissions by key. Warnings go to `err`.
+
+    Args:
+        term: `course` with the parts that were graded before.
+
+    Raises:
+        UsageError: a submission does not exist, or a list is invalid, ambiguous or in conflict with the roster.
+    """
+    grace = course.late.grace_hours * 3600
+    due = due_of(course, "--at-deadline").timestamp() if request.at_deadline else None
+    taken = take_all(request.submissions, parts=course.parts, until=lambda name: due and due + grace)
+    if due is not None:
+        trial = copy.deepcopy(facts)
+        download, _ = record_download(trial, taken, request, course, outcomes)
+        apply_exceptions(trial, request.course, term)
+        if later := _later_deadlines(due, course, trial, download):
+            taken = take_all(request.submissions, parts=course.parts, until=lambda name: later.get(name, due) + grace)
+    if beside := passed_over(request.submissions):
+        text = f"ignored: {', '.join(beside)}; a submission is a folder, an archive or a repository, "
+        warn(err, f"{text}but not a hidden one, nor a grading")
+    download, said = record_download(facts, taken, request, course, outcomes)
+    said += apply_exceptions(facts, request.course, term)
+    titles = facts.roster.titles()
+    results = {key: each.result for key, each in download.items() if isinstance(each.result, Submission)}
+    notes = [f"{plain(titles[key])}: {note}" for key, each in results.items() for note in each.notes]
+    warn(err, *doubtful(taken), *dict.fromkeys(said), *notes)
+    return download
+
+
+def record_download(
+    facts: Facts, taken: Sequence[Taken], request: GradeRequest, course: Course, outcomes: Outcomes
+) -> tuple[dict[str, Taken], list[str]]:
+    """Records whose each submission is, and when it came. Returns them by key, and warnings."""
+    said: list[str] = []
+    names = {} if request.names_file is None else read_names(request.names_file, said.append)
+    matcher = Matcher(facts, course.parts, names)
+    matcher.notes = said
+    apply_names(matcher)
+    late_list = None if request.submitted is None else _late_list(request.submitted, course, matcher, taken)
+    _record_lists(
+        matcher, request, [row for row, *_ in late_list.lines] if late_list and late_list.is_whole_class else []
+    )
+    earlier = {*facts.counted()}
+    download = by_author(matcher, taken)
+
+    def earns_nothing(work: Submission, part: str) -> bool:
+        stored = score(work, outcomes(work.digest), course, [part])
+        return stored.is_final and not stored.earned
+
+    repairs = Repairs(facts, course.parts, earns_nothing, is_single=len(request.submissions) == 1)
+    said += repairs.keep(download)
+    if request.submitted is not None and late_list is not None:
+        times = lateness.by_file(request.submitted, late_list, course, matcher, download)
+    elif request.late_by_commit or request.at_deadline:
+        times = lateness.by_commit(course, download, said)
+    else:
+        times = dict.fromkeys(download, (Arrival(), 0.0))
+        said += lateness.by_system(course, taken)
+        if course.late.percent_per_day and not any(owner_of(it.handed_in).system == "Canvas" for it in taken):
+            said.append("[late] is not applied: without --submitted or --late-by-commit everybody counts as on time")
+    said += _record_work(facts, download, times, request, course, repairs)
+    said += lateness.counted_from_earlier(course, [facts.work[key][course.parts[0]] for key in download])
+    teams = [team for part in course.parts for team in facts.roster.teams.get(part, ())]
+    if request.teams is not None and not any(team.author or facts.work.keys() & {*team.members} for team in teams):
+        raise UsageError(
+            f"--teams {request.teams}: no submission has the name of a team in it, or of a member; name them as the "
+            "files do"
+        )
+    students = facts.roster.students
+    met = {each.name for key, each in students.items() if not facts.work.get(key, {}).keys().isdisjoint(course.parts)}
+    if unmet := [plain(name) for name in dict.fromkeys(names.values()) if readable(name) not in met]:
+        text = f"names {some(unmet, _MOST_NAMES)}, but no submission has the name in their lines"
+        said.append(f"{request.names_file} {text}")
+    if not any(team.author in download for team in teams):
+        said += all_new(download.keys(), earlier)
+    return download, said
+
+
+def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Taken]) -> LateList:
+    """In a wrong encoding, names meet nobody."""
+    files = {it for each in map(identity_of, taken) for it in spellings(each.names, (), each.files)}
+
+    def met(reading: LateList) -> int:
+        identities = (identity_in(row) for row, *_ in reading.lines)
+        return sum(matcher.knows(each) or not files.isdisjoint(each.sought) for each in identities)
+
+    return max(read_late_lists(path, course), key=met)
+
+
+def _record_lists(matcher: Matcher, request: GradeRequest, of_system: Sequence[SheetRow]) -> None:
+    """Lists come before the download, since they tell its namesakes and its teams apart."""
+    of_teams = () if request.teams is None else read_teams(request.teams, matcher)
+    claim_work(matcher.facts, of_teams or of_system)
+    students = matcher.record([*map(identity_in, of_system)], enrols=True)
+    if not of_teams:
+        kept = set_teams(matcher, of_system, students, replaces="unshared")
+        matcher.notes += [f"{each}; to change that, use --teams" for each in kept]
+    if request.class_list is not None:
+        tables = read_tables(request.class_list, "--class-list", lambda it: not WHO.isdisjoint(it), "name,email")
+        matcher.record([*map(identity_in, students_of(best_reading(tables, matcher).rows))], enrols=True)
+    if of_teams:
+        members = [identity_in(row) for row in of_teams]
+        if request.teams != request.submitted:  # it may be the worksheet of another assignment
+            members = [replace(each, participant="") if each.names else each for each in members]
+        set_teams(matcher, of_teams, matcher.record(members, enrols=True), replaces="all")
+
+
+def _same(facts: Facts, key: str, part: str, taken: Taken) -> Submission | None:
+    """The stored submission, if it has the same files."""
+    before = facts.work.get(key, {}).get(part)
+    return before if isinstance(before, Submission) and before.digest == getattr(taken.result, "digest", "") else None
+
+
+def _record_work(
+    facts: Facts,
+    download: Mapping[str, Taken],
+    times: lateness.Times,
+    request: GradeRequest,
+    course: Course,
+    repairs: Repairs,
+) -> list[str]:
+    """Returns a warning for each submission that replaces another: it may be an older version."""
+    before, titles = facts.counted(), facts.roster.titles()
+    is_timed = request.submitted is not None or request.late_by_commit or request.at_deadline
+    needed = {key for key, each in facts.roster.students.items() if each.is_listed or each.is_team}
+    needed |= {key for part in facts.roster.teams for key in facts.roster.teams_in(part)}
+    for key in [key for key in facts.work if key not in download]:
+        if request.only or key.partition(SECOND)[0] in download:
+            facts.drop(key, course.parts)
+            if key in titles and key not in facts.work and key not in needed:
+                facts.roster.remove(facts.roster.students[key])
+    for part in course.parts:
+        teams = [team for team in facts.roster.teams.get(part, ()) if team.author in download]
+        files = {download[team.author].handed_in for team in teams}
+        copies = [key for key, its in facts.work.items() if part in its and its[part].handed_in in files]
+        for key in {*copies, *(key for team in teams if team.is_shared for key in team.members)} - download.keys():
+            facts.drop(key, [part])
+        due, dates = course.due_at(part), facts.dates.setdefault(part, [])
+        if due is not None and due not in dates:
+            dates.append(due)
+        for key, taken in download.items():
+            work = _timed(taken.result, times[key], _same(facts, key, part, taken), due, dates)
+            facts.put(key, repairs.record(key, part, taken, work, is_timed=is_timed), [part])
+            facts.contested.pop((key, part), None)
+    facts.check_uncontested()
+    replaced: dict[tuple[str, str, str], list[str]] = {}
+    for key, its in facts.counted().items():
+        for part in its.keys() & before.get(key, {}).keys() & {*course.parts}:
+            new, old = (_version(each[part], course) for each in (its, before[key]))
+            if new != old and isinstance(before[key][part], Submission):
+                replaced.setdefault((plain(titles[key]), new, old), []).append(part)
+    verb = "would replace" if request.dry_run else "replaces"
+    return [f"{name}, {', '.join(sorted(parts))}: {new} {verb} {old}" for (name, new, old), parts in replaced.items()]
+
+
+def _timed(
+    work: Work, time: tuple[Arrival, float], same: Submission | None, due: float | None, former: Sequence[float]
+) -> Work:
+    """`work` with its time. What is known of the same files stays, unless the command says something new."""
+    arrival, days = time
+    if same is not None and time == (structs.replace(same.arrival, due_then=None), same.days_late):
+        return replace(work, arrival=same.arrival, days_late=same.days_late)
+    return replace(work, arrival=arrival.stored_under(due, former), days_late=days)
+
+
+def _version(work: Work, course: Course) -> str:
+    if isinstance(work, Refusal):
+        return "a refused submission"
+    days = work.arrival.days_late(work.days_late, course.due_at(work.parts[0]), course.timezone)
+    return f"submission {work.digest[:8]} ({shown_days(days)} late)"
+
+
+def _later_deadlines(due: float, course: Course, facts: Facts, download: Mapping[str, Taken]) -> dict[str, float]:
+    """The name of a repository's folder -> its deadline, for students with an extension in all graded parts.
+
+    A team's repository has the latest deadline of its members.
+    """
+    found: dict[str, float] = {}
+    teams = facts.roster.teams_in(course.parts[0])
+    for key, its in facts.exceptions.items():
+        allowed = (its.get(part, Allowance()) for part in course.parts)
+        deadline = min(each.until or time_after(due, each.extension, course.timezone) for each in allowed)
+        taken = download.get(key) or download.get(teams[key].author if key in teams else "")
+        if taken is not None and deadline > found.get(taken.handed_in, due):
+            found[taken.handed_in] = deadline
+    return found

@@ -1,0 +1,90 @@
+"""Applies the list of `--names` to the students who are in the roster already.
+
+A line renames a student, or joins two entries that are one student. If it names only some of a student's files, or if
+the list still has that student, it gives those files or that id to the other student.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection
+
+from labrpc.errors import UsageError
+from tester.course.submission.folders_and_archives import plain_name
+from tester.course.submission.submission_names import alike
+from tester.instructor.intake.identity import owner_of
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.term.facts import Facts, Work
+from tester.instructor.term.matching import Matcher
+from tester.instructor.term.roster import Student
+
+__all__ = ["apply_names"]
+
+
+def apply_names(matcher: Matcher) -> None:
+    """Changes the roster and whose the stored work is. All lines apply at once, so two students can swap work.
+
+    Raises:
+        UsageError: the lines contradict each other.
+    """
+    facts, wanted = matcher.facts, {*matcher.names.values()}
+    holders: dict[str, set[Student]] = defaultdict(set)
+    for each in facts.roster.students.values() if wanted else ():
+        of_work = (alias for work in facts.work.get(each.key, {}).values() for alias in _aliases(work))
+        for alias in (*map(alike, (*each.names, *each.files)), *(value for _, value in each.ids), *of_work):
+            holders[alias].add(each)
+    merges: dict[Student, Student] = {}
+    for alias, name in matcher.names.items():
+        found = [each for each in holders[alias] if not each.is_team]
+        if len(found) != 1:
+            continue
+        [holder], target = found, matcher.called(name, found)
+        work = facts.work.get(holder.key, {})
+        parts = [part for part, each in work.items() if alias in _aliases(each)]
+        is_some = 0 < len(parts) < len(work) and owner_of(work[parts[0]].handed_in).system != "Canvas"
+        parts += [
+            part
+            for part, each in work.items()
+            if alias == _author(each) and matcher.names.keys().isdisjoint(_aliases(each))
+        ]
+        if target is not holder and (holder.name in wanted or is_some or (holder.is_named and target and parts)):
+            merges[_split(facts, holder, alias, parts)] = target = target or facts.roster.enrol(name)
+        elif target is not None and target is not holder:
+            merges[holder] = target
+        matcher.rename(target or holder, name)
+    for source, target in merges.items():
+        if target in merges:
+            raise UsageError(
+                plain(f"--names calls one student both {target.name} and {merges[target].name}; keep only one")
+            )
+        facts.merge(source, target)
+    matcher.refresh()
+
+
+def _split(facts: Facts, holder: Student, alias: str, parts: Collection[str]) -> Student:
+    """Returns a new entry with the work of `holder` in `parts`, and with the names, files and ids that go with it."""
+    new = facts.roster.enrol(f"the author of {alias}")
+    facts.move(holder, new, parts)
+    moved, kept = ({*map(_author, facts.work.get(each.key, {}).values())} for each in (new, holder))
+    texts = {alias} if holder.is_listed else {alias, *(moved - kept - {alike(holder.name)})}
+    new.ids = [each for each in holder.ids if each[1] in texts]
+    new.names = [each for each in holder.names if alike(each) in texts]
+    new.files += [each for each in holder.files if alike(plain_name(each)) in texts]
+    holder.ids = [each for each in holder.ids if each not in new.ids]
+    holder.names = [each for each in holder.names if each not in new.names]
+    holder.files = [each for each in holder.files if each not in new.files]
+    return new
+
+
+def _author(work: Work) -> str:
+    """What the download says of the author in every part: Canvas's ID, or else the name or login."""
+    owner = owner_of(work.handed_in)
+    return owner.number if owner.system == "Canvas" else alike(work.original)
+
+
+def _aliases(work: Work) -> set[str]:
+    """What a line may call the file of this work. `original` is the name that it was handed in under."""
+    if not work.handed_in:
+        return {alike(work.original)}
+    owner = owner_of(work.handed_in)
+    return {*map(alike, (work.handed_in, plain_name(work.handed_in), f"{owner.student}_{owner.number}"))}

@@ -1,0 +1,115 @@
+"""The students of a term, and the teams of each part."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable, Iterable
+
+from msgspec import Struct
+
+from tester.course.submission.submission_names import readable, safe_name
+from tester.instructor.intake.identity import Id, Identity, owner_of, team_spelling
+
+__all__ = ["Roster", "Student", "Team"]
+
+
+class Student(Struct, omit_defaults=True, eq=False):
+    """Somebody who can hand in work, with all that downloads and lists have shown.
+
+    Attributes:
+        key: never changes.
+        name: the name in the downloads, or from `--names`; see `Roster.handles`.
+        listed_name: the name in the latest list of the class; see `Roster.titles`.
+        participants: part -> Moodle's numbers in it.
+        is_named: whether `--names` has set `name`. Otherwise it follows the downloads.
+        is_listed: whether a list has the student, who then stays in the roster without any work.
+        is_team: whether it stands for the author of a team's work.
+        is_trial: whether it is Canvas's test student, with which instructors try an assignment.
+        old_title: the name in a grading of format 2, where the key was its folder.
+    """
+
+    key: str
+    name: str
+    names: list[str] = []
+    ids: list[Id] = []
+    files: list[str] = []
+    participants: dict[str, list[str]] = {}
+    is_named: bool = False
+    is_listed: bool = False
+    is_team: bool = False
+    old_title: str = ""
+    listed_name: str = ""
+    is_trial: bool = False
+
+    def folder(self, handle: str) -> str:
+        """The name of the folder with the student's reports."""
+        return self.key if handle == self.old_title else safe_name(handle)
+
+    def learn(self, identity: Identity, parts: Iterable[str]) -> None:
+        """Adds what `identity` says."""
+        self.names = [*dict.fromkeys((*self.names, *identity.names))]
+        self.ids = [*dict.fromkeys((*self.ids, *identity.ids))]
+        self.is_trial |= identity.is_trial
+        self.files = [*dict.fromkeys((*self.files, *identity.files))]
+        for part in parts if identity.participant else ():
+            self.participants[part] = [*dict.fromkeys((*self.participants.get(part, ()), identity.participant))]
+
+
+class Team(Struct, omit_defaults=True):
+    """A team in one part.
+
+    Attributes:
+        members: their keys.
+        author: the key under which the team's work is stored; "" if it has none.
+        is_shared: whether that work counts as each member's own. Otherwise the team has a row and slip days itself.
+    """
+
+    name: str
+    members: list[str] = []
+    author: str = ""
+    is_shared: bool = False
+
+    def is_called(self, name: str, file: str = "") -> bool:
+        """Whether `name` is this team's, as a list has it or as the name of `file` does."""
+        is_canvas = owner_of(file).system == "Canvas"
+        return team_spelling(name, is_canvas=is_canvas) == team_spelling(self.name, is_canvas=is_canvas)
+
+
+class Roster(Struct):
+    """Key -> student, and part -> its teams. Invariant: in a part, a student is in at most one team."""
+
+    students: dict[str, Student] = {}
+    teams: dict[str, list[Team]] = {}
+    retired: list[str] = []
+    """The keys of those who have left. Nobody else gets them."""
+
+    def enrol(self, name: str) -> Student:
+        """Adds a student with a new key."""
+        keys = itertools.chain([safe_name(name)], (f"{safe_name(name)}-{number}" for number in itertools.count(2)))
+        key = next(key for key in keys if key not in self.students and key not in self.retired)
+        return self.students.setdefault(key, Student(key, readable(name)))
+
+    def remove(self, student: Student) -> None:
+        del self.students[student.key]
+        self.retired.append(student.key)
+
+    def teams_in(self, part: str) -> dict[str, Team]:
+        """A member's key -> the team."""
+        return {key: team for team in self.teams.get(part, ()) for key in team.members}
+
+    def titles(self) -> dict[str, str]:
+        """Returns key -> the name that all results show. A list's name wins over that of a file, such as `amesann`."""
+        return self._unique(lambda each: each.name if each.is_named or each.is_team else each.listed_name or each.name)
+
+    def handles(self) -> dict[str, str]:
+        """Returns key -> the name that folders and seeds are made from. A later list does not change it."""
+        return self._unique(lambda each: each.name)
+
+    def _unique(self, name_of: Callable[[Student], str]) -> dict[str, str]:
+        """Namesakes after the first have an id behind their name."""
+        found: dict[str, str] = {}
+        for each in sorted(self.students.values(), key=lambda each: (each.is_team, not each.is_named)):
+            name, marks = name_of(each), itertools.chain((value for _, value in each.ids), itertools.count(2))
+            names = itertools.chain([name], (f"{name} ({mark})" for mark in marks))
+            found[next(it for it in names if it not in found)] = each.key
+        return {key: name for name, key in found.items()}

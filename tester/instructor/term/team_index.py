@@ -1,0 +1,90 @@
+"""Finds teams by their names, in a time that does not grow with the class."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable
+
+from labrpc.errors import UsageError
+from tester.course.submission.submission_names import alike
+from tester.instructor.intake.identity import owner_of, team_spelling
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.term.roster import Roster, Student, Team
+
+__all__ = ["TeamIndex", "TeamNames"]
+
+
+class TeamNames:
+    """Some teams, by the spellings of their names."""
+
+    def __init__(self, teams: Iterable[Team] = ()) -> None:
+        self._spelt: dict[tuple[bool, str], list[Team]] = defaultdict(list)
+        for team in teams:
+            self.add(team)
+
+    def add(self, team: Team) -> None:
+        for is_canvas in (False, True):
+            self._spelt[is_canvas, team_spelling(team.name, is_canvas=is_canvas)].append(team)
+
+    def like(self, name: str, *, is_canvas: bool) -> list[Team]:
+        """Those whose names have the same `team_spelling`."""
+        return self._spelt.get((is_canvas, team_spelling(name, is_canvas=is_canvas)), [])
+
+    def of_file(self, names: Collection[str], file: str) -> Team | None:
+        """The team whose work a file is that goes by one of these names.
+
+        Raises:
+            UsageError: there are two.
+        """
+        is_canvas = owner_of(file).system == "Canvas"
+        found = {team.name: team for name in names for team in self.like(name, is_canvas=is_canvas)}
+        if len(found) > 1:
+            both = plain(f"{file or min(names)} may be the work of {' or of '.join(found)}")
+            raise UsageError(f"{both}; rename one of these teams in the list and in the file's name")
+        return next(iter(found.values()), None)
+
+
+class TeamIndex:
+    """The teams of a roster. While it is in use, only its methods may add teams and authors."""
+
+    def __init__(self, roster: Roster) -> None:
+        self._roster = roster
+        self._names = defaultdict(TeamNames, {part: TeamNames(teams) for part, teams in roster.teams.items()})
+        self._placed = {(key, part) for part in roster.teams for key in roster.teams_in(part)}
+        self._authors = {team_spelling(each.names[0]): each for each in roster.students.values() if each.is_team}
+
+    def named(self, part: str, name: str) -> Team:
+        """The team that a list calls so. It is added if it is new."""
+        same = alike(name), team_spelling(name, is_canvas=True)  # a grading of format 2 knows only the file's name
+        team = next((each for each in self._names[part].like(name, is_canvas=True) if alike(each.name) in same), None)
+        if team is None:
+            self._roster.teams.setdefault(part, []).append(team := Team(name))
+            self._names[part].add(team)
+        return team
+
+    def of_file(self, part: str, names: Collection[str], file: str, notes: list[str]) -> Team | None:
+        """As `TeamNames.of_file`. A team that has no list in this part goes on as in the nearest part that has it."""
+        if (team := self._names[part].of_file(names, file) or self._names[part].of_file([file], file)) is not None:
+            return team
+        for other in sorted(self._roster.teams, key=lambda each: (each < part, each), reverse=True):
+            earlier = self._names[other].of_file(names, file)
+            members = [] if earlier is None else [self._roster.students[key] for key in earlier.members]
+            if earlier is None or any(earlier.is_called(name, file) for each in members for name in each.names):
+                continue
+            team = self.named(part, earlier.name)
+            if earlier.is_shared:
+                team.members = [key for key in earlier.members if (key, part) not in self._placed]
+                team.is_shared = bool(team.members)
+                self._placed.update((key, part) for key in team.members)
+                notes.append(f"{part} has the teams of {other}; if they have changed, give them with --teams")
+            return team
+        return None
+
+    def author_of(self, team: Team, name: str, entry: Student | None = None) -> Student:
+        """The entry that holds the work of the teams of this name, in all parts.
+
+        If there is none, `entry` becomes it, or else a new one that is called `name`.
+        """
+        author = self._authors.get(team_spelling(team.name)) or entry or self._roster.enrol(name)
+        author.is_team, author.names, author.ids = True, [team.name], []
+        return self._authors.setdefault(team_spelling(team.name), author)

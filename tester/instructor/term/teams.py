@@ -1,0 +1,133 @@
+"""Records who is in which team in a part.
+
+    name,team                 or Moodle's worksheet, or Canvas's export of a group set
+
+A list replaces the teams that it names, in the parts of its command. Other teams and other parts stay as they are.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+from labrpc.errors import UsageError
+from tester.course.submission.submission_names import alike
+from tester.instructor.intake.identity import owner_of
+from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, identity_in, name_in
+from tester.instructor.lists.safe_text import plain
+from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.term.facts import Facts
+from tester.instructor.term.matching import Matcher
+from tester.instructor.term.old_teams import name_old_teams
+from tester.instructor.term.roster import Student, Team
+from tester.instructor.term.team_index import TeamIndex, TeamNames
+
+__all__ = ["best_reading", "claim_work", "read_teams", "set_teams"]
+
+
+def best_reading(tables: Iterable[Table], matcher: Matcher) -> Table:
+    """In a wrong encoding, names meet nobody."""
+    return max(tables, key=lambda table: sum(matcher.knows(identity_in(row)) for row in table.rows))
+
+
+def read_teams(path: Path, matcher: Matcher) -> Sequence[SheetRow]:
+    """The lines of a list of teams.
+
+    Raises:
+        UsageError: the file cannot be read.
+    """
+
+    def is_header(columns: Sequence[str]) -> bool:
+        return not {*columns}.isdisjoint(TEAM) and not {*columns}.isdisjoint(WHO - {*TEAM})
+
+    table = best_reading(read_tables(path, "--teams", is_header, "name,team"), matcher)
+    table.check_once(path, {*WHO, *TEAM})
+    matcher.notes += table.ignored(path, lambda it: it in (*WHO, *TEAM) or EXPORTED.fullmatch(it) is not None)
+    return table.rows
+
+
+def claim_work(facts: Facts, rows: Sequence[SheetRow]) -> None:
+    """Gives the teams in `rows` the stored work that has their names, and was taken for a student's.
+
+    Call it before the lines are matched: Canvas's file of a team has the ID of one member.
+    """
+    names = {alike(name): name for row in reversed(rows) if (name := row.first(TEAM))}.values()
+    people = {alike(it) for each in map(identity_in, rows) for it in (*each.names, *(id[1] for id in each.ids))}
+    teams = TeamNames(Team(name) for name in sorted(names) if alike(name) not in people)
+    if names:
+        name_old_teams(facts, teams, map(identity_in, rows))
+    index = TeamIndex(facts.roster)
+    for student in [each for each in facts.roster.students.values() if names and not each.is_team]:
+        claimed = set()
+        for part, work in list(facts.work.get(student.key, {}).items()):
+            name = student.name if student.is_named else work.original or student.name
+            team = teams.of_file([name], "" if student.is_named else work.handed_in)
+            if team is None:
+                continue
+            keeps_key = not student.is_listed and all(
+                it == name or team.is_called(it, work.handed_in) for it in student.names
+            )
+            author = index.author_of(team, name, student if keeps_key else None)
+            index.named(part, team.name).author = author.key
+            if author is student:
+                continue
+            facts.move(student, author, [part])
+            if part in facts.shown.get(student.key, {}):
+                facts.shown.setdefault(author.key, {})[part] = facts.shown[student.key].pop(part)
+            if part in facts.exceptions.get(student.key, {}):
+                facts.exceptions.setdefault(author.key, {})[part] = facts.exceptions[student.key].pop(part)
+            claimed.add(name)
+            student.names = [
+                each for each in student.names if each != name and not team.is_called(each, work.handed_in)
+            ]
+            student.files = [each for each in student.files if not team.is_called(owner_of(each).student, each)]
+        if student.key not in facts.work and not student.is_listed and student.name not in student.names:
+            facts.roster.remove(student)
+        elif not student.is_team and student.name in claimed:
+            own = (each.original for each in facts.work.get(student.key, {}).values())
+            left = (*own, *student.names[::-1], *(value for _, value in student.ids), student.name)
+            student.name, student.is_named = next(filter(None, left)), False
+
+
+def set_teams(
+    matcher: Matcher, rows: Sequence[SheetRow], students: Sequence[Student | None], *, replaces: str
+) -> list[str]:
+    """Records the teams of a list. Returns a sentence for each student whose stored team stays in spite of it.
+
+    Args:
+        students: the one of each line.
+        replaces: which stored teams give way: "all", which makes the list's teams shared; "unshared"; or "none".
+
+    Raises:
+        UsageError: a student is in two teams.
+    """
+    listed: dict[str, str] = {}
+    for row, student in zip(rows, students, strict=True):
+        if student is not None and not row.cells.keys().isdisjoint(TEAM):
+            name = row.first(TEAM)
+            listed[student.key] = first = listed.get(student.key) or name
+            if name and alike(first) != alike(name):
+                both = f"{name_in(row)} is in {plain(first)} and in {plain(name)}"
+                raise UsageError(f"{row.where}: {both}: remove one of the lines")
+    facts, index, kept = matcher.facts, TeamIndex(matcher.facts.roster), []
+    for part in matcher.parts if listed else ():
+        before = facts.roster.teams_in(part)
+        fixed = {it.name for it in before.values() if replaces == "none" or (it.is_shared and replaces != "all")}
+        teams = {name: index.named(part, name) for name in dict.fromkeys(listed.values()) if name}
+        named = {team.name for team in teams.values()} - fixed
+        for key in dict.fromkeys((*listed, *(key for key, team in before.items() if team.name in named))):
+            old, new = before.get(key), teams.get(listed.get(key, ""))
+            if old is new:
+                continue
+            who, was, now = facts.roster.students[key].name, *(it.name if it else "no team" for it in (old, new))
+            if any(team and team.name in fixed for team in (old, new)):
+                kept.append(plain(f"{who} is listed in {now}, but was in {was} when {part} was graded"))
+                continue
+            if old is not None:
+                old.members.remove(key)
+                matcher.notes.append(plain(f"{who}, {part}: now in {now} instead of {was}"))
+            if new is not None:
+                new.members.append(key)
+        for team in teams.values():
+            team.is_shared |= replaces == "all"
+    return kept

@@ -1,0 +1,100 @@
+"""Finds the course's file again, and applies it to the parts that were graded with it before.
+
+A part that was graded with another file, or with none, keeps the rules that it had. So does the number of its runs.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Collection
+from dataclasses import replace
+from pathlib import Path
+
+import msgspec
+
+from tester.course.rules.course_rules import Course, load_course
+from tester.course.runs.grades_database import Store
+from tester.engine.graded import graded_parts
+from tester.instructor.term.facts import stored_course
+
+__all__ = ["CourseFile", "with_todays_rules"]
+
+_FACT = "course file"
+
+
+class CourseFile(msgspec.Struct):
+    """Where the course's file was, and the parts that it governs.
+
+    Attributes:
+        places: paths to try, seen from the folder of the results. A relative one survives a move of the whole course.
+    """
+
+    places: list[str] = []
+    parts: list[str] = []
+
+    @classmethod
+    def load(cls, store: Store) -> CourseFile:
+        path = store.fact("exceptions version").partition(" ")[2]
+        if store.fact(_FACT) or not path:
+            return msgspec.json.decode(store.fact(_FACT, "{}"), type=cls)
+        earlier = json.loads(store.fact("course"))  # of format 2
+        return cls([path], [part for part, late in earlier["late_of"].items() if late == earlier["late"]])
+
+    def find(self, out: Path) -> Path | None:
+        """The file as it is today; None if there was none, or if it is gone."""
+        paths = [out.resolve() / each for each in self.places]
+        paths += [folder / each.name for each in paths[:1] for folder in (out.resolve().parent, Path())]
+        return next((each.resolve() for each in paths if each.is_file()), None)
+
+    def after(self, path: Path | None, out: Path, graded: Collection[str]) -> CourseFile:
+        """What holds once the parts `graded` have been graded with the file at `path`."""
+        if path is None:
+            return CourseFile(self.places, sorted({*self.parts} - {*graded}))
+        kept = self.parts if self.find(out) in (None, path.resolve()) else ()
+        return CourseFile(
+            [os.path.relpath(path.resolve(), out.resolve()), str(path.resolve())], sorted({*kept, *graded})
+        )
+
+    def save(self, store: Store) -> None:
+        store.set_fact(_FACT, msgspec.json.encode(self).decode())
+
+
+def with_todays_rules(
+    store: Store, graded: Course, path: Path | None, governed: Collection[str]
+) -> tuple[Course, list[str]]:
+    """The rules of all parts, and warnings.
+
+    Args:
+        graded: the rules of the parts that are being graded now.
+        governed: the parts that the file at `path` applies to.
+    """
+    stored = stored_course(store)
+    whole = graded.with_parts_of(stored.as_json())
+    named = () if path is None else load_course(path).parts
+    parts = [part for part in stored.parts if part in governed and part not in graded.parts and part in graded_parts()]
+    if path is None or not parts:
+        return whole, []
+    today = load_course(path, parts=parts).as_begun(stored.as_json())
+    rules = {rule.test: rule for rule in today.tests}
+    tests = tuple(replace(rules.get(each.test, each), runs=each.runs, all_runs=each.all_runs) for each in whole.tests)
+    # A course may set the date at the top of its file anew for each assignment. That does not move an earlier one.
+    common = [part for part in governed if {**today.due, **graded.due}.get(part) == today.common_due]
+    is_one = len({stored.due.get(part) for part in common}) == 1
+    is_moved = is_one and {*named, *graded.parts} <= {*stored.parts}
+    due = {**whole.due, **{part: at for part, at in today.due.items() if part not in common or is_moved}}
+    said = [
+        f"{part} stays due at {due[part]}; to move it, write due under [part.{part}] in {path}"
+        for part in parts
+        if is_one and part in due and due[part] != today.due.get(part, due[part])
+    ]
+    too_few = {
+        each.part: None
+        for each in whole.tests
+        if (now := rules.get(each.test, each)).policy not in ("all", each.policy) and each.runs < now.runs
+    }
+    said += (f"{part} has a new policy, but fewer runs than {path} now asks for; grade it again" for part in too_few)
+    late = {**whole.late_before, **dict.fromkeys(parts, today.late)}
+    slip_days = whole.slip_days if today.slip_days is None and {*whole.parts} - {*governed} else today.slip_days
+    zone = today.timezone or whole.timezone
+    return replace(whole, tests=tests, due=due, late_before=late, slip_days=slip_days, timezone=zone), said

@@ -1,0 +1,85 @@
+"""Which tests get tuned runs, and what a dry run says of their cost."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import tomllib
+from collections import Counter
+from typing import Any
+
+import pytest
+
+from labrpc.errors import UsageError
+from tester.course.rules.course_rules import Course, course_from
+from tester.course.rules.run_counts import run_count, tuned_table
+from tester.course.rules.seeds import HiddenSeeds
+from tester.course.runs.job_plan import jobs_of
+from tester.course.runs.jobs_and_outcomes import Submission
+from tester.instructor.cost_of_runs import choices_table, cpu_seconds
+from tester.parts import LAB_PARTS, TABLE
+
+TUNED = 'runs = "tuned-1"\n'
+ELECTION = tuned_table("tuned-1")["2A"]
+RUNS = {name: test.runs for name, test in ELECTION.tests.items()}
+
+
+def course(text: str, **options: Any) -> Course:
+    return course_from(tomllib.loads(text), "course.toml: ", **{"parts": ["2A"], **options})
+
+
+def runs(text: str, **options: Any) -> dict[str, int]:
+    return {rule.test: rule.runs for rule in course(text, **options).tests}
+
+
+def test_the_numbers_of_a_released_table_never_change():
+    numbers = {name: test.runs for part in tuned_table("tuned-1").values() for name, test in part.tests.items()}
+    assert hashlib.sha256(json.dumps(numbers, sort_keys=True).encode()).hexdigest()[:12] == "e0132bf6013d"
+    assert numbers.items() <= runs(TUNED, parts=[part.name for part in LAB_PARTS]).items()
+
+
+@pytest.mark.parametrize("text", ["", f'{TUNED}policy = "fraction"', f'{TUNED}policy = "threshold"\nthreshold = 0.9'])
+def test_earlier_courses_and_policies_that_measure_a_share_have_20_runs(text):
+    assert set(runs(text).values()) == {20}
+
+
+def test_a_courses_own_tests_and_parts_have_20_runs():
+    assert run_count("tuned-1", "2A", "test_ours", "all") == run_count("tuned-1", "7A", "test_idle", "all") == 20
+
+
+def test_the_nearest_setting_decides():
+    assert runs(f"runs = 7\n[part.2A]\n{TUNED}[test.test_idle]\nruns = 50") == runs(TUNED) | {"test_idle": 50}
+    assert runs(f'{TUNED}[test.test_idle]\npolicy = "fraction"') == runs(TUNED) | {"test_idle": 20}
+    assert set(runs(TUNED, runs=2).values()) == {2}
+
+
+@pytest.mark.parametrize("name", ["tuned", "20", "", "../grade/tuned-1"])
+def test_an_unknown_table_is_an_error_that_names_the_known_ones(name):
+    with pytest.raises(UsageError, match=r"course\.toml: runs is .* or one of tuned-1"):
+        course(f'runs = "{name}"')
+
+
+def test_tuned_runs_are_among_the_20_so_nobody_earns_less():
+    submissions, seeds = [Submission("ann", "digest", {"raft/raft.py": b""})], HiddenSeeds(b"0123456789abcdef")
+    tuned, usual = (set(jobs_of(course(text), submissions, seeds)) for text in (TUNED, ""))
+    assert tuned < usual
+    assert RUNS.items() <= Counter(job.test for job in tuned).items()
+
+
+def test_runs_of_a_slow_test_cost_more():
+    assert cpu_seconds(course("runs = 7")) == pytest.approx(7 * TABLE["2A"].seed_s)
+    quick, slow = (cpu_seconds(course(f"test.test_{it}.runs = 99")) for it in ("initial_election", "many_elections"))
+    assert cpu_seconds(course("")) < quick < slow
+
+
+@pytest.mark.parametrize(
+    ("text", "caught"),
+    [
+        (TUNED, f"{ELECTION.caught} of {ELECTION.mutants}"),
+        ("runs = 4", f"at least {dict(ELECTION.caught_by_equal_runs)[3]} of {ELECTION.mutants}"),
+        ("runs = 1", "not measured"),
+    ],
+)
+def test_a_dry_run_claims_only_what_was_measured(text, caught):
+    first_row = {column.header: next(iter(column.cells)) for column in choices_table(course(text), 1).columns}
+    assert first_row["mutants caught"] == caught

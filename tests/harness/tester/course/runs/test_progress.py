@@ -1,0 +1,32 @@
+"""How far a grading is, in a log: a line now and then, and one for each submission."""
+
+from __future__ import annotations
+
+import io
+import itertools
+
+from rich.console import Console
+
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.runs.progress import GradingProgress
+from tester.engine import progress_line
+
+
+def test_a_log_has_runs_and_submissions_without_the_runs_that_are_not_needed(monkeypatch):
+    monkeypatch.setattr(progress_line, "monotonic", itertools.count(0, 60).__next__)
+    jobs, log = [Job(digest, "2A", "test_a", run, seed=run) for digest in "ab" for run in range(2)], io.StringIO()
+    progress = GradingProgress(Console(file=log), {"a": ["ann"], "b": ["bob", "cid"]}, jobs)
+
+    progress.outcome(Outcome(jobs[0], Status.FAILED))
+    progress.needless(jobs[1])
+    progress.outcome(Outcome(jobs[2], Status.PASSED))
+    progress.outcome(Outcome(jobs[3], Status.PASSED))
+
+    assert log.getvalue().splitlines() == [
+        "1 of 4 runs, 0 of 2 submissions, about 3 min left",
+        "[1/2] ann: 1 runs, 1 failed",
+        "1 of 3 runs, 1 of 2 submissions, about 4 min left",
+        "2 of 3 runs, 1 of 2 submissions, about 90 s left",
+        "[2/2] bob, cid: 2 runs, all passed",
+        "3 of 3 runs, 2 of 2 submissions",
+    ]

@@ -1,0 +1,373 @@
+"""Lists of who is late are read as spreadsheets and course systems write them, and nobody late counts as on time."""
+
+from __future__ import annotations
+
+import codecs
+import tomllib
+from collections.abc import Sequence
+from pathlib import Path
+
+import openpyxl
+import pytest
+
+from labrpc.errors import UsageError
+from tester.course.rules.course_rules import course_from
+from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.submission_names import safe_name
+from tester.instructor.intake.download_names import Owner, owners_in
+from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
+from tester.instructor.intake.students_in_list import read_names
+from tester.instructor.term import lateness
+from tester.instructor.term.facts import Facts
+from tests.harness.tester.instructor.recorded import by_file, recorded
+from tests.harness.verdicts import golden
+
+DUE = "due = 2026-10-01T23:59:00+02:00\n"
+CLASS = ["jdoe", "asmith", "Zoë Müller"]
+
+
+def hand_ins(names: Sequence[str], folder: str = "") -> list[Taken]:
+    """Submissions that were handed in under these names."""
+    owners = owners_in(names, folder)
+    read = [
+        Taken(
+            Submission(safe_name(name), name, {}, original=name),
+            handed_in=name,
+            owners=(owners[name],) if name in owners else (),
+        )
+        for name in names
+    ]
+    return one_for_each_student(read)
+
+
+def late(
+    path: Path, content: str | bytes, names: Sequence[str] = CLASS, rules: str = DUE, folder: str = ""
+) -> dict[str, float]:
+    """The days of everybody who is late by a list."""
+    path.write_bytes(content if isinstance(content, bytes) else content.encode())
+    found, _ = by_file(path, course_from(tomllib.loads(rules), "", ["2A"]), hand_ins(names, folder))
+    return {
+        each.original: each.result.days_late
+        for each in found
+        if isinstance(each.result, Submission) and each.result.days_late
+    }
+
+
+# ------------------------------------------------------------------ what spreadsheets make of a list
+
+
+PLAIN = "name,days_late\r\njdoe,1.5\r\nZoë Müller,2\r\n"
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        PLAIN,
+        PLAIN.encode("utf-8-sig"),
+        codecs.BOM_UTF16_LE + PLAIN.replace(",", "\t").encode("utf-16-le"),
+        codecs.BOM_UTF16_BE + PLAIN.encode("utf-16-be"),
+        PLAIN.encode("cp1252"),
+        PLAIN.encode("mac_roman"),
+        PLAIN.replace(",", ";").replace("1.5", "1,5"),
+        f"sep=;\r\n{PLAIN.replace(',', ';')}",
+        PLAIN.replace("1.5", '"1,5"'),
+        f'Late hand-ins,,\r\n,,\r\n"Autumn, 2026",,\r\n{PLAIN}\r\n,,\r\n',
+        PLAIN.replace("\r\n", ",,\r\n"),
+        PLAIN.replace("name,days_late", " Name ,Days late"),
+        PLAIN.replace("name,days_late", '"NAME","DAYS_LATE",comment'),
+        PLAIN.replace("jdoe", "JDoe.zip").replace("Zoë Müller", '"MÜLLER, ZOË"'),
+        PLAIN.replace("Zoë Müller", "Zoe  Muller"),
+        f"{PLAIN}asmith,\r\njdoe,1.5\r\n",
+        f"{PLAIN}asmith,-3\r\nwho left,0\r\n",
+    ],
+    ids=[
+        "plain", "byte-order mark", "unicode text", "big endian", "cp1252", "mac", "semicolons", "sep", "decimal comma",
+        "title", "trailing commas", "header in words", "quotes", "other spelling", "no accents", "empty and twice",
+        "early",
+    ],
+)  # fmt: skip
+def test_a_list_says_the_same_however_it_was_saved(tmp_path, content):
+    assert late(tmp_path / "late.csv", content) == {"jdoe": 1.5, "Zoë Müller": 2.0}
+
+
+def test_an_excel_workbook_is_read_too(tmp_path):
+    book = openpyxl.Workbook()
+    for line in (["Late"], [], ["name", "days_late"], ["jdoe", 1.5], ["Zoë Müller", 2], ["asmith", None]):
+        book.active.append(line)
+    book.save(tmp_path / "late.xlsx")
+    assert late(tmp_path / "late.xlsx", (tmp_path / "late.xlsx").read_bytes()) == {"jdoe": 1.5, "Zoë Müller": 2.0}
+    for content, expected in (
+        (b"PK\3\4", "cannot be read as an Excel workbook"),
+        (b"\xd0\xcf\x11\xe0", "of an old Excel"),
+    ):
+        with pytest.raises(UsageError, match=f"{expected}.*save it as CSV UTF-8"):
+            late(tmp_path / "late.xls", content)
+
+
+@pytest.mark.parametrize(
+    "time",
+    ["2026-10-03T11:59:00+02:00", "2026-10-03 11:59:00 +0200", "2026-10-03 09:59:00 UTC", "2026-10-03T09:59:00Z"],
+)
+def test_a_time_with_an_offset_is_read(tmp_path, time):
+    assert late(tmp_path / "late.csv", f"name,timestamp\njdoe,{time}\nasmith,\n") == {"jdoe": 1.5}
+
+
+@pytest.mark.parametrize(
+    ("content", "expected"),
+    [
+        (
+            "name,timestamp\njdoe,2026-10-02 08:30",
+            "line 2: '2026-10-02 08:30' has no offset from UTC; write it like 2026-",
+        ),
+        (
+            "name,timestamp\njdoe,10/2/2026 8:30",
+            "line 2: in '10/2/2026 8:30', 10 and 2 may be day or month; write it like",
+        ),
+        ("name,timestamp\njdoe,13.10.2026", "'13.10.2026' cannot be read as a date and a time"),
+        ("name,timestamp,days_late\n", "has both days_late and timestamp, which may differ: remove one"),
+        ("name,days_late,Days late\njdoe,1,\n", "has several columns called 'days_late'"),
+        ("name,days_late\n,1\n", "line 2: somebody is late, but the line has no name"),
+        ("name,days_late\njdoe,1\njdoe,2\n", "line 3: jdoe occurs twice, and is 1 and 2 days late"),
+        ("name,days_late\njdoe,1,5\n", "there are 3 cells, but 2 columns; a comma in a number or a name needs quotes"),
+        ("name;days_late\njdoe;01. Mai\n", "line 2: '01. Mai' is not a number of days"),
+        (
+            "Student,ID,SIS User ID,SIS Login ID,Section,Lab (4711)\n",
+            "is the gradebook of Canvas, which does not say when",
+        ),
+    ],
+)
+def test_what_is_ambiguous_stops_with_its_line_and_the_remedy(tmp_path, content, expected):
+    with pytest.raises(UsageError) as caught:
+        late(tmp_path / "late.csv", content)
+    assert expected in str(caught.value)
+    assert str(tmp_path / "late.csv") in str(caught.value)
+
+
+# ------------------------------------------------------------------ who is meant
+
+
+def test_a_name_that_meets_nobody_stops_the_grading(tmp_path):
+    with pytest.raises(
+        UsageError, match=r"line 3: there is no submission of asmit \(did you mean asmith\?\), so nobody knows"
+    ):
+        late(tmp_path / "late.csv", "name,days_late\njdoe,1\nasmit,2\n")
+    with pytest.raises(UsageError, match="there is no submission of Jörg"):
+        late(tmp_path / "late.csv", "name,days_late\nJörg,1\n".encode("cp1252"))
+    with pytest.raises(UsageError, match="Zoe Muller may be Zoé Muller or Zoë Müller; write the name as it is there"):
+        late(tmp_path / "late.csv", "name,days_late\nZoe Muller,1\n", ["Zoë Müller", "Zoé Muller"])
+
+
+def test_an_empty_cell_counts_as_on_time_with_a_warning(tmp_path):
+    (tmp_path / "late.csv").write_text("name,days_late\njdoe,\nasmith,0\n")
+    _, said = by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe", "asmith"]))
+    assert said == [f"{tmp_path / 'late.csv'} does not say when jdoe handed in, so that counts as on time"]
+
+
+@pytest.mark.parametrize(("days_before", "warnings"), [(2, 0), (0, 1)], ids=["same days", "other days"])
+def test_a_list_may_name_those_who_were_graded_before(tmp_path, days_before, warnings):
+    (tmp_path / "late.csv").write_text("name,days_late\njdoe,1\nasmith.zip,2\n")
+    (tmp_path / "before.csv").write_text(f"name,days_late\nasmith,{days_before}\n")
+    by_file(tmp_path / "before.csv", course_from({}, ""), hand_ins(["asmith"]), before := Facts())
+    found, said = by_file(tmp_path / "late.csv", course_from({}, ""), hand_ins(["jdoe"]), before)
+    assert isinstance(found[0].result, Submission)
+    assert found[0].result.days_late == 1
+    assert ["asmith.zip" in text for text in said] == [True] * warnings
+
+
+def warnings_of(path: Path, content: str | bytes, names: Sequence[str], rules: str = DUE) -> list[str]:
+    path.write_bytes(content if isinstance(content, bytes) else content.encode())
+    return by_file(path, course_from(tomllib.loads(rules), "", ["2A"]), hand_ins(names))[1]
+
+
+@pytest.mark.parametrize(
+    ("content", "named"),
+    [
+        ("name,days_late,Excused,empty\njdoe,1,2,\n", "ignored: column 'Excused'"),
+        ("name,days_late,\njdoe,1,ill\n", "ignored: column 3, which has no name"),
+        ("name,Status,Last modified (submission),days_late\njdoe,,-,2\n", "ignored: column 'days_late'"),
+        ("name,days_late\njdoe,1\nasmit,0\n", "names asmit, but there is no such submission"),
+    ],
+    ids=["column", "cell", "column added to Moodle's", "name"],
+)
+def test_what_has_no_effect_in_a_list_is_named(tmp_path, content, named):
+    [said] = warnings_of(tmp_path / "late.csv", content, ["jdoe"])
+    assert said.endswith(named)
+
+
+def test_a_workbooks_other_sheets_are_named(tmp_path):
+    book = openpyxl.Workbook()
+    for line in (["name", "days_late"], ["jdoe", 1]):
+        book.active.append(line)
+    book.create_sheet("Extensions").append(["jdoe"])
+    book.create_sheet("Empty")
+    book.save(tmp_path / "late.xlsx")
+    [said] = warnings_of(tmp_path / "late.xlsx", (tmp_path / "late.xlsx").read_bytes(), ["jdoe"])
+    assert said.endswith("ignored: sheet 'Extensions'")
+
+
+# ------------------------------------------------------------------ the lists of course systems
+
+
+EXPORTS = Path(__file__).parent / "exports"
+MOODLE, GRADESCOPE, GITHUB, CANVAS = (
+    (EXPORTS / name).read_bytes() for name in ("moodle.csv", "gradescope.csv", "github.csv", "canvas.json")
+)
+
+
+@pytest.mark.parametrize(
+    ("content", "names", "expected"),
+    [
+        (
+            MOODLE,
+            [
+                "Zoë Müller_7_assignsubmission_file",
+                "Jane Doe_8_assignsubmission_file",
+                "Li Wei_9_assignsubmission_file",
+            ],
+            {"Zoë Müller": pytest.approx(26 / 24, abs=1e-4), "Li Wei": pytest.approx(1.00001, abs=1e-5)},
+        ),
+        (
+            GRADESCOPE,
+            ["Zoë Müller", "Jane Doe", "Li Wei"],
+            {"Zoë Müller": 1.5, "Li Wei": pytest.approx(1 / 1440, abs=1e-5)},
+        ),
+        (GRADESCOPE, ["z", "submission_12", "0044"], {"z": 1.5, "0044": pytest.approx(1 / 1440, abs=1e-5)}),
+        (GITHUB, ["lab-2a-zoe", "lab-2a-jane"], {"zoe": 1.5}),
+        (CANVAS + CANVAS, ["müllerzoë_LATE_12346_678902_x.zip", "doejane_12345_678901_x.zip"], {"müllerzoë": 1.5}),
+    ],
+    ids=["moodle", "gradescope", "gradescope by id", "github", "canvas"],
+)
+def test_the_list_of_a_course_system_is_read_as_it_is(tmp_path, content, names, expected):
+    assert late(tmp_path / "list.csv", content, names, folder="lab-2a-submissions") == expected
+    assert not [text for text in warnings_of(tmp_path / "list.csv", content, []) if "ignored" in text]
+
+
+def test_a_team_is_as_late_as_its_members_and_an_extension_counts_for_all(tmp_path):
+    teams = ["Red_12_assignsubmission_file", "Blue_13_assignsubmission_file"]
+    lines = ["Identifier,Full name,Status,Group,Last modified (submission)"]
+    lines += ["Participant 11,Ann,3 days late,Red,", "Participant 13,Bob,2 days late,Red,", "Participant 12,Cid,,Blue,"]
+    assert late(tmp_path / "list.csv", "\n".join(lines), teams) == {"Red": pytest.approx(2, abs=1e-4)}
+    [said] = warnings_of(tmp_path / "list.csv", "\n".join(lines), teams)
+    assert "members of Red are 3.00001 and 2.00001 days late" in said
+    assert late(tmp_path / "list.csv", "team,days_late\nBlue,1\n", teams) == {"Blue": 1}
+    with pytest.raises(UsageError, match="members of Red are 1 and 0 days late"):
+        late(tmp_path / "list.csv", "name,team,days_late\nAnn,Red,1\nBob,Red,\n", teams)
+
+
+def test_namesakes_are_told_apart_by_what_else_the_list_says(tmp_path):
+    owners = [Owner("Bo Li", "Gradescope", mail, also=(mail, "")) for mail in ("b1@x.edu", "b2@x.edu")]
+    two = [
+        Taken(Submission(f"s{n}", "d", {}, original="Bo Li"), handed_in=f"submission_{n}", owners=(owner,))
+        for n, owner in enumerate(owners)
+    ]
+    lines = "Name,SID,Email,Submission ID,Lateness (H:M:S)\nBo Li,,b1@x.edu,7,24:00:00\nBo Li,,b2@x.edu,8,00:00:00\n"
+    (tmp_path / "list.csv").write_text(lines)
+    found, _ = by_file(tmp_path / "list.csv", course_from({}, ""), two)
+    assert [each.result.days_late for each in found if isinstance(each.result, Submission)] == [1.0, 0.0]
+
+
+def test_a_day_of_moodles_that_has_begun_is_late(tmp_path):
+    """It says 1 day from 24 hours on, and leaves out the minutes."""
+    days = late(tmp_path / "list.csv", MOODLE, ["Li Wei_9_assignsubmission_file"])["Li Wei"]
+    rule = course_from(tomllib.loads("[late]\npercent_per_day = 10"), "").late
+    assert (rule.taken(100, 1.0), rule.taken(100, days)) == (10, 20)  # type: ignore[arg-type]
+
+
+@pytest.mark.parametrize("name", ["Müller, Zoë", "Zoë Müller", "MUELLER, zoe"])
+def test_canvas_names_are_met_by_the_students_own(tmp_path, name):
+    files = ["müllerzoë_LATE_12346_678902_x.zip", "doejane_12345_678901_x.zip"]
+    content = f'name,days_late\n"{name}",2\n'
+    if name.startswith("MUE"):
+        with pytest.raises(UsageError, match="there is no submission of MUELLER, zoe"):
+            late(tmp_path / "late.csv", content, files)
+    else:
+        assert late(tmp_path / "late.csv", content, files) == {"müllerzoë": 2.0}
+
+
+def test_who_is_late_by_canvas_but_not_in_the_list_is_not_graded_as_on_time(tmp_path):
+    files = ["müllerzoë_LATE_12346_678902_x.zip", "doejane_LATE_12345_678901_x.zip"]
+    rules = "[late]\npercent_per_day = 10"
+    with pytest.raises(UsageError, match="handed in late: doejane; the course deducts points"):
+        late(tmp_path / "late.csv", "name,days_late\nZoë Müller,1\n", files, rules)
+    assert late(tmp_path / "late.csv", "name,days_late\nZoë Müller,1\nJane Doe,0\n", files, rules) == {"müllerzoë": 1.0}
+
+
+def test_who_is_late_by_canvas_is_not_graded_as_on_time():
+    files = hand_ins(["müllerzoë_LATE_12346_678902_x.zip", "doejane_12345_678901_x.zip"])
+    golden("\n".join(lateness.by_system(course_from({}, ""), files)))
+    with pytest.raises(UsageError, match=r"handed in late: müllerzoë; .* say it with --submitted FILE"):
+        lateness.by_system(course_from(tomllib.loads("[late]\npercent_per_day = 10"), ""), files)
+
+
+# ------------------------------------------------------------------ summer time
+
+
+AUTUMN = "due = 2026-10-31T20:00:00-04:00\n[late]\npercent_per_day = 10\n"
+NEW_YORK = 'timezone = "America/New_York"\n'
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "name,timestamp\nann,2026-11-01T19:30:00-05:00",
+        "name,timestamp\nann,2026-11-02T00:30:00Z",
+        "name,Submission Time,Lateness (H:M:S)\nann,2026-11-01 19:30:00 -0500,24:30:00",
+        'name,Status,Last modified (submission)\nann,1 day 30 mins late,"Sunday, 1 November 2026, 7:30 PM"',
+        "name,Status,Last modified (submission)\nann,1 day 30 mins late,-",
+        '[{"user_id": 1, "user": {"sortable_name": "ann"}, "submitted_at": "2026-11-02T00:30:00Z", '
+        '"seconds_late": 88200}]',
+    ],
+    ids=["offset", "utc", "gradescope", "moodle", "moodle without a time", "canvas"],
+)  # fmt: skip
+def test_the_day_on_which_summer_time_ends_is_one_day_or_there_is_a_warning(tmp_path, content):
+    path = tmp_path / "late.csv"
+    assert late(path, content, ["ann"], NEW_YORK + AUTUMN) == {"ann": 1}
+    assert "summer time" not in str(warnings_of(path, content, ["ann"], NEW_YORK + AUTUMN))
+    assert "the late days of ann depend on summer time" in warnings_of(path, content, ["ann"], AUTUMN)[-1]
+
+
+def test_days_count_from_an_extension_that_the_course_system_knows(tmp_path):
+    content = "name,Submission Time,Lateness (H:M:S)\nann,2026-11-05 20:30:00 -0500,24:30:00"
+    assert late(tmp_path / "late.csv", content, ["ann"], NEW_YORK + AUTUMN)["ann"] > 1
+
+
+def test_a_time_without_an_offset_is_in_the_courses_zone_unless_the_clocks_show_it_twice(tmp_path):
+    assert late(tmp_path / "l.csv", "name,timestamp\nann,2026-11-02 08:00", ["ann"], NEW_YORK + AUTUMN) == {"ann": 1.5}
+    with pytest.raises(UsageError, match="line 2: the clocks in America/New_York are changed at 2026-11-01 01:30"):
+        late(tmp_path / "l.csv", "name,timestamp\nann,2026-11-01 01:30", ["ann"], NEW_YORK + AUTUMN)
+
+
+# ------------------------------------------------------------------ --names
+
+
+def test_a_list_gives_hand_ins_the_names_of_students(tmp_path):
+    path = tmp_path / "names.csv"
+    path.write_text("Name;Student\nBo Li_3;Bo Li (maths)\nJDoe.zip;Jane\n\n")
+    assert read_names(path) == {"bo li_3": "Bo Li (maths)", "jdoe.zip": "Jane"}
+    path.write_text("identifier,github_username,github_id,name\nz@x.edu,zoe,1,\nj@x.edu,,,\n")
+    assert read_names(path) == {"zoe": "z@x.edu"}
+    path.write_bytes(GITHUB)
+    assert read_names(path)["lab-2a-zoe"] == "z@x.edu"
+    path.write_text("name,student,points\nann,Ann,5\nbob,,\n")
+    said: list[str] = []
+    assert read_names(path, said.append) == {"ann": "Ann"}
+    assert [text.split()[-1] for text in said] == ["'points'", "bob"]
+    path.write_text("name,student\nann,Ann\nANN,Anna\n")
+    with pytest.raises(UsageError, match="line 3: ANN is Anna, but Ann in a line before"):
+        read_names(path)
+    path.write_text("name\n")
+    with pytest.raises(UsageError, match="its first line must name the columns: name,student"):
+        read_names(path)
+
+
+def test_a_second_of_one_name_is_forgotten_with_the_next_grading():
+    facts = Facts()
+    for count in (3, 1):
+        recorded(course_from({}, ""), hand_ins(["ann"] * count), facts)
+        assert len(facts.work) == count
+
+
+@pytest.mark.parametrize(("lateness", "warnings"), [("24:00:00", 0), ("72:00:00", 1)])
+def test_a_course_system_with_an_earlier_due_date_is_named(tmp_path, lateness, warnings):
+    content = f"name,Submission Time,Lateness (H:M:S)\nann,2026-10-02 23:59:00 +0200,{lateness}"
+    assert sum("earlier date" in text for text in warnings_of(tmp_path / "late.csv", content, ["ann"])) == warnings

@@ -1,0 +1,42 @@
+"""Puts submissions through the roster, as `tester grade` does before it runs anything."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from tester.course.runs.jobs_and_outcomes import Submission
+from tester.instructor.grade_request import GradeRequest
+from tester.instructor.term.authors import by_author
+from tester.instructor.term.facts import Facts
+from tester.instructor.term.matching import Matcher
+from tester.instructor.term.read_class import record_download
+
+
+def recorded(course, taken, facts=None, **options):
+    """The submissions with their days of lateness; and the warnings. `options` are those of the command."""
+    facts, part = facts or Facts(), course.parts[0]
+    download, said = record_download(facts, taken, GradeRequest([], Path(), **options), course, lambda digest: ())
+    found = []
+    for key, each in download.items():
+        work = facts.work[key][part]
+        if isinstance(work, Submission):
+            work = replace(work, days_late=work.arrival.days_late(work.days_late, course.due_at(part), course.timezone))
+        found.append(replace(each, result=work))
+    return found, said
+
+
+def by_file(path, course, taken, facts=None):
+    return recorded(course, taken, facts, submitted=path)
+
+
+def by_commit(course, taken):
+    return recorded(course, taken, late_by_commit=True)
+
+
+def of_students(taken, names=None):
+    """The submissions under the keys and names of their students."""
+    facts = Facts()
+    download = by_author(Matcher(facts, ["2A"], names), taken)
+    titles = facts.roster.titles()
+    return [replace(it, result=replace(it.result, original=titles.get(key, ""))) for key, it in download.items()]

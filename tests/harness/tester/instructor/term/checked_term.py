@@ -1,0 +1,218 @@
+"""Gives each command to the tester and to the plain model, and compares all that they show."""
+
+from __future__ import annotations
+
+import io
+import json
+import re
+import zipfile
+from collections.abc import Callable, Iterable, Sequence
+from decimal import Decimal
+from pathlib import Path
+from typing import TypeVar
+
+from labrpc.errors import UsageError
+from tester.course.runs.grades_database import Store
+from tests.harness.tester.instructor.term.course_systems import SYSTEMS, Assignment, Person, Sent, table, time_of
+from tests.harness.tester.instructor.term.plain_term import Line, PlainTerm, Row, Work
+from tests.harness.tester.instructor.term.quick_commands import FULL, File, QuickCourse
+
+TEAMS = ("team-red", "team-blue", "team-green")
+_CHANGE = re.compile(r"(.+), (\w+): now (\S+) points instead of (\S+) \(.+\); .*")
+_Result = TypeVar("_Result")
+
+
+class Mismatch(Exception):
+    """The tester and the model differ."""
+
+
+def compare(what: str, real: object, plain: object) -> None:
+    if real != plain:
+        raise Mismatch(f"{what}: the tester has {real}, and the model {plain}")
+
+
+class CheckedTerm:
+    """Its commands raise `Mismatch`.
+
+    Attributes:
+        seen: each student of whom the tester was told, with all names and addresses.
+        called: what each line of exceptions.csv calls its student or team.
+    """
+
+    def __init__(self, folder: Path, system: str, model: PlainTerm, note: Callable[[str], None]) -> None:
+        self.course, self.kind, self.system, self.model = QuickCourse(folder), system, SYSTEMS[system], model
+        self.seen: dict[int, list[Person]] = {}
+        self.called: dict[Line, str] = {}
+        self._note = note
+        self._accepted: set[Line] = set()
+        self._shown: dict[tuple[Row, str], Decimal] = {}
+        self._titles: dict[str, Row] = {name: team for team in TEAMS for name in (team, team.replace("-", ""))}
+        Store(folder / "grades").close()
+
+    def grade(self, of: Assignment, files: Sequence[Sent], kind: str, *, teams: bool, listed: bool, only: bool) -> None:
+        """Grades `files` with a list of late students of this `kind`. The flags add --teams, --class-list, --only."""
+        system, model, part, is_export = self.system, self.model, of.part, kind.startswith("export")
+        options = {
+            "submitted": system.late_list(of, kind, files),
+            "teams": teams and system.team_list(of),
+            "class_list": listed and system.gradebook(of),
+            "only": only,
+        }
+        download = {}
+        for it in files:
+            time = (it.at, 0) if kind in ("export", "times") else (None, of.delay(it))
+            rows = [each.number for each in of.authors[it.author]] if self.kind == "Gradescope" else [it.author]
+            download |= dict.fromkeys(rows, Work(it.number, it.points, *time, due_then=model.due[part]))
+        people = [it for it in of.people.values() if is_export or teams or listed or it.number in download]
+        named = [system.file(of, it) for it in files]
+        self._note(f"grade {part}: {[(it.name, str(it.points)) for it in named]} {options}")
+        said = self._run(
+            people, lambda it: self.course.grade(part, named, system.folder(part), names_file=it, **options)
+        )
+        knows_teams = teams or (is_export and self.kind in ("Moodle", "GitHub"))
+        if knows_teams:
+            self._set_teams(of)
+        model.shared |= {(team, part) for team in of.teams.values() if teams}
+        model.grade(part, download, only=only)
+        if not knows_teams and any(row in TEAMS and (row, part) not in model.shared for row in download):
+            self.upload(of, teams=True, after_grading=True)  # only this tells the tester that these are teams
+            return
+        self._compare_tables()
+        self._compare_changes(said, part)
+        names = [name for it in said if it.startswith("no submission for") for name in it.split(": ")[1].split("; ")]
+        compare("missing", {*map(self._titles.get, names)}, self.seen.keys() - model.upload(part, self.seen).keys())
+
+    def repair(self, row: Row, part: str, number: int, points: Decimal) -> None:
+        """Grades a folder with the name of the student or the team alone, without any list."""
+        name = row if isinstance(row, str) else self.system.id_of(self.seen[row][-1])
+        self._note(f"repair {part} of {name}: {points}")
+        said = self._run((), lambda _: self.course.grade(part, [File(name, points, number)], ""))
+        self.model.repair(row, part, number, points)
+        self._compare_tables()
+        self._compare_changes(said, part)
+
+    def upload(self, of: Assignment, *, teams: bool = False, zero: bool = False, after_grading: bool = False) -> None:
+        """Fills the gradebook. The flags add --teams and --missing-as-zero."""
+        system, book, people = self.system, self.system.gradebook(of), of.people.values()
+        has_reports = self.kind == "Moodle" and not of.teams
+        options = {"teams": teams and system.team_list(of), "missing_as_zero": zero, "with_reports": has_reports}
+        self._note(f"upload {of.part}: {book!r} {options}")
+        filled = self._run(people, lambda names: self.course.upload(of.part, book, names=names, **options))
+        self._note(str(filled.notes))
+        if teams:
+            self._set_teams(of)
+        points, column = self.model.upload(of.part, of.people), filled.lines[0].index(system.id_column)
+        cells = {system.id_of(it): points.get(it.number, 0) for it in people if zero or it.number in points}
+        cells = {who: grade for who, grade in cells.items() if grade is not None}
+        if self.kind == "Moodle":
+            cells = {who: min(grade, FULL) for who, grade in cells.items()}
+        compare("upload", {it[column]: Decimal(it[-1]) for it in filled.lines[1:] if it[column]}, cells)
+        self._compare_tables()
+        compare("missing", [*map(self._titles.get, filled.missing)], [it for it in of.people if it not in points])
+        if has_reports:
+            reached = {int(name.split("_")[1]) % 10_000 for name in filled.reports}
+            compare("reports", reached, {number for number, grade in points.items() if grade is not None})
+        if after_grading:
+            self._shown = self.model.points()
+        else:
+            self._compare_changes(filled.notes, "")
+        for name, report in filled.reports.items():
+            title = zipfile.ZipFile(io.BytesIO(report)).read("report.html").decode()
+            compare(f"the student in {name}", self._titles[title], int(name.split("_")[1]) % 10_000)
+
+    def _set_teams(self, of: Assignment) -> None:
+        """A list replaces the teams and the students that it names."""
+        for (row, part), team in list(self.model.teams.items()):
+            if part == of.part and (row in of.people or team in of.teams.values()):
+                del self.model.teams[row, part]
+        self.model.teams |= {(number, of.part): team for number, team in of.teams.items()}
+
+    # -------------------------------------------------------------- commands that may be refused
+
+    def _run(self, people: Iterable[Person], command: Callable[[str], _Result]) -> _Result:
+        """Runs `command`, which takes the list of --names. If it is rightly refused, settles the question first."""
+        names = self._doubtful(people)
+        for each in people:
+            self.seen[each.number] = [*dict.fromkeys((*self.seen.get(each.number, ()), each))]
+        before = self.course.stored()
+        self._write_rules()
+        try:
+            result = command("")
+        except UsageError as error:
+            self._note(f"refused: {error}")
+            compare("a refused command has stored something", self.course.stored() != before, False)
+            if not self._settle_exceptions() and not names:
+                raise Mismatch(f"nothing is ambiguous, but: {error}") from None
+            self._write_rules()
+            self._note(f"again with --names {names}")
+            result = command(table("name,student", names.items()) if names else "")
+        self._accepted = {it for it in self.model.lines if it.part in self.model.graded and it.who in self.seen}
+        return result
+
+    def _doubtful(self, people: Iterable[Person]) -> dict[str, str]:
+        """Returns id -> the student's name, for each new id that comes with a known name whose owner is absent."""
+        id_of, found = self.system.id_of, {}
+        known = {id_of(it) for its in self.seen.values() for it in its}
+        present = {it.number for it in people if id_of(it) in known}
+        absent = {it.name for number, its in self.seen.items() if number not in present for it in its}
+        titles = {row: title for title, row in self._titles.items()}
+        for each in people if self.kind != "Canvas" else ():  # its IDs never change
+            if each.number not in present and each.name in absent:
+                found[id_of(each)] = titles.get(each.number, f"{each.name} ({id_of(each).lower()})")
+        return found
+
+    def _settle_exceptions(self) -> bool:
+        """Replaces a name that two students have, and removes a new deadline before the due date. True if any."""
+        before = dict(self.called), list(self.model.lines)
+        for line in before[1]:
+            if sum(any(it.name == self.called[line] for it in its) for its in self.seen.values()) > 1:
+                self.called[line] = self.system.id_of(self.seen[line.who][0])
+            if line.kind == "until" and line.value < self.model.due[line.part] and line not in self._accepted:
+                self.model.lines.remove(line)
+        return before != (self.called, self.model.lines)
+
+    def _write_rules(self) -> None:
+        model, lines = self.model, []
+        rules = ["runs = 1", 'timezone = "UTC"', "[late]", f"percent_per_day = {model.percent}"]
+        rules += [f"most_percent = {model.most}", f"grace_hours = {model.grace / 60}", f"slip_days = {model.slip_days}"]
+        rules += [f"[part.{part}]\ndue = {time_of(due).isoformat()}" for part, due in model.due.items()]
+        self.course.write("course.toml", "\n".join(rules))
+        for it in model.lines:
+            cells = {"days": time_of(it.value)} if it.kind == "until" else {it.kind: it.value}
+            lines.append((self.called[it], it.part, *map(cells.get, ("days", "points", "adjustment")), "a reason"))
+        self.course.write("exceptions.csv", table("name,part,extension,points,adjustment,reason", lines))
+
+    # -------------------------------------------------------------- outputs
+
+    def _compare_tables(self) -> None:
+        owners = {self.system.id_of(it).lower(): it.number for its in self.seen.values() for it in its}
+        roster = {}
+        for row in self.course.rows("students.csv"):
+            texts = f"{row['names']} / {row['addresses and IDs']}".lower().split(" / ")
+            roster[row["student"]] = sorted({owners[it] for it in texts if it in owners})
+        compare(f"students.csv {[*roster]}", sorted(roster.values()), [[it] for it in sorted(self.seen)])
+        self._titles = {title: row for title, row in self._titles.items() if title not in roster}
+        self._titles |= {title: number for title, [number] in roster.items()}
+        totals: dict[Row, list[Decimal | None]] = {}
+        refused = {row for row, _ in self.model.refused()}
+        for row in self.course.rows():
+            if row["status"] == "refused":
+                totals.setdefault(self._titles.get(row["student"], row["student"]), []).append(None)
+                continue
+            totals.setdefault(self._titles.get(row["student"], row["student"]), []).append(Decimal(row["total"]))
+            report = self.course.folder / "grades/submissions" / row["submission"] / "results.json"
+            compare(f"the report of {row['student']}", json.loads(report.read_bytes())["score"], float(row["total"]))
+        points = self.model.points()
+        sums = {row: [sum(points[it] for it in points if it[0] == row)] for row, _ in points}
+        compare("class.csv", totals, sums | {row: [None] for row in refused})
+
+    def _compare_changes(self, said: Iterable[str], graded: str) -> None:
+        """First points in the part that is being `graded` are no change."""
+        before, now = self._shown, self.model.points()
+        listed = {
+            (self._titles.get(it[1]), it[2]): tuple(None if "no" in text else Decimal(text) for text in it.group(4, 3))
+            for it in filter(None, map(_CHANGE.fullmatch, said))
+        }
+        changed = [it for it in before | now if before.get(it) != now.get(it) and (it in before or it[1] != graded)]
+        compare("changes", listed, {it: (before.get(it), now.get(it)) for it in changed})
+        self._shown = now

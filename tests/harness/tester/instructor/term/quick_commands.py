@@ -1,0 +1,157 @@
+"""Runs `tester grade` and `tester gradebook` in milliseconds, with stand-ins for archives, runs and pages.
+
+Lists, the course's file, the database, class.csv and results.json are the real ones.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import csv
+import functools
+import sqlite3
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from decimal import Decimal
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from labrpc.base.verdict import ASSERTION
+from tester.course.rules import course_rules, grading_options
+from tester.course.runs import grades_database
+from tester.course.runs.grades_database import Store
+from tester.course.runs.jobs_and_outcomes import Outcome, Refusal, Status, Submission
+from tester.course.submission.read_submissions import digest_of
+from tester.course.submission.submission_names import safe_name
+from tester.instructor import grade
+from tester.instructor.grade_request import GradeRequest
+from tester.instructor.intake.download_names import Owner, owners_in
+from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
+from tester.instructor.results import write_results
+from tester.instructor.results.gradebook import Filled, fill
+from tester.instructor.term import read_class, todays_rules
+from tester.parts import PACKAGES
+
+FULL, PARTIAL = Decimal(100), Decimal("33.35")
+"""What a submission can earn in a part. A tenth of the second must be rounded."""
+
+
+@dataclass(frozen=True)
+class File:
+    """A submission in a download; without `points` it is refused.
+
+    Files of one `version` have the same content. Only Gradescope names `owners`.
+    """
+
+    name: str
+    points: Decimal | None = FULL
+    version: int = 0
+    owners: tuple[Owner, ...] = ()
+
+
+@contextlib.contextmanager
+def stand_ins() -> Iterator[None]:
+    """`QuickCourse` works in this block."""
+    with pytest.MonkeyPatch.context() as patch:
+        graded_parts = functools.cache(course_rules.graded_parts)
+        patch.setattr(course_rules, "graded_parts", graded_parts)
+        patch.setattr(todays_rules, "graded_parts", graded_parts)
+        patch.setattr(course_rules, "graded_here", _tests)
+        patch.setattr(course_rules, "withheld_tests", dict)
+        patch.setattr(grades_database, "_connect", _connect)
+        patch.setattr(grading_options, "suite_digest", lambda: "suite")
+        patch.setattr(grade, "_do", _run)
+        for name in ("_why_not_sandboxed", "points_table", "similar_line"):
+            patch.setattr(grade, name, lambda *_: "")
+        patch.setattr(write_results, "class_workbook", lambda *_: None)
+        patch.setattr(write_results, "class_json", lambda *_: {})
+        patch.setattr(write_results, "class_page", lambda *_: b"")
+        patch.setattr(write_results, "refusal_page", lambda *_: b"")
+        patch.setattr(write_results, "student_page", lambda score, *_: score.original.encode())
+        yield
+
+
+class QuickCourse:
+    """A course's folder, with course.toml and the results in grades/."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        folder.mkdir(exist_ok=True)
+        self.write("seeds", "1")
+
+    def write(self, name: str, text: str) -> Path:
+        (self.folder / name).write_text(text, encoding="utf-8")
+        return self.folder / name
+
+    def grade(self, part: str, files: Sequence[File], download: str = "download", **options: Any) -> list[str]:
+        """Grades the folder `download`, or one file alone if it is "". Returns the messages.
+
+        An option that is text is a list's content.
+        """
+        said: list[str] = []
+        console: Any = SimpleNamespace(print=lambda text, **_: said.append(str(text)))
+        paths = {"out": self.folder / "grades", "course": self.folder / "course.toml", "seeds": self.folder / "seeds"}
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(read_class, "take_all", lambda *_, **__: _taken(files, download))
+            request = GradeRequest([download], parts=part, **paths | self._with_files(options))
+            code = grade.grade(console, console, request)
+            assert code == any(line.startswith("refused") for line in said), said
+        return said
+
+    def upload(self, part: str, gradebook: str, **options: Any) -> Filled:
+        path = self.write("gradebook.csv", gradebook)
+        return fill(path, grades=self.folder / "grades", parts=part.split(","), **self._with_files(options))
+
+    def rows(self, name: str = "class.csv") -> list[dict[str, str]]:
+        with (self.folder / "grades" / name).open(encoding="utf-8-sig") as file:
+            return list(csv.DictReader(file))
+
+    def totals(self) -> dict[str, float]:
+        return {row["student"]: float(row["total"]) for row in self.rows()}
+
+    def stored(self) -> dict[Path, bytes]:
+        """Returns the database and the tables of the class."""
+        return {path: path.read_bytes() for path in (self.folder / "grades").glob("*.*")}
+
+    def _with_files(self, options: Mapping[str, Any]) -> dict[str, Any]:
+        return {key: self.write(f"{key}.csv", it) if isinstance(it, str) else it for key, it in options.items() if it}
+
+
+@functools.cache
+def _tests(part: str) -> list[SimpleNamespace]:
+    tests = {"easy": PARTIAL, "hard": FULL - PARTIAL}
+    return [
+        SimpleNamespace(name=f"test_{part}_{it}", points=float(tests[it]), file="", is_secret=False) for it in tests
+    ]
+
+
+def _connect(path: Path) -> sqlite3.Connection:
+    database = sqlite3.connect(path, isolation_level=None)
+    database.executescript("PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF")
+    return database
+
+
+def _taken(files: Sequence[File], download: str) -> list[Taken]:
+    owners, read = owners_in([each.name for each in files], download), []
+    for each in files:
+        code = {f"{package}/work.py": f"{each.points} {each.version}".encode() for package in PACKAGES}
+        name = safe_name(each.name)
+        original = "" if name == each.name else each.name
+        work = Submission(name, digest_of(code), code, original=original)
+        if each.points is None:
+            work = Refusal(name, "it is damaged", original, content=f"upload {each.version}")
+        its = each.owners or ((owners[each.name],) if each.name in owners else ())
+        read.append(Taken(work, among=download, handed_in=each.name, owners=its))
+    return sorted(one_for_each_student(read), key=lambda each: each.result.name)
+
+
+def _run(err: object, store: Store, course: object, request: object, submissions: Iterable[Submission]) -> None:
+    correct = {each.digest for each in submissions if each.files["raft/work.py"].startswith(b"100 ")}
+    with store.transaction():
+        for job in store.missing():
+            if job.digest in correct or job.test.endswith("easy"):
+                store.add(Outcome(job, Status.PASSED))
+            else:
+                store.add(Outcome(job, Status.FAILED, verdict=ASSERTION.broken("the answer is wrong")))

@@ -1,0 +1,113 @@
+"""Random terms give the outputs of a plain model after each command. `make terms` runs 2,000 of them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+from hypothesis import Phase, given, note, seed, settings
+from hypothesis import strategies as st
+
+from tester.course.rules.arrival import Arrival
+from tester.course.runs.scores import SubmissionScore
+from tester.instructor.term import exceptions_list
+from tester.instructor.term.facts import Facts
+from tester.instructor.term.matching import Matcher
+from tester.instructor.term.repairs import Repairs
+from tester.instructor.term.todays_rules import CourseFile
+from tests.harness.tester.instructor.term.checked_term import Mismatch
+from tests.harness.tester.instructor.term.course_systems import SYSTEMS
+from tests.harness.tester.instructor.term.quick_commands import stand_ins
+from tests.harness.tester.instructor.term.random_term import run_term
+
+TERMS = int(os.environ.get("TERMS", "20"))
+STEPS = 24
+
+
+@pytest.fixture(autouse=True)
+def quick() -> Iterator[None]:
+    with stand_ins():
+        yield
+
+
+def check_terms(
+    system: str, count: int, first_seed: int, phases: tuple[Phase, ...] = (Phase.generate, Phase.shrink)
+) -> None:
+    @seed(first_seed)
+    @settings(max_examples=count, phases=phases, report_multiple_bugs=False)
+    @given(st.binary(min_size=STEPS + 1, max_size=STEPS + 1))
+    def check(seeds: bytes) -> None:
+        run_term(system, seeds, note)
+
+    check()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("system", SYSTEMS)
+def test_all_outputs_equal_those_of_the_model(system: str) -> None:
+    check_terms(system, TERMS // len(SYSTEMS), int(os.environ.get("TERMS_SEED", "1")))
+
+
+# ------------------------------------------------------------------ faults that a release has had
+
+
+def a_student_is_a_name(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Matcher, "_holders", lambda *_: [])
+
+
+def a_team_means_its_latest_members(patch: pytest.MonkeyPatch) -> None:
+    names = exceptions_list._Names
+
+    def of_latest(facts: Facts, part: str) -> object:
+        return names(facts, max(facts.roster.teams) if part in facts.roster.teams else part)
+
+    patch.setattr(exceptions_list, "_Names", of_latest)
+
+
+def lateness_is_stored_in_days(patch: pytest.MonkeyPatch) -> None:
+    days_late = Arrival.days_late
+    patch.setattr(Arrival, "days_late", lambda self, days, due, zone: days_late(self, days, self.due_then or due, zone))
+
+
+def only_the_sum_is_at_least_zero(patch: pytest.MonkeyPatch) -> None:
+    def total(score: SubmissionScore) -> Decimal:
+        parts = (
+            it.points - it.deduction_from(it.points) if it.allowed.points is None else it.allowed.points
+            for it in score.parts
+        )
+        return max(Decimal(0), sum(parts) + sum(it.allowed.adjustment for it in score.parts))
+
+    patch.setattr(SubmissionScore, "total", property(total))
+
+
+def the_course_has_an_absolute_path(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(CourseFile, "find", lambda self, out: next(filter(Path.is_file, map(Path, self.places[1:])), None))
+
+
+def a_download_undoes_a_repair(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Repairs, "keep", lambda *_: [])
+
+
+@pytest.mark.slow
+@pytest.mark.exhaustive(but=["a_student_is_a_name-Canvas-1"])
+@pytest.mark.parametrize(
+    ("put_back", "system", "first_seed"),
+    [
+        (a_student_is_a_name, "Canvas", 1),
+        (a_team_means_its_latest_members, "Folders", 11),
+        (lateness_is_stored_in_days, "GitHub", 4),
+        (only_the_sum_is_at_least_zero, "Gradescope", 3),
+        (the_course_has_an_absolute_path, "Moodle", 1),
+        (a_download_undoes_a_repair, "Canvas", 1),
+    ],
+)
+def test_the_model_finds_an_old_fault(
+    put_back: Callable[[pytest.MonkeyPatch], None], system: str, first_seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The seeds are chosen so that it takes only a few terms."""
+    put_back(monkeypatch)
+    with pytest.raises(Mismatch, match=r"^(class\.csv|students\.csv|upload|changes|nothing is ambiguous)"):
+        check_terms(system, 400, first_seed, (Phase.generate,))
