@@ -1,35 +1,38 @@
-"""The commands of `tester` that students do not have. They need the reference."""
+"""The commands of `tester` that students do not have, in the form of the table in `tester.cli`."""
 
 from __future__ import annotations
 
-import typer
+__all__ = ["COMMANDS"]
 
-from tester.base.command_groups import add_group
-from tester.instructor import demo_command, grade_command, plant_command
-from tester.instructor.autograders import classroom_command, gradescope_command
-from tester.instructor.gallery import gallery_command
-from tester.instructor.matrix import false_alarms_command, mutants_command, tune_runs_command
-from tester.instructor.release import release_command
-from tester.instructor.results import gradebook_command
-from tester.instructor.similar import command as similar_command
-
-__all__ = ["register"]
-
-
-def register(app: typer.Typer) -> None:
-    """Adds the commands to `app`."""
-    add_group(
-        app,
-        "For instructors",
-        demo_command,
-        release_command,
-        grade_command,
-        gradebook_command,
-        similar_command,
-        gradescope_command,
-        classroom_command,
-        plant_command,
-    )
-    add_group(
-        app, "For maintainers of the lab", mutants_command, false_alarms_command, tune_runs_command, gallery_command
-    )
+COMMANDS = {
+    "For instructors": {
+        "demo": ("tester.instructor.demo_command", "Test a correct Raft, then catch and explain a broken one."),
+        "release": (
+            "tester.instructor.release.write_release",
+            "Write the lab that students get, without the solution.",
+        ),
+        "grade": ("tester.instructor.grade", "Grade submissions under many seeds, and write reports."),
+        "gradebook": ("tester.instructor.results.gradebook", "Fill in the points in a course system's exported list."),
+        "similar": ("tester.instructor.similar.command", "List submissions that may contain copied code."),
+        "gradescope": ("tester.instructor.autograders.gradescope_command", "Make the autograder zip for Gradescope."),
+        "github": (
+            "tester.instructor.autograders.classroom_command",
+            "Write a GitHub Actions workflow that grades each push.",
+        ),
+        "classroom50": ("tester.instructor.autograders.classroom_command", "Write the autograder.py for Classroom 50."),
+        "classroom": ("tester.instructor.autograders.classroom_command", ""),
+        "plant": ("tester.instructor.plant_command", "Write a mutant: a solution with one known mistake."),
+    },
+    "For maintainers of the lab": {
+        "mutants": ("tester.instructor.matrix.kill_matrix", "Measure which graded tests catch which mutants."),
+        "false-alarms": (
+            "tester.instructor.matrix.false_alarms",
+            "Check that the graded tests pass on correct solutions.",
+        ),
+        "tune-runs": ("tester.instructor.matrix.tune_runs", "Compute from the mutants how often to run each test."),
+        "gallery": (
+            "tester.instructor.gallery.make_gallery",
+            "Write the pages of docs/gallery, which explain mutants.",
+        ),
+    },
+}

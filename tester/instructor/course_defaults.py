@@ -19,6 +19,7 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.base.course_parts import FILE
 from tester.course.commands import names, say, warn
+from tester.course.rules.course_rules import load_course
 from tester.course.rules.course_table import INSTRUCTOR
 from tester.instructor.instructor_table import InstructorTable, alternatives_of, has_table
 
@@ -90,8 +91,6 @@ def _course_here(err: Console, options: _Options, needed: Collection[str]) -> Pa
 
 def _defaults(path: Path, keys: Mapping[str, str], parts: list[str], spelled: Mapping[str, str]) -> _Options:
     """Parameter -> value, for those of `keys` that the file sets."""
-    from tester.course.rules.course_rules import load_course
-
     table = InstructorTable(path)
     if not parts and "submissions" in spelled and has_table(path):
         parts = [*load_course(path).parts]

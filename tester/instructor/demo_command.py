@@ -6,7 +6,7 @@ import shutil
 import tempfile
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, NamedTuple
+from typing import Annotated, NamedTuple
 
 import typer
 from rich.console import Console
@@ -15,14 +15,13 @@ from rich.text import Text
 from labrpc.errors import HarnessError, UsageError
 from labrpc.hosts.code.disk_cache import cache_folder
 from tester.base.material import LABS, material_root
+from tester.base.shell_words import command_line, relative
 from tester.clusters.run import reference_root
 from tester.course.commands import say
 from tester.engine.pytest_command import run_pytest
 from tester.engine.worker_count import worker_count
-
-if TYPE_CHECKING:
-    from tester.instructor.mutants import Mutant
-from tester.base.shell_words import command_line, relative
+from tester.instructor import mutants
+from tester.instructor.mutants import Mutant
 
 __all__ = ["register"]
 
@@ -119,8 +118,6 @@ def _plant(mutant: Mutant, root: Path, here: Path) -> Path:
 
 
 def _mutant(root: Path, name: str) -> Mutant:
-    from tester.instructor import mutants
-
     known = {mutant.name: mutant for mutant in mutants.load_all(root / mutants.FOLDER) if mutant.part == "2A"}
     if name not in known:
         raise UsageError(f"there is no mutant {name} of part 2A; there are {', '.join(known)}")

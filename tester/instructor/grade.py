@@ -5,18 +5,20 @@ from __future__ import annotations
 import contextlib
 import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, fields, replace
 from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
+from typing import Annotated, Any
 
+import typer
 from rich.console import Console
 
+from labrpc.base.systems import demand_fork
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.course import commands
-from tester.course.commands import say, warn
+from tester.course.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
 from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
 from tester.course.rules.seeds import HiddenSeeds, Seeds, read_secret, read_seeds
@@ -32,7 +34,7 @@ from tester.course.submission.read_submissions import Taken
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.worker_count import worker_count
 from tester.instructor.cost_of_runs import choices_table
-from tester.instructor.grade_request import GradeRequest
+from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.instructor_table import InstructorTable, has_table
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.release.drift import drift
@@ -43,10 +45,138 @@ from tester.instructor.similar.similar_code import similar_line
 from tester.instructor.term.changes import changes, days_that_stay, recall_shown
 from tester.instructor.term.facts import Facts, stored_course
 from tester.instructor.term.points import Points, derive, without_work
-from tester.instructor.term.read_class import read_class
+from tester.instructor.term.read_class import ClassInput, read_class
 from tester.instructor.term.todays_rules import CourseFile, with_todays_rules
 
-__all__ = ["grade"]
+__all__ = ["GradeRequest", "grade", "register"]
+
+
+@dataclass(frozen=True)
+class GradeRequest:
+    """Grade submissions under many seeds, and write reports.
+
+    Only the Python files in the packages of parts, such as raft/, are graded.
+    Each server runs in its own process, on the virtual clock.
+    To repeat a failing run: tester replay TEST --seed N
+
+    Each result is saved in OUT/grades.sqlite at once. If the command is stopped,
+    by Ctrl-C or a crash, the same command continues from there.
+
+    Earlier results in OUT are kept, so you can grade each part when it is due,
+    and late submissions by themselves.
+
+    Extensions and points by hand are read from exceptions.csv beside --course.
+
+    For example, with a secret that is made once and kept:
+
+    python3 -c 'import secrets; print(secrets.token_hex())' > secret
+
+    tester grade hand-ins/ --parts 2A,2B --runs 20 --hidden-seed-file secret --out grades
+
+    course.toml can hold the options; see docs/guides/instructor.md.
+    Then, in its folder: tester grade --parts 2A
+    """
+
+    submissions: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="SUBMISSION…",
+            help="A folder, .zip, .tar(.gz, .xz, .bz2) or git repository, or a folder or archive of many. PATH@REV "
+            "names a commit or tag of the repositories.",
+            show_default=False,
+        ),
+    ]
+    out: Annotated[Path, typer.Option(help="The folder for the results.", show_default=False)]
+    parts: Annotated[str, PARTS] = ""
+    runs: Annotated[
+        int | None,
+        typer.Option(min=1, help="Runs of each test, each under its own seed.", show_default="as in --course, or 20"),
+    ] = None
+    seeds: Annotated[
+        Path | None, typer.Option(help="A file with public seeds, one on each line.", show_default=False)
+    ] = None
+    hidden_seed_file: Annotated[
+        Path | None,
+        typer.Option(
+            help="A file with a secret of 16 characters or more, from which hidden seeds are made.", show_default=False
+        ),
+    ] = None
+    hidden_seed: Annotated[
+        str | None, typer.Option(help="The secret itself. Others on this machine can see it.", show_default=False)
+    ] = None
+    course: Annotated[
+        Path | None,
+        typer.Option(help="The course's rules; docs/course.toml shows every rule.", show_default="every run must pass"),
+    ] = None
+    submitted: Annotated[
+        Path | None,
+        typer.Option(
+            help="A list of who is late: name,days_late or name,timestamp, or the course system's own list.",
+            show_default=False,
+        ),
+    ] = None
+    names_file: Annotated[
+        Path | None,
+        typer.Option(
+            "--names", help="A list that gives submissions the names of students: name,student.", show_default=False
+        ),
+    ] = None
+    teams: Annotated[
+        Path | None,
+        typer.Option(
+            help="Count a team's work for each of its members: name,team, or Moodle's worksheet.", show_default=False
+        ),
+    ] = None
+    late_by_commit: Annotated[
+        bool,
+        typer.Option(
+            "--late-by-commit", help="Take lateness from the last commit to a graded file. Students can set its date."
+        ),
+    ] = False
+    at_deadline: Annotated[
+        bool,
+        typer.Option("--at-deadline", help="Grade each repository at its last commit before the student's deadline."),
+    ] = False
+    dry_run: Annotated[
+        bool,
+        typer.Option("--dry-run", help="Only list who handed in what and how late, and what the runs cost and catch."),
+    ] = False
+    workers: Annotated[int | None, WORKERS] = None
+    scheduler: Annotated[
+        str | None,
+        typer.Option(
+            help="Run on the Dask cluster at tcp://HOST:PORT; see docs/grading-at-scale.md.", show_default=False
+        ),
+    ] = None
+    wall_limit: Annotated[float, WALL_LIMIT] = 600.0
+    allow_unsandboxed: Annotated[
+        bool, typer.Option("--allow-unsandboxed", help="Grade even where submissions cannot be sandboxed.")
+    ] = False
+    as_json: Annotated[bool, typer.Option("--json", help="Print class.json on one line instead of the table.")] = False
+    only: Annotated[
+        bool, typer.Option("--only", help="Drop the other submissions that were graded for these parts before.")
+    ] = False
+    all_runs: Annotated[bool, ALL_RUNS] = False
+    class_list: Annotated[
+        Path | None,
+        typer.Option(help="A list of all students, so that those without a submission are named.", show_default=False),
+    ] = None
+
+
+_FROM_COURSE = (
+    "submissions", "hidden_seed_file", "seeds", "submitted", "late_by_commit", "at_deadline", "class_list", "teams",
+    "workers", "scheduler", "wall_limit", "all_runs",
+)  # fmt: skip
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    app.command(
+        "grade",
+        epilog="Exit codes: 0 graded; 1 some submissions were refused, or some runs are unresolved; 2 a usage error, "
+        "or it is unclear who a student is; 3 a harness error; 130 stopped by Ctrl-C.",
+    )(with_course_defaults(as_command(GradeRequest, grade), *_FROM_COURSE, out="results", names_file="names"))
+
 
 _UNFINISHED = 1
 _WORK = ".raftlab-work"
@@ -60,6 +190,7 @@ def grade(out: Console, err: Console, request: GradeRequest) -> int:
     Raises:
         UsageError: an argument is invalid, or something that it names does not exist.
     """
+    demand_fork("a grading", "use tester check on your own work")
     seeds = None if request.dry_run else _seeds(err, request)
     runs = request.runs
     if runs is None and request.course is None and request.seeds is not None and request.seeds.exists():
@@ -125,7 +256,8 @@ def _read(
     facts, file = Facts.load(store), CourseFile.load(store).after(request.course, request.out, course.parts)
     whole, said = with_todays_rules(store, course, request.course, file.parts)
     warn(err, *recall_shown(facts, store), *said)
-    download = read_class(err, facts, request, course, whole, store.outcomes)
+    sources = ClassInput(**{field.name: getattr(request, field.name) for field in fields(ClassInput)})
+    download = read_class(err, facts, sources, course, whole, store.outcomes)
     _record_scales(facts, request.course, course)
     warn(err, *days_that_stay(facts, stored_course(store), whole))
     return facts, file, whole, download

@@ -9,8 +9,11 @@ import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
+from tester.base.material import LABS, material_root
 from tester.base.shell_words import quoted, relative
+from tester.clusters.run import reference_root
 from tester.course.commands import on_os_error, say
+from tester.instructor import mutants
 from tester.parts import PACKAGES
 
 __all__ = ["register"]
@@ -34,10 +37,6 @@ def plant(
 
     For example: tester plant double-vote .raftlab/planted/double-vote
     """
-    from tester.base.material import LABS, material_root
-    from tester.clusters.run import reference_root
-    from tester.instructor import mutants
-
     console = Console(highlight=False)
     mutant = mutants.find(material_root() / mutants.FOLDER, name)
     for package in PACKAGES:

@@ -2,36 +2,85 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import Annotated
 
+import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
 from tester.base.text import some
 from tester.clusters.run import reference_root
 from tester.course import commands
-from tester.course.check.check_request import CheckRequest
 from tester.course.check.github_report import GitHubReport
-from tester.course.commands import say, warn
+from tester.course.commands import ALL_RUNS, PARTS, WALL_LIMIT, WORKERS, as_command, say, warn
 from tester.course.rules import grading_options
 from tester.course.rules.course_rules import FILE, Course, load_course
 from tester.course.rules.seeds import PublicSeeds, read_seeds
-from tester.course.runs.current_score import score
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
 from tester.course.runs.jobs_and_outcomes import Outcome, Refusal
 from tester.course.runs.progress import GradingProgress
-from tester.course.runs.scores import SubmissionScore, TestScore, shown
+from tester.course.runs.scores import SubmissionScore, TestScore, score, shown
 from tester.course.runs.worker_pool import Limits, LocalPool
 from tester.course.submission.hand_in import write_hand_in
 from tester.course.submission.read_submissions import take_folder, uncommitted
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.worker_count import worker_count
-from tester.parts import PARTS
+from tester.parts import PARTS as TITLES
 
-__all__ = ["check"]
+__all__ = ["CheckRequest", "check", "register"]
+
+
+@dataclass(frozen=True)
+class CheckRequest:
+    """Grade your work as your course will, under public seeds.
+
+    The files, the rules and the tester are the same. For each test the command
+    shows how many runs passed, the points, the first failure, and the command
+    that repeats the failing run. If your course has secret tests, it says how
+    many points they add; it cannot run them.
+
+    With --hand-in, the files that were graded are packed for you to upload.
+
+    For example: tester check --parts 2A --hand-in hand-in.zip
+    """
+
+    folder: Annotated[
+        Path,
+        typer.Argument(
+            metavar="DIR", help="The folder that holds your packages, such as raft/.", show_default="the current folder"
+        ),
+    ] = Path()
+    parts: Annotated[str, PARTS] = ""
+    runs: Annotated[
+        int | None, typer.Option(min=1, help="Runs of each test.", show_default="as in course.toml, or 20")
+    ] = None
+    seeds: Annotated[
+        Path | None, typer.Option(help="A file with one seed on each line.", show_default="1, 2, 3, …")
+    ] = None
+    course: Annotated[
+        Path | None,
+        typer.Option(
+            help="The course's rules.", show_default="course.toml beside the lab; without it, every run must pass"
+        ),
+    ] = None
+    workers: Annotated[int | None, WORKERS] = None
+    wall_limit: Annotated[float, WALL_LIMIT] = 600.0
+    all_runs: Annotated[bool, ALL_RUNS] = False
+    github: Annotated[bool, typer.Option("--github", help="Also report the points to GitHub Actions.")] = False
+    hand_in: Annotated[
+        Path | None, typer.Option(metavar="ZIP", help="Also pack the graded files into this zip.", show_default=False)
+    ] = None
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    app.command("check", epilog="Exit codes: 0 all points, 1 some points lost, 2 a usage error, "
+                "3 a harness error, 130 stopped by Ctrl-C.")(as_command(CheckRequest, check))  # fmt: skip
 
 
 def check(out: Console, err: Console, request: CheckRequest) -> int:
@@ -98,7 +147,7 @@ def check(out: Console, err: Console, request: CheckRequest) -> int:
 
 def _show_part(out: Console, found: SubmissionScore, name: str, folder: Path) -> None:
     part = next(each for each in found.parts if each.part == name)
-    title = f"part {part.part}, {PARTS[part.part]}: {shown(part.points)} of {shown(part.of)} points"
+    title = f"part {part.part}, {TITLES[part.part]}: {shown(part.points)} of {shown(part.of)} points"
     say(out, title, "bold")
     if all(test.absent for test in part.tests):
         say(out, f"  {part.tests[0].sentence}", "red")

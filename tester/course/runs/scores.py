@@ -20,11 +20,12 @@ from statistics import NormalDist
 from types import MappingProxyType
 
 from labrpc.errors import UsageError
-from tester.course.rules.course_rules import LateRule, TestRule
+from tester.course.rules.course_rules import Course, LateRule, TestRule
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.jobs_and_outcomes import Outcome, Status, Submission
 from tester.course.runs.needed_runs import NeededRuns
 from tester.engine.status import counts_as
+from tester.parts import packages_of
 
 __all__ = [
     "Grade",
@@ -34,6 +35,7 @@ __all__ = [
     "SubmissionScore",
     "TestScore",
     "percent",
+    "score",
     "score_submission",
     "score_test",
     "shown",
@@ -488,3 +490,22 @@ def _rounded(points: Fraction) -> Decimal:
 
 def _sum(points: Iterable[Decimal]) -> Decimal:
     return sum(points, Decimal(0))
+
+
+def score(
+    submission: Submission, known: Iterable[Outcome], course: Course, parts: Collection[str] = ()
+) -> SubmissionScore:
+    """The submission's score so far in `parts`; if that is empty, in all parts of the course."""
+    rules = [rule for rule in course.tests if not parts or rule.part in parts]
+    return score_submission(submission, rules, known, late=course.late_of, absent=_absent(submission, rules))
+
+
+def _absent(submission: Submission, rules: Iterable[TestRule]) -> dict[str, str]:
+    """Part -> why it cannot be tested: a folder that it needs is missing."""
+    there = {path.partition("/")[0] for path in submission.files if "/" in path}
+    missing = {}
+    for part in dict.fromkeys(rule.part for rule in rules):
+        lacking = [package for package in packages_of(part) if package not in there]
+        if lacking:
+            missing[part] = f"{' and '.join(f'{package}/' for package in lacking)} is not in the submission"
+    return missing

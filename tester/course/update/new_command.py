@@ -13,8 +13,11 @@ from rich.console import Console
 
 from labrpc.errors import UsageError
 from raftlab.labs import INSTALL
+from raftlab.new import ENVIRONMENT, is_free
 from tester.base.shell_words import quoted
 from tester.course.commands import say
+from tester.course.update.current_release import LAB, has_solutions, tree_to_start_from
+from tester.course.update.write_tree import write_tree
 
 __all__ = ["register"]
 
@@ -37,10 +40,6 @@ def new(
 
     For example: tester new lab
     """
-    from raftlab.new import ENVIRONMENT, is_free
-    from tester.course.update.current_release import LAB, has_solutions, tree_to_start_from
-    from tester.course.update.write_tree import write_tree
-
     tree = tree_to_start_from(folder)
     if folder.exists() and not folder.is_dir():
         raise UsageError(f"{folder} is a file; name a folder")

@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from tester.course.commands import PARTS, names
+from tester.instructor.autograders.classroom_workflow import PLAIN_WORKFLOW, WORKFLOW, write_autograder, write_workflow
 
 __all__ = ["register"]
 
@@ -40,8 +41,6 @@ def github_command(
 
     For example: tester github ../lab-2027 --parts 2A
     """
-    from tester.instructor.autograders.classroom_workflow import PLAIN_WORKFLOW, write_workflow
-
     path = write_workflow(tree, PLAIN_WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the repository that students copy")
     typer.echo("students who have a lab get it with git pull, or with tester update from this tree")
@@ -69,8 +68,6 @@ def classroom50_command(
 
     For example: tester classroom50 ../lab-2027 --parts 2A --out ../classroom50/ds/autograders/lab2a
     """
-    from tester.instructor.autograders.classroom_workflow import write_autograder
-
     path = write_autograder(tree, out, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to your organization's repository classroom50")
     _warn_of_others(tree, path)
@@ -89,8 +86,6 @@ def classroom_command(
 
     For example: tester classroom ../lab-2027 --parts 2A
     """
-    from tester.instructor.autograders.classroom_workflow import WORKFLOW, write_workflow
-
     path = write_workflow(tree, WORKFLOW, parts=names(parts), runs=runs, minutes=minutes, force=force)
     typer.echo(f"wrote {path}; commit it to the assignment's template repository")
     typer.echo("GitHub Classroom was retired on 2026-08-28: use tester github or tester classroom50", err=True)
@@ -98,8 +93,6 @@ def classroom_command(
 
 
 def _warn_of_others(tree: Path, written: Path) -> None:
-    from tester.instructor.autograders.classroom_workflow import PLAIN_WORKFLOW, WORKFLOW
-
     for other in (tree / PLAIN_WORKFLOW, tree / WORKFLOW):
         if other != written and other.exists():
             typer.echo(f"{other} also grades each push, which costs twice the minutes: remove one of the two", err=True)

@@ -11,6 +11,9 @@ from rich.console import Console
 from labrpc.errors import UsageError
 from tester.course.commands import WORKERS, on_os_error, say, warn
 from tester.course.commands import names as split
+from tester.course.rules.course_rules import load_course
+from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
+from tester.instructor.cost_of_runs import cpu_seconds
 from tester.instructor.course_defaults import with_course_defaults
 
 __all__ = ["register"]
@@ -57,10 +60,6 @@ def gradescope_command(
 
     For example: tester gradescope --course course.toml --parts 2A --hidden-seed-file secret
     """
-    from tester.course.rules.course_rules import load_course
-    from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
-    from tester.instructor.cost_of_runs import cpu_seconds
-
     console = Console(stderr=True, highlight=False)
     names = split(parts)
     settings = AutograderSettings(tuple(names), runs, minutes, workers, allow_unsandboxed)

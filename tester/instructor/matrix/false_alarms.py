@@ -15,13 +15,15 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Annotated
 
+import typer
 from rich.console import Console
 from rich.table import Table
 
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, reference_root
-from tester.course.commands import say
+from tester.course.commands import as_command, say
 from tester.engine.graded import graded_tests
 from tester.engine.interrupts import STOPPED
 from tester.engine.run_spec import RunSpec
@@ -29,15 +31,71 @@ from tester.instructor import correct_designs
 from tester.instructor.correct_designs import REFERENCE, Variant
 from tester.instructor.markdown import markdown_table
 from tester.instructor.matrix import passed_runs_file
-from tester.instructor.matrix.false_alarms_request import FalseAlarmsRequest
 from tester.instructor.matrix.kept_results import Known, Results, StoredRun
-from tester.instructor.matrix.kill_matrix import check_arguments, command_words
+from tester.instructor.matrix.kill_matrix import Fresh, Page, Runs, Schedule, Workers, check_arguments, command_words
 from tester.instructor.matrix.measurement import Measurement
 from tester.instructor.matrix.planned_runs import PlannedRuns, key_of, keys_of_tests, order
 from tester.instructor.matrix.run_missing import run_missing
 from tester.parts import PARTS
 
-__all__ = ["false_alarms"]
+__all__ = ["FalseAlarmsRequest", "false_alarms", "register"]
+
+
+@dataclass(frozen=True)
+class FalseAlarmsRequest:
+    """Check that the graded tests pass on correct solutions.
+
+    One of them is the reference, the others are in tests/correct. A failing run
+    shows a mistake in that solution, or a test or rule that demands too much.
+
+    Results are kept in .raftlab/false-alarms, and count until the code changes:
+    stop with Ctrl-C, and the same command continues from there. The table and the
+    page show all kept results.
+
+    --record FILE also keeps them in a small file that you can commit, or take to
+    another machine. A change of the simulator or the judge voids all its runs; a
+    change of a solution or of one part's tests voids only theirs. The file is
+    copied to .raftlab/false-alarms before void runs are removed from it.
+
+    For example: tester false-alarms batching --part 2B --runs 100
+    """
+
+    names: Annotated[
+        list[str] | None,
+        typer.Argument(
+            metavar="NAME", help="The designs to test: reference, or folders in tests/correct.", show_default="all"
+        ),
+    ] = None
+    part: Annotated[
+        list[str] | None, typer.Option(help="Only the tests of this part. May be repeated.", show_default=False)
+    ] = None
+    runs: Runs = 20
+    workers: Workers = 2
+    fresh: Fresh = False
+    out: Page = None
+    record: Annotated[
+        Path | None,
+        typer.Option(help="Skip the runs that this file records, and add the new ones.", show_default=False),
+    ] = None
+    schedule: Schedule = Options.schedule
+    carry_over: Annotated[
+        bool,
+        typer.Option(
+            "--carry-over",
+            help="Keep the record's passed runs although the judge has changed. Only for a change that makes "
+            "the judge more lenient and does nothing else. The page says how many runs were kept.",
+        ),
+    ] = False
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    app.command(
+        "false-alarms",
+        epilog="Exit codes: 0 no false positive, 1 a test fails a correct solution, 2 a usage error, "
+        "3 a harness error, 130 stopped by Ctrl-C.",
+    )(as_command(FalseAlarmsRequest, false_alarms))
+
 
 _KEPT = Path(".raftlab") / "false-alarms"
 

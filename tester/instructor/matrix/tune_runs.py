@@ -10,31 +10,71 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
+import typer
 from rich.console import Console
 from rich.table import Table
 
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, reference_root
-from tester.course.commands import on_os_error, say
+from tester.course.commands import as_command, on_os_error, say
 from tester.course.rules.grading_options import graded_here
 from tester.course.rules.run_counts import DEFAULT_RUNS, TunedPart, TunedTest
 from tester.engine.interrupts import STOPPED
 from tester.instructor import correct_designs, mutants
 from tester.instructor.matrix.failure_rates import Rate, RateRuns
 from tester.instructor.matrix.kept_results import Known, Results
-from tester.instructor.matrix.kill_matrix import RESULTS, check_arguments, chosen_mutants
+from tester.instructor.matrix.kill_matrix import RESULTS, Folder, Workers, check_arguments, chosen_mutants
 from tester.instructor.matrix.mutant_result import MutantResult
 from tester.instructor.matrix.planned_runs import WORKER, PlannedRuns, key_of, keys_of_tests, order
 from tester.instructor.matrix.run_allocation import CatchModel, allocate
 from tester.instructor.matrix.run_missing import run_missing
-from tester.instructor.matrix.tune_runs_request import TuneRunsRequest
 from tester.instructor.mutants import Mutant
 from tester.parts import ELECTIVE
 
-__all__ = ["is_held_out", "tune_runs"]
+__all__ = ["TuneRunsRequest", "is_held_out", "register", "tune_runs"]
+
+
+@dataclass(frozen=True)
+class TuneRunsRequest:
+    """Compute from the mutants how often to run each test.
+
+    A hash of their names splits the mutants in two. One half shows how often
+    each test fails, and the sandboxed reference what a run costs. Each further
+    run goes to the test where it catches most for its CPU time. The other half,
+    under other seeds, then shows what these runs catch.
+
+    Every test starts with 3 runs, or 5 in parts 1, 5 and 6. Few mutants are hard
+    to catch, so every test is also credited with unseen mistakes. CPU times
+    vary, so two tunings differ a little. The command needs a clone.
+
+    All parts take about 40 CPU minutes. Results are kept in .raftlab/mutants:
+    stop with Ctrl-C, and the same command continues from there.
+
+    For example: tester tune-runs --out tester/course/rules/tuned-ours.toml
+    writes the table for runs = "tuned-ours" in course.toml.
+    """
+
+    part: Annotated[list[str] | None, typer.Option(help="Only this part. May be repeated.", show_default=False)] = None
+    share: Annotated[
+        float,
+        typer.Option(min=0.15, max=1, help="The CPU time to spend, as a share of that of 20 runs of each test."),
+    ] = 0.26
+    workers: Workers = 2
+    out: Annotated[Path | None, typer.Option(help="Write the table into this new file.", show_default=False)] = None
+    folder: Folder = None
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    app.command(
+        "tune-runs",
+        epilog="Exit codes: 0 done, 2 a usage error, 3 a harness error, 130 stopped by Ctrl-C.",
+    )(as_command(TuneRunsRequest, tune_runs))
+
 
 _LEAST_RUNS = 3
 """Also for a test that catches no mutant: students make other mistakes."""

@@ -6,7 +6,9 @@ import shutil
 import subprocess
 from collections.abc import Collection
 from pathlib import Path
+from typing import Annotated
 
+import typer
 from rich.console import Console
 
 from labrpc.errors import UsageError
@@ -22,6 +24,7 @@ from tester.course.update.small_lab import whole_tree
 from tester.course.update.students_wheel import Wheel, wheel_of
 from tester.course.update.write_tree import write_tree
 from tester.engine.graded import secret_tests_in
+from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.release.project_files import is_package
 from tester.instructor.release.release_rules import load_manifest
 from tester.instructor.release.students_tree import Tree, make_tree
@@ -29,7 +32,7 @@ from tester.instructor.release.tree_checks import check_tree
 from tester.instructor.release.wheel_checks import check_wheel
 from tester.parts import LAB_PACKAGES, PACKAGES, TABLE, part_of
 
-__all__ = ["check_place", "checked_tree", "tree_for", "write_release", "write_tree"]
+__all__ = ["check_place", "checked_tree", "register", "tree_for", "write_release", "write_tree"]
 
 _AUTHOR = ("raftlab", "raftlab@localhost")
 """The author of the commit if git has no user configured."""
@@ -207,3 +210,64 @@ def _tell(console: Console, tree: Tree, out: Path, commit: str) -> None:
     say(console, "next:")
     say(console, f"  cd {out} && make setup   as a student would")
     say(console, "  make help                  lists the parts; each fails, and says what to write first")
+
+
+def register(app: typer.Typer) -> None:
+    """Adds the command to `app`."""
+    app.command(
+        "release",
+        epilog="Exit codes: 0 released; 2 a usage error, or release.toml does not fit the project; 3 a harness error.",
+    )(with_course_defaults(release_command, "git", "wheel", out="lab"))
+
+
+def release_command(
+    out: Annotated[
+        Path, typer.Argument(help="The folder to write the tree into: empty, or not there yet.", show_default=False)
+    ],
+    course: Annotated[
+        Path | None,
+        typer.Option(
+            help="The course's rules, to be given to students; docs/course.toml shows every rule.", show_default=False
+        ),
+    ] = None,
+    force: Annotated[
+        bool, typer.Option("--force", help="Replace an earlier release in OUT, if its files are unchanged.")
+    ] = False,
+    git: Annotated[bool, typer.Option(help="Make OUT a git repository, and commit the release there.")] = False,
+    wheel: Annotated[
+        Path | None,
+        typer.Option(metavar="FOLDER", help="Also write the tree as a package for students.", show_default=False),
+    ] = None,
+) -> None:
+    """Write the lab that students get, without the solution.
+
+    Students get the lab, the graded tests and their docs, and skeletons of the
+    packages that they write. A skeleton keeps signatures, messages and the code
+    that is given. The remaining methods raise NotImplementedError and name their
+    part. The reference, the mutants and the gallery are left out.
+
+    tester/instructor/release/release.toml decides about every file and every
+    public name. The release stops at anything that it does not mention, so
+    nothing is released by accident. Before the tree is written it is checked: it
+    must not contain a line of the solution, nor name what students do not have.
+
+    With --course, students get the course's rules as course.toml, and tester
+    check applies them. They also get the parts that it declares; see
+    docs/extending.md.
+
+    A test marked @pytest.mark.secret is graded but not released. Students learn
+    only its name, its part and its points.
+
+    With --wheel, students can start from one file: pip install FILE.whl, then
+    tester new DIR. If OUT is an earlier release, it is packed as it is, unless
+    you give --force. Never give students the project's own wheel: it has the
+    solution.
+
+    For example: tester release ../lab-2026 --git
+
+    course.toml can hold the options; see docs/guides/instructor.md.
+    Then, in its folder: tester release
+
+    To correct it during the term: tester update ../lab-2026
+    """
+    raise typer.Exit(write_release(Console(highlight=False), out=out, force=force, git=git, course=course, wheel=wheel))

@@ -9,7 +9,11 @@ import typer
 from rich.console import Console
 
 from tester.course.commands import names, say, warn
+from tester.course.rules.course_rules import load_course
 from tester.instructor.course_defaults import with_course_defaults
+from tester.instructor.similar import similar_export
+from tester.instructor.similar.similar_code import LEAST, comparisons, pairs_in
+from tester.instructor.term.facts import open_grading
 
 __all__ = ["register"]
 
@@ -54,11 +58,6 @@ def similar_command(
 
     For example: tester similar --grades grades --parts 2A
     """
-    from tester.course.rules.course_rules import load_course
-    from tester.instructor.similar import similar_export
-    from tester.instructor.similar.similar_code import LEAST, comparisons, pairs_in
-    from tester.instructor.term.facts import open_grading
-
     if course is not None:
         load_course(course)
     with open_grading(grades) as store:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from msgspec import structs
@@ -17,11 +17,10 @@ from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import Course
 from tester.course.rules.days_late import shown_days, time_after
 from tester.course.runs.allowances import Allowance
-from tester.course.runs.current_score import score
 from tester.course.runs.jobs_and_outcomes import Refusal, Submission
+from tester.course.runs.scores import score
 from tester.course.submission.read_submissions import Taken, doubtful, passed_over, take_all
 from tester.course.submission.submission_names import readable
-from tester.instructor.grade_request import GradeRequest
 from tester.instructor.intake.identity import identity_of, owner_of, spellings
 from tester.instructor.intake.late_list import LateList, due_of, read_late_lists
 from tester.instructor.intake.students_in_list import WHO, identity_in, read_names, students_of
@@ -38,13 +37,29 @@ from tester.instructor.term.renaming import apply_names
 from tester.instructor.term.repairs import Repairs
 from tester.instructor.term.teams import best_reading, claim_work, read_teams, set_teams
 
-__all__ = ["read_class", "record_download"]
+__all__ = ["ClassInput", "read_class", "record_download"]
 
 _MOST_NAMES = 8
 
 
+@dataclass(frozen=True)
+class ClassInput:
+    """The options of `tester grade` that say who handed in what, and when."""
+
+    submissions: Sequence[str] = ()
+    course: Path | None = None
+    submitted: Path | None = None
+    names_file: Path | None = None
+    teams: Path | None = None
+    class_list: Path | None = None
+    late_by_commit: bool = False
+    at_deadline: bool = False
+    only: bool = False
+    dry_run: bool = False
+
+
 def read_class(
-    err: Console, facts: Facts, request: GradeRequest, course: Course, term: Course, outcomes: Outcomes
+    err: Console, facts: Facts, request: ClassInput, course: Course, term: Course, outcomes: Outcomes
 ) -> dict[str, Taken]:
     """Adds the command's submissions and lists to `facts`. Returns the submissions by key. Warnings go to `err`.
 
@@ -76,7 +91,7 @@ def read_class(
 
 
 def record_download(
-    facts: Facts, taken: Sequence[Taken], request: GradeRequest, course: Course, outcomes: Outcomes
+    facts: Facts, taken: Sequence[Taken], request: ClassInput, course: Course, outcomes: Outcomes
 ) -> tuple[dict[str, Taken], list[str]]:
     """Records whose each submission is, and when it came. Returns them by key, and warnings."""
     said: list[str] = []
@@ -135,7 +150,7 @@ def _late_list(path: Path, course: Course, matcher: Matcher, taken: Sequence[Tak
     return max(read_late_lists(path, course), key=met)
 
 
-def _record_lists(matcher: Matcher, request: GradeRequest, of_system: Sequence[SheetRow]) -> None:
+def _record_lists(matcher: Matcher, request: ClassInput, of_system: Sequence[SheetRow]) -> None:
     """Lists come before the download, since they tell its namesakes and its teams apart."""
     of_teams = () if request.teams is None else read_teams(request.teams, matcher)
     claim_work(matcher.facts, of_teams or of_system)
@@ -163,7 +178,7 @@ def _record_work(
     facts: Facts,
     download: Mapping[str, Taken],
     times: lateness.Times,
-    request: GradeRequest,
+    request: ClassInput,
     course: Course,
     repairs: Repairs,
 ) -> list[str]:

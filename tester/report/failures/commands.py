@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 from rich.console import Console
@@ -12,9 +12,12 @@ from rich.text import Text
 
 from labrpc.errors import UsageError
 from tester.clusters.run import parse_seed
-
-if TYPE_CHECKING:
-    from tester.report.failures.find_run import KeptRun
+from tester.report.failures import failure_kinds
+from tester.report.failures import folder as failures
+from tester.report.failures.export import export
+from tester.report.failures.find_run import KeptRun, find_run
+from tester.report.failures.logs import show_logs
+from tester.report.failures.timeline_command import show_timeline
 
 __all__ = ["register"]
 
@@ -32,8 +35,6 @@ def register(app: typer.Typer) -> None:
 
 def _with_failures(folder: Path) -> Path:
     """The nearest folder, from `folder` upwards, that holds kept failures; `folder` itself if there is none."""
-    from tester.report.failures import folder as failures
-
     above = [folder, *folder.absolute().parents]
     return next((each for each in above if (each / failures.FOLDER).is_dir()), folder)
 
@@ -67,8 +68,6 @@ End = Annotated[
 
 def _opened(run: str | None, seed: str | None, root: Path) -> tuple[Console, Console, KeptRun]:
     """What each command for one run begins with: stdout, stderr, and the run that the command line names."""
-    from tester.report.failures.find_run import find_run
-
     if seed is not None and run is None:
         raise UsageError("--seed needs a test; name it first, as in: test_many_elections --seed 2")
     found = find_run(run if seed is None else f"{run}-seed-{parse_seed(seed)}", root)
@@ -82,10 +81,6 @@ def failures_command(root: Root = Path()) -> None:
 
     Names the timeline and the replay command of the latest run of each kind.
     """
-    from tester.report.failures import failure_kinds
-    from tester.report.failures import folder as failures
-    from tester.report.failures.find_run import KeptRun
-
     console = Console(highlight=False)
     found = failures.kept(root)
     if not found:
@@ -151,8 +146,6 @@ def timeline_command(
 
     For example: tester timeline test_many_elections --seed 2 --from 0.4
     """
-    from tester.report.failures.timeline_command import show_timeline
-
     opened = _opened(run, seed, root)
     show_timeline(*opened, full=full, start=start, end=end, servers=server or (), html=html, watched=watch or ())
 
@@ -174,8 +167,6 @@ def export_command(
 
     For example: tester export test_many_elections --seed 2 --format perfetto
     """
-    from tester.report.failures.export import export
-
     export(*_opened(run, seed, root), file_format=file_format, out=out)
 
 
@@ -211,8 +202,6 @@ def logs_command(
 
     For example: tester logs test_many_elections --seed 2 --topic election
     """
-    from tester.report.failures.logs import show_logs
-
     show_logs(
         *_opened(run, seed, root),
         servers=server or (),

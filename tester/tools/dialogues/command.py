@@ -11,6 +11,8 @@ import typer
 from labrpc.errors import UsageError
 from tester.clusters.run import Options, parse_seed
 from tester.engine.nearest_code import nearest_code
+from tester.tools.dialogues.report import report
+from tester.tools.dialogues.search import Search
 from tester.tools.shrink.command import Solution
 
 __all__ = ["RAFT_PARTS", "RUNS", "dialogues", "register"]
@@ -41,9 +43,6 @@ def dialogues(
 
     For example: tester dialogues 2A
     """
-    from tester.tools.dialogues.report import report
-    from tester.tools.dialogues.search import Search
-
     if part.upper() not in RAFT_PARTS:
         raise UsageError(f"part {part} has no dialogues; name one of {', '.join(RAFT_PARTS)}")
     if runs < 1:

@@ -15,7 +15,7 @@ from typer.testing import CliRunner
 from kvraft.bench import command as bench
 from kvraft.scenarios import commands as scenarios
 from kvraft.service.process import commands as service
-from tester.cli import app
+from tester.cli import _make_app, app
 
 WIDTH = 78
 """The width between the margins of an 80-column terminal."""
@@ -51,3 +51,7 @@ def test_help_groups_the_commands_by_user_and_gives_each_one_line(monkeypatch):
     listed = [row.split()[1] for _, rows in panels for row in rows.splitlines()]
     assert listed == [each.name for each in app.registered_commands if each.name != "classroom"]
     assert CliRunner().invoke(app, ["classroom", "--help"]).exit_code == 0
+
+
+def test_the_table_lists_each_command_as_its_module_describes_it():
+    assert CliRunner().invoke(_make_app(()), ["--help"]).output == CliRunner().invoke(app, ["--help"]).output

@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
 
 from tester.course.runs.jobs_and_outcomes import Submission
-from tester.instructor.grade_request import GradeRequest
 from tester.instructor.term.authors import by_author
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.matching import Matcher
-from tester.instructor.term.read_class import record_download
+from tester.instructor.term.read_class import ClassInput, record_download
 
 
 def recorded(course, taken, facts=None, **options):
     """The submissions with their days of lateness; and the warnings. `options` are those of the command."""
     facts, part = facts or Facts(), course.parts[0]
-    download, said = record_download(facts, taken, GradeRequest([], Path(), **options), course, lambda digest: ())
+    download, said = record_download(facts, taken, ClassInput(**options), course, lambda digest: ())
     found = []
     for key, each in download.items():
         work = facts.work[key][part]

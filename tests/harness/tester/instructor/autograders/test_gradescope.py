@@ -40,7 +40,8 @@ import tester
 from tester.instructor.results import write_results
 from tester.course.rules.course_rules import load_course
 from labrpc.base.verdict import ASSERTION
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status, Submission
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.submission.submission import Submission
 
 options = dict(zip(sys.argv[2::2], sys.argv[3::2]))
 out, folder = Path(options["--out"]), Path(sys.argv[1])
@@ -70,7 +71,8 @@ write_results.write(Grades(), course, out)
 STOPS = """
 import signal, sys, time
 from pathlib import Path
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status, Submission
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.submission.submission import Submission
 from tester.course.runs.grades_database import Store
 
 options = dict(zip(sys.argv[2::2], sys.argv[3::2]))

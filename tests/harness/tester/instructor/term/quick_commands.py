@@ -26,7 +26,7 @@ from tester.course.runs.jobs_and_outcomes import Outcome, Refusal, Status, Submi
 from tester.course.submission.read_submissions import digest_of
 from tester.course.submission.submission_names import safe_name
 from tester.instructor import grade
-from tester.instructor.grade_request import GradeRequest
+from tester.instructor.grade import GradeRequest
 from tester.instructor.intake.download_names import Owner, owners_in
 from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
 from tester.instructor.results import write_results
