@@ -25,17 +25,17 @@ from tester.course.rules.seeds import HiddenSeeds, Seeds, read_secret, read_seed
 from tester.course.runs.grades_database import FILE as GRADES
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
 from tester.course.runs.progress import GradingProgress
 from tester.course.runs.run_jobs import needed_jobs
 from tester.course.runs.scores import Scale, SubmissionScore
 from tester.course.runs.worker_pool import Limits, LocalPool, Pool
-from tester.course.submission.read_submissions import Taken
+from tester.course.submission.submission import Refusal, Submission
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.worker_count import worker_count
 from tester.instructor.cost_of_runs import choices_table
 from tester.instructor.course_defaults import with_course_defaults
 from tester.instructor.instructor_table import InstructorTable, has_table
+from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.release.drift import drift
 from tester.instructor.results.terminal_tables import points_table, submissions_table

@@ -22,12 +22,13 @@ from tester.course.rules.course_rules import FILE, Course, load_course
 from tester.course.rules.seeds import PublicSeeds, read_seeds
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import check_runs, jobs_of
-from tester.course.runs.jobs_and_outcomes import Outcome, Refusal
+from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.progress import GradingProgress
 from tester.course.runs.scores import SubmissionScore, TestScore, score, shown
 from tester.course.runs.worker_pool import Limits, LocalPool
 from tester.course.submission.hand_in import write_hand_in
-from tester.course.submission.read_submissions import take_folder, uncommitted
+from tester.course.submission.read_submission import take_folder, uncommitted
+from tester.course.submission.submission import Refusal
 from tester.engine.interrupts import STOPPED, stops_on_sigterm
 from tester.engine.worker_count import worker_count
 from tester.parts import PARTS as TITLES

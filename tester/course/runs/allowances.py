@@ -17,7 +17,7 @@ import msgspec
 from msgspec.structs import replace
 
 from tester.course.rules.course_rules import Course
-from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.submission import Submission
 
 __all__ = ["Allowance", "with_slip_days"]
 

@@ -27,7 +27,8 @@ import msgspec
 from labrpc.base.verdict import Verdict
 from labrpc.errors import HarnessError, UsageError
 from tester.course.rules.arrival import Arrival
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.submission.submission import Refusal, Submission
 from tester.judge.old_verdicts import read_old_verdict
 
 if sys.platform != "win32":

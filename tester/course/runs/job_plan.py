@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from labrpc.errors import UsageError
 from tester.course.rules.course_rules import Course
 from tester.course.rules.seeds import Seeds
-from tester.course.runs.jobs_and_outcomes import Job, Submission
+from tester.course.runs.jobs_and_outcomes import Job
+from tester.course.submission.submission import Submission
 from tester.course.submission.submission_names import safe_name
 from tester.parts import packages_of
 

@@ -1,69 +1,20 @@
-"""The data types of a grading: submissions, jobs and their outcomes."""
+"""The data types of a grading: jobs and their outcomes."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
 import msgspec
 
 from tester.base.course_parts import course_races
 from tester.clusters.run import Options
-from tester.course.rules.arrival import Arrival
 from tester.engine.result import Result
 from tester.engine.run_spec import RunSpec
 from tester.engine.status import Status
 
-__all__ = ["Job", "Outcome", "Refusal", "Status", "Submission", "Task"]
-
-
-@dataclass(frozen=True)
-class Submission:
-    """One student's work: the files that are graded.
-
-    Attributes:
-        name: the name of its folder, archive or repository; a valid folder name. In a `Store`, its author's key.
-        digest: SHA-256 of `files` in hex; identical submissions have the same digest.
-        files: relative path with / (`raft/raft.py`) -> content, for the files that students write. Those that
-            were added from the skeleton are below `given_files.GIVEN`.
-        left_out: paths in the submission that are not graded.
-        notes: remarks for the student (`hand-in.zip is an archive and was not opened`).
-        days_late: 0 if it was handed in on time. Where `arrival` has a time, it is derived and not stored.
-        original: the student's name, or that under which it was handed in; "" if that is `name`.
-        parts: the parts that it is graded for; set once it is in a grading.
-        handed_in: the file or folder in the download of a course system; "" if it was in none.
-    """
-
-    name: str
-    digest: str
-    files: Mapping[str, bytes]
-    left_out: tuple[str, ...] = ()
-    notes: tuple[str, ...] = ()
-    days_late: float = 0.0
-    original: str = ""
-    parts: tuple[str, ...] = ()
-    handed_in: str = ""
-    arrival: Arrival = field(default_factory=Arrival)
-
-
-@dataclass(frozen=True)
-class Refusal:
-    """A submission that cannot be graded, and the reason.
-
-    Attributes:
-        name, original, parts, handed_in, days_late, arrival: as in `Submission`. A repair takes over the last three.
-        content: a hash of what was refused, by which the same upload is recognised later; "" if it is unknown.
-    """
-
-    name: str
-    reason: str
-    original: str = ""
-    parts: tuple[str, ...] = ()
-    handed_in: str = ""
-    content: str = field(default="", compare=False)
-    days_late: float = 0.0
-    arrival: Arrival = field(default_factory=Arrival)
+__all__ = ["Job", "Outcome", "Status", "Task"]
 
 
 @dataclass(frozen=True, order=True)

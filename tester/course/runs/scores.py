@@ -22,8 +22,9 @@ from types import MappingProxyType
 from labrpc.errors import UsageError
 from tester.course.rules.course_rules import Course, LateRule, TestRule
 from tester.course.runs.allowances import Allowance
-from tester.course.runs.jobs_and_outcomes import Outcome, Status, Submission
+from tester.course.runs.jobs_and_outcomes import Outcome, Status
 from tester.course.runs.needed_runs import NeededRuns
+from tester.course.submission.submission import Submission
 from tester.engine.status import counts_as
 from tester.parts import packages_of
 

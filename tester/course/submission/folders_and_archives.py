@@ -5,7 +5,7 @@
 An archive is a file, or the content of one that was itself read from an archive.
 
 Nothing is unpacked to disk: contents are read into memory up to a limit, regardless of the sizes in headers. Paths are
-returned unchanged; `tester.course.submission.read_submissions` checks them and decides which files are graded.
+returned unchanged; `tester.course.submission.graded_files` checks them and decides which files are graded.
 """
 
 from __future__ import annotations

@@ -8,8 +8,8 @@ from pathlib import Path
 from labrpc.errors import UsageError
 from labrpc.storage.files import replacing
 from tester.course.commands import on_os_error
-from tester.course.runs.jobs_and_outcomes import Submission
 from tester.course.submission.given_files import own_files
+from tester.course.submission.submission import Submission
 
 __all__ = ["write_hand_in"]
 

@@ -10,8 +10,8 @@ import hashlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
 from tester.course.submission.graded_files import one_line
+from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable, safe_name
 from tester.instructor.intake.download_names import Owner
 

@@ -8,8 +8,8 @@ from decimal import Decimal
 from types import MappingProxyType
 
 from tester.base.pages.markup import Markup, join, tag
-from tester.course.runs.jobs_and_outcomes import Refusal
 from tester.course.runs.scores import SubmissionScore, TestScore, percent, shown
+from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.results.class_table import grade_cells
 from tester.instructor.results.html_elements import Column, anchor, badge, code, link, render, table

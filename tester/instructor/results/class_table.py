@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from tester.course.rules.course_rules import TestRule
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
 from tester.course.runs.scores import SubmissionScore, TestScore, shown
+from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.lists.safe_text import cell, csv_text, is_formula, plain
 from tester.instructor.results.results_json import submission_json
 

@@ -15,8 +15,9 @@ from typing import Any
 from tester.course.rules.course_rules import VISIBILITIES
 from tester.course.rules.days_late import shown_days
 from tester.course.runs.artefacts import NO_REPLAY
-from tester.course.runs.jobs_and_outcomes import Job, Refusal
+from tester.course.runs.jobs_and_outcomes import Job
 from tester.course.runs.scores import SubmissionScore, TestScore, shown
+from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain, plain_lines
 from tester.instructor.results.similar_failures import kinds
 

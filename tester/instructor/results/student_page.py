@@ -6,8 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from tester.base.pages.markup import Markup, join, tag
 from tester.course.runs.artefacts import NO_REPLAY
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Refusal
+from tester.course.runs.jobs_and_outcomes import Job, Outcome
 from tester.course.runs.scores import PartScore, SubmissionScore, TestScore, shown
+from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import plain, plain_lines
 from tester.instructor.results.html_elements import Column, anchor, badge, code, link, passes, points, render, table
 from tester.instructor.results.results_json import (

@@ -10,9 +10,9 @@ from rich.text import Text
 
 from tester.base.text import some
 from tester.course.rules.course_rules import Course
-from tester.course.runs.jobs_and_outcomes import Refusal
 from tester.course.runs.scores import PartScore, SubmissionScore, shown
 from tester.course.submission.given_files import own_files
+from tester.course.submission.submission import Refusal
 from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.results.results_json import days_sentence, signed

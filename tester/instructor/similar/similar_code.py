@@ -18,9 +18,9 @@ from tester.base.shell_words import command_line
 from tester.clusters.options import reference_root
 from tester.course.commands import on_os_error
 from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Submission
 from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.skeleton import skeleton
+from tester.course.submission.submission import Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor.intake.students_in_list import identity_in
 from tester.instructor.lists.safe_text import plain

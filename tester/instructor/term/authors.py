@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from labrpc.errors import UsageError
-from tester.course.runs.jobs_and_outcomes import Refusal
+from tester.course.submission.submission import Refusal
 from tester.course.submission.submission_names import alike
 from tester.instructor.intake.identity import CANVAS, Identity, identity_of
 from tester.instructor.intake.one_for_each_student import Taken, one_of

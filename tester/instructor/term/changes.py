@@ -14,8 +14,8 @@ from tester.base.text import some
 from tester.course.rules.course_rules import Course
 from tester.course.rules.days_late import shown_days
 from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Submission
 from tester.course.runs.scores import PartScore, shown
+from tester.course.submission.submission import Submission
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.term.facts import Facts, Shown, stored_course
 from tester.instructor.term.points import Points, derive

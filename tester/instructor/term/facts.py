@@ -17,8 +17,8 @@ from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import Course
 from tester.course.runs.allowances import Allowance
 from tester.course.runs.grades_database import FILE, Store
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
 from tester.course.runs.scores import Scale
+from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.intake.download_names import Owner
 from tester.instructor.intake.identity import Identity, identity_of, owner_of
 from tester.instructor.intake.one_for_each_student import Taken

@@ -16,7 +16,7 @@ from tester.base.text import some
 from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import Course
 from tester.course.rules.days_late import depends_on_zone
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
+from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.intake.identity import owner_of, team_spelling
 from tester.instructor.intake.late_list import LateList, due_of, has_no_submission, remarks
 from tester.instructor.intake.one_for_each_student import Taken

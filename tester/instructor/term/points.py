@@ -10,8 +10,9 @@ from msgspec import structs
 from tester.base.garbage_collection import collection_paused
 from tester.course.rules.course_rules import Course
 from tester.course.runs.allowances import Allowance, with_slip_days
-from tester.course.runs.jobs_and_outcomes import Outcome, Refusal, Submission
+from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.scores import PartScore, SubmissionScore, score, score_submission
+from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.term.facts import Facts, Work
 
 __all__ = ["Outcomes", "Points", "derive", "missing_students", "without_work"]

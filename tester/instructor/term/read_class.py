@@ -17,12 +17,13 @@ from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import Course
 from tester.course.rules.days_late import shown_days, time_after
 from tester.course.runs.allowances import Allowance
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
 from tester.course.runs.scores import score
-from tester.course.submission.read_submissions import Taken, doubtful, passed_over, take_all
+from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable
 from tester.instructor.intake.identity import identity_of, owner_of, spellings
 from tester.instructor.intake.late_list import LateList, due_of, read_late_lists
+from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.intake.read_download import doubtful, passed_over, take_all
 from tester.instructor.intake.students_in_list import WHO, identity_in, read_names, students_of
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, read_tables

@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
 from tester.course.submission.given_files import own_files
-from tester.course.submission.read_submissions import digest_of
+from tester.course.submission.read_submission import digest_of
+from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.intake.identity import owner_of
 from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.lists.safe_text import plain

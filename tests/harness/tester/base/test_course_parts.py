@@ -12,7 +12,7 @@ from labrpc.errors import UsageError
 from tester.base.course_parts import use_course, use_nearest_course
 from tester.clusters.run import Options, Run
 from tester.course.rules.course_rules import Course, load_course
-from tester.course.submission.read_submissions import take_folder
+from tester.course.submission.read_submission import take_folder
 from tester.course.update.update_tree import update_tree
 from tester.engine import code_fingerprint, graded
 from tester.engine.attempt import attempt

@@ -10,7 +10,8 @@ import msgspec
 
 from labrpc.base.verdict import ASSERTION, Verdict
 from tester.course.rules.course_rules import Course, LateRule, TestRule
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.submission.submission import Refusal, Submission
 
 __all__ = [
     "COURSE",

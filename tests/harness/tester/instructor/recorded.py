@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.submission import Submission
 from tester.instructor.term.authors import by_author
 from tester.instructor.term.facts import Facts
 from tester.instructor.term.matching import Matcher

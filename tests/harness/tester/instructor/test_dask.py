@@ -15,10 +15,11 @@ from tester.course.rules.course_rules import load_course
 from tester.course.rules.seeds import PublicSeeds
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import jobs_of
-from tester.course.runs.jobs_and_outcomes import Outcome, Submission
+from tester.course.runs.jobs_and_outcomes import Outcome
 from tester.course.runs.run_jobs import do_jobs
 from tester.course.runs.worker_pool import LocalPool, Pool
-from tester.course.submission.read_submissions import take_all
+from tester.course.submission.submission import Submission
+from tester.instructor.intake.read_download import take_all
 from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course import short_parts
 from tests.harness.tester.course.a_class import make_class

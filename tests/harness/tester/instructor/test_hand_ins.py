@@ -18,9 +18,10 @@ from tester.cli import app
 from tester.course.submission.given_files import as_run, given_paths, own_files
 from tester.course.submission.hand_in import write_hand_in
 from tester.course.submission.imported_modules import imported_modules, module_of
-from tester.course.submission.read_submissions import take_all, take_folder, uncommitted
+from tester.course.submission.read_submission import take_folder, uncommitted
 from tester.course.submission.skeleton import skeleton
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
+from tester.instructor.intake.read_download import take_all
 from tester.parts import LAB_PARTS, packages_of
 from tests.harness.conftest import ROOT
 from tests.harness.tester.course.a_class import GIT
@@ -149,7 +150,7 @@ def run_in(tree: Path, *arguments: str | Path) -> str:
 
 DIGESTS = """
 import sys
-from tester.course.submission.read_submissions import take_all
+from tester.instructor.intake.read_download import take_all
 print([each.result.digest for part in sys.argv[2:] for each in take_all([f"{sys.argv[1]}/{part}/class"], parts=[part])])
 """
 

@@ -12,7 +12,7 @@ import pytest
 from labrpc.errors import UsageError
 from tester.course.rules.course_rules import Course, course_from
 from tester.course.rules.days_late import depends_on_zone
-from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.submission import Submission
 from tester.instructor.intake.one_for_each_student import Taken
 from tests.harness.tester.instructor.recorded import by_commit
 

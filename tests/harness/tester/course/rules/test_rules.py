@@ -20,9 +20,11 @@ from tester.course.rules.days_late import days_in
 from tester.course.rules.grading_options import graded_here
 from tester.course.rules.seeds import HiddenSeeds, PublicSeeds, read_secret, read_seeds
 from tester.course.runs.job_plan import check_runs, jobs_of
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
-from tester.course.submission.read_submissions import Taken, digest_of, take_all
+from tester.course.submission.read_submission import digest_of
+from tester.course.submission.submission import Refusal, Submission
 from tester.engine.graded import graded_tests
+from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.intake.read_download import take_all
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.instructor.recorded import by_commit, by_file
 

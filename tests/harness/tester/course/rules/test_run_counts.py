@@ -15,7 +15,7 @@ from tester.course.rules.course_rules import Course, course_from
 from tester.course.rules.run_counts import run_count, tuned_table
 from tester.course.rules.seeds import HiddenSeeds
 from tester.course.runs.job_plan import jobs_of
-from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.submission import Submission
 from tester.instructor.cost_of_runs import choices_table, cpu_seconds
 from tester.parts import LAB_PARTS, TABLE
 

@@ -18,7 +18,8 @@ from labrpc.base.verdict import ASSERTION
 from labrpc.errors import UsageError
 from tester.course.rules.course_rules import course_from
 from tester.course.runs.grades_database import FILE, Store
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Refusal, Status, Submission
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
+from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor.term.facts import Facts
 from tests.harness.conftest import ROOT

@@ -18,10 +18,11 @@ from tester.base.cpu_reservation import take_cpu
 from tester.clusters.run import Options, Run
 from tester.course.rules.grading_options import graded_here
 from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status, Submission
+from tester.course.runs.jobs_and_outcomes import Job, Outcome, Status
 from tester.course.runs.run_jobs import RUN_COMPLETED, do_jobs, outcome_of
 from tester.course.runs.worker_pool import Limits, LocalPool, Lost, Task, Worker
-from tester.course.submission.read_submissions import digest_of
+from tester.course.submission.read_submission import digest_of
+from tester.course.submission.submission import Submission
 from tester.engine.interrupts import TIME_LIMIT
 from tester.engine.result import Result
 from tests.harness.tester.course.a_class import ROOT

@@ -7,9 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from tester.course.runs.jobs_and_outcomes import Refusal
 from tester.course.submission import folders_and_archives
-from tester.course.submission.read_submissions import take_all, take_folder
+from tester.course.submission.read_submission import take_folder
+from tester.course.submission.submission import Refusal
+from tester.instructor.intake.read_download import take_all
 from tests.harness.tester.course.a_class import GIT
 from tests.harness.tester.course.handed_in import GOOD, make_folder, one, reason, submission
 from tests.harness.verdicts import golden

@@ -14,12 +14,13 @@ import zipfile
 
 import pytest
 
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
-from tester.course.submission import folders_and_archives, read_submissions
+from tester.course.submission import folders_and_archives
 from tester.course.submission.given_files import as_run
 from tester.course.submission.limited_process import Overrun, apart
-from tester.course.submission.read_submissions import take_all
+from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import is_name
+from tester.instructor.intake import read_download as read_submissions
+from tester.instructor.intake.read_download import take_all
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.course.handed_in import GOOD, make_folder, make_tar, make_zip, one, reason, submission
 from tests.harness.verdicts import golden

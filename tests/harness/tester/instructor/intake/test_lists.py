@@ -12,7 +12,7 @@ import pytest
 
 from labrpc.errors import UsageError
 from tester.course.rules.course_rules import course_from
-from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.submission import Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor.intake.download_names import Owner, owners_in
 from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tester.course.submission.read_submissions import take_all
+from tester.instructor.intake.read_download import take_all
 from tester.instructor.intake.students_in_list import read_names
 from tester.instructor.platforms.classroom50 import all_new
 from tests.harness.tester.instructor.recorded import of_students

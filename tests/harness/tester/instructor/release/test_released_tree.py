@@ -16,10 +16,10 @@ import pytest
 
 from labrpc.base.code_rules import IS_IMPLEMENTED
 from labrpc.base.verdict import Verdict
-from tester.course.runs.jobs_and_outcomes import Submission
-from tester.course.submission.read_submissions import take_all
+from tester.course.submission.submission import Submission
 from tester.course.update.marker import MARKER, Marker, digest_of, marker_in
 from tester.engine.graded import graded_tests
+from tester.instructor.intake.read_download import take_all
 from tester.parts import PARTS
 from tests.harness.conftest import ROOT
 from tests.harness.own_pytest import outside_of_pytest

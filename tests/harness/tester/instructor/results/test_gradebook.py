@@ -15,7 +15,7 @@ from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.rules.course_rules import Course, LateRule
 from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
+from tester.course.submission.submission import Refusal, Submission
 from tester.instructor.results.gradebook import Filled, fill
 from tester.instructor.results.write_results import write
 from tests.harness.tester.course.made_up import FAILED, HARNESS, PASSED, a_rule, outcomes

@@ -27,7 +27,7 @@ from hypothesis import strategies as st
 from labrpc.errors import HarnessError, UsageError
 from tester.base.pages.markup import tag
 from tester.course.rules.course_rules import LateRule
-from tester.course.runs.jobs_and_outcomes import Refusal
+from tester.course.submission.submission import Refusal
 from tester.instructor.lists.safe_text import cell, plain
 from tester.instructor.results.results_folder import MADE, ResultsWriter
 from tester.instructor.results.write_results import write

@@ -19,7 +19,7 @@ from tester.base.course_parts import use_course
 from tester.cli import app
 from tester.course.rules.course_rules import Course
 from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.submission import Submission
 from tester.instructor.similar.fingerprints import Index, functions_in
 from tester.instructor.similar.similar_code import REFERENCE, Comparison, comparisons, pairs_in, similar_line
 from tester.instructor.similar.similar_export import export

@@ -22,8 +22,9 @@ from labrpc.base.verdict import ASSERTION
 from tester.course.rules import course_rules, grading_options
 from tester.course.runs import grades_database
 from tester.course.runs.grades_database import Store
-from tester.course.runs.jobs_and_outcomes import Outcome, Refusal, Status, Submission
-from tester.course.submission.read_submissions import digest_of
+from tester.course.runs.jobs_and_outcomes import Outcome, Status
+from tester.course.submission.read_submission import digest_of
+from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor import grade
 from tester.instructor.grade import GradeRequest

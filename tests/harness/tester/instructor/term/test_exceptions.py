@@ -17,7 +17,7 @@ from tester.course.rules.seeds import HiddenSeeds
 from tester.course.runs.allowances import Allowance, with_slip_days
 from tester.course.runs.grades_database import Store
 from tester.course.runs.job_plan import jobs_of
-from tester.course.runs.jobs_and_outcomes import Submission
+from tester.course.submission.submission import Submission
 from tester.instructor.autograders.gradescope_run import _secret_of_students
 from tester.instructor.results.write_results import write
 from tester.instructor.term.exceptions_list import read_exceptions

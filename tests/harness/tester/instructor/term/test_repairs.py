@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from tester.course.submission.read_submissions import take_all
+from tester.instructor.intake.read_download import take_all
 from tests.harness.tester.course.handed_in import make_folder, make_zip
 from tests.harness.tester.instructor.term.quick_commands import FULL, PARTIAL, File
 

@@ -1,4 +1,4 @@
-"""Reads submissions, which are untrusted: folders, archives, git repositories, or a folder or archive of many.
+"""Finds and reads the submissions of a class: folders, archives, git repositories, or a folder or archive of many.
 
     PATH or PATH@REV --find--> submissions --read, each in its own process--> one Submission or Refusal for each student
 
@@ -8,9 +8,7 @@ What cannot be graded is refused, with a reason; the others are graded.
 
 from __future__ import annotations
 
-import hashlib
 import os
-import shutil
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -20,7 +18,6 @@ from typing import Any
 from labrpc.errors import UsageError
 from tester.course.commands import on_os_error
 from tester.course.runs.grades_database import FILE as GRADES
-from tester.course.runs.jobs_and_outcomes import Refusal, Submission
 from tester.course.submission.folders_and_archives import (
     ARCHIVES,
     MOST_ARCHIVE,
@@ -32,26 +29,26 @@ from tester.course.submission.folders_and_archives import (
     plain_name,
 )
 from tester.course.submission.git_repositories import GitSource, git_folder
-from tester.course.submission.given_files import completed, given_paths, own_files
 from tester.course.submission.graded_files import (
-    MOST_FILES,
     OTHER_ARCHIVES,
-    NothingToGrade,
-    files_of,
     is_passed_over,
     one_line,
 )
-from tester.course.submission.imported_modules import imported_modules, module_of
 from tester.course.submission.limited_process import Overrun, apart
+from tester.course.submission.read_submission import differing_files, in_child, read_files, result_of, take_folder
 from tester.course.submission.skeleton import skeleton
-from tester.course.submission.submission_names import PACKAGES, folder_list, readable, safe_name
+from tester.course.submission.submission import Refusal, Submission
+from tester.course.submission.submission_names import PACKAGES, folder_list, readable
 from tester.instructor.intake.class_archives import ClassArchive, archives_below
 from tester.instructor.intake.download_names import METADATA, Owner, is_download, owners_in, submitters_in
 from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student, one_of
 from tester.instructor.intake.upload_hash import upload_hash
-from tester.parts import packages_of
 
-__all__ = ["MOST_FILES", "Taken", "digest_of", "doubtful", "passed_over", "take_all", "take_folder", "uncommitted"]
+__all__ = [
+    "doubtful",
+    "passed_over",
+    "take_all",
+]
 
 Deadlines = Callable[[str], float | None]
 """The name of a repository's folder -> its deadline in seconds since 1970, or None."""
@@ -113,34 +110,6 @@ def doubtful(taken: Sequence[Taken]) -> list[str]:
         for place, names in among.items()
         if place and (len(names) == 1 if Path(place).is_dir() else len(names) < _FEW)
     ]
-
-
-def take_folder(folder: Path, *, parts: Collection[str] = (), without: Path | None = None) -> Submission | Refusal:
-    """Reads the current files in `folder`, even if it is a git repository with other files in its last commit.
-
-    Args:
-        without: a file at its top that is not part of it.
-    """
-    ignored = without.name if without is not None and without.resolve().parent == folder.resolve() else ""
-    return _take(folder.resolve().name, lambda: FolderSource(folder, ignored), parts).result
-
-
-def uncommitted(folder: Path, submission: Submission, parts: Collection[str]) -> list[str]:
-    """Returns the graded files in `folder` that differ from its last commit; none if it has no commit with work."""
-    if not ((folder / ".git").is_dir() and shutil.which("git")):
-        return []
-    committed = _take(folder.name, lambda: GitSource(folder / ".git"), parts).result
-    return _differing(committed, submission)
-
-
-def digest_of(files: Mapping[str, bytes]) -> str:
-    """The digest of a submission with these files."""
-    digest = hashlib.sha256()
-    for path, content in sorted(files.items()):
-        for part in (path.encode(), content):
-            digest.update(len(part).to_bytes(8, "big"))
-            digest.update(part)
-    return digest.hexdigest()
 
 
 # ------------------------------------------------------------------ finding them
@@ -316,18 +285,18 @@ def _take_archive(path: Path, parts: Collection[str], *, only_downloads: bool) -
     def look() -> dict[str, Any]:
         archive = ClassArchive(path, only_downloads=only_downloads)
         if not archive.names:
-            return _said(lambda: archive_source(path), parts)
+            return read_files(lambda: archive_source(path), parts)
         students = [
             (
                 readable(each),
-                _said(partial(archive.source_of, each), parts) if archive.is_folder(each) else {"loose": True},
+                read_files(partial(archive.source_of, each), parts) if archive.is_folder(each) else {"loose": True},
                 [os.fsencode(path) for path in archive.archives(each)],
             )
             for each in archive.names
         ]
         return {"folder": readable(archive.folder or path.stem), "students": students}
 
-    said = _apart(look)
+    said = in_child(look)
     if "students" not in said:
         yield _taken(name, said)
         return
@@ -397,16 +366,10 @@ def _take_repository(path: Path, parts: Collection[str], rev: str, until: float 
 def _compared(taken: Taken, beside: Submission | Refusal) -> Taken:
     """Adds a note if the working tree differs from the graded commit: the student may have forgotten to commit."""
     result = taken.result
-    if isinstance(result, Refusal) or not (paths := _differing(result, beside)):
+    if isinstance(result, Refusal) or not (paths := differing_files(result, beside)):
         return taken
     note = f"the last commit is graded, but {paths[0]} in the folder differs from it"
     return replace(taken, result=replace(result, notes=(*result.notes, note)))
-
-
-def _differing(first: Submission | Refusal, second: Submission | Refusal) -> list[str]:
-    if isinstance(first, Refusal) or isinstance(second, Refusal):
-        return []
-    return sorted({path for path, _ in own_files(first.files).items() ^ own_files(second.files).items()})
 
 
 def _take_student(folder: Path, parts: Collection[str]) -> Taken:
@@ -414,12 +377,12 @@ def _take_student(folder: Path, parts: Collection[str]) -> Taken:
     name = folder.resolve().name
 
     def look() -> dict[str, Any]:
-        said = _said(lambda: FolderSource(folder), parts)
+        said = read_files(lambda: FolderSource(folder), parts)
         if "nothing" in said:
             said["archives"] = [os.fsencode(path) for path in archives_below(FolderSource(folder))]
         return said
 
-    said = _apart(look)
+    said = in_child(look)
     if said.get("archives"):
         return _take_inner(name, lambda: FolderSource(folder), said["archives"], parts)
     return _taken(name, said)
@@ -448,59 +411,12 @@ def _take_inner(
 
 def _take(name: str, make_source: Callable[[], SubmissionSource], parts: Collection[str]) -> Taken:
     """Reads one submission in its own process."""
-    return _taken(name, _apart(lambda: _said(make_source, parts)))
-
-
-def _apart(look: Callable[[], dict[str, Any]]) -> dict[str, Any]:
-    """What `look` says in a process of its own; a refusal if it raises one, or exceeds the limits."""
-    try:
-        return dict(apart(look))
-    except Refused as error:
-        return {"refused": str(error)}
-
-
-def _said(make_source: Callable[[], SubmissionSource], parts: Collection[str]) -> dict[str, Any]:
-    """Reads one submission; returns plain data, which `_taken` turns into a `Taken` in the parent process."""
-    try:
-        source = make_source()
-        files, left_out, notes = files_of(source, parts)
-        committed_at = source.changed_at(_used(files, parts)) if isinstance(source, GitSource) else None
-        files = completed(files, skeleton())
-        needed = {package for part in parts for package in packages_of(part)} & {path.split("/")[0] for path in files}
-        if added := [path for path in given_paths(files) if path.partition("/")[0] in needed]:
-            notes.append(f"not in the submission, so taken from the skeleton: {', '.join(added)}")
-        return {"files": files, "left_out": left_out, "notes": notes, "committed_at": committed_at}
-    except NothingToGrade as error:
-        return {"refused": one_line(str(error)), "nothing": True}
-    except Refused as error:
-        return {"refused": one_line(str(error))}
-
-
-def _used(files: Mapping[str, bytes], parts: Collection[str]) -> list[str]:
-    """The files that the graded parts may use. Work on a later part does not make them late."""
-    packages = {package for part in parts for package in packages_of(part)}
-    modules = imported_modules(packages, files)
-    return [path for path in files if not parts or path.partition("/")[0] in packages or module_of(path) in modules]
+    return _taken(name, in_child(lambda: read_files(make_source, parts)))
 
 
 def _taken(name: str, said: dict[str, Any]) -> Taken:
-    if "refused" in said:
-        return _refusal(name, said["refused"])
-    files = said["files"]
-    submission = Submission(
-        name=safe_name(name),
-        digest=digest_of(files),
-        files=files,
-        left_out=tuple(said["left_out"]),
-        notes=tuple(said["notes"]),
-        original=_original(name),
-    )
-    return Taken(submission, said["committed_at"])
+    return Taken(result_of(name, said), said.get("committed_at"))
 
 
 def _refusal(name: str, reason: str) -> Taken:
-    return Taken(Refusal(safe_name(name), one_line(reason), _original(name)))
-
-
-def _original(name: str) -> str:
-    return "" if safe_name(name) == name else readable(name)
+    return _taken(name, {"refused": reason})
