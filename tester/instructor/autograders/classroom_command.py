@@ -8,7 +8,8 @@ from typing import Annotated
 import typer
 
 from tester.course.commands import PARTS, names
-from tester.instructor.autograders.classroom_workflow import PLAIN_WORKFLOW, WORKFLOW, write_autograder, write_workflow
+from tester.instructor.platforms.classroom50 import write_autograder
+from tester.instructor.platforms.github import PLAIN_WORKFLOW, WORKFLOW, write_workflow
 
 __all__ = ["register"]
 

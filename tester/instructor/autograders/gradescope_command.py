@@ -15,10 +15,9 @@ from tester.course.rules.course_rules import load_course
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
 from tester.instructor.cost_of_runs import cpu_seconds
 from tester.instructor.course_defaults import with_course_defaults
+from tester.instructor.platforms.gradescope import DEFAULT_CPUS
 
 __all__ = ["register"]
-
-_DEFAULT_CPUS = 0.5
 
 
 def register(app: typer.Typer) -> None:
@@ -74,9 +73,9 @@ def gradescope_command(
         out.write_bytes(content)
         out.chmod(0o600)
     needed = cpu_seconds(rules) / 60
-    if needed / _DEFAULT_CPUS > minutes - 1:
+    if needed / DEFAULT_CPUS > minutes - 1:
         text = (
-            f"a correct submission needs about {needed:.0f} minutes with a whole CPU and {needed / _DEFAULT_CPUS:.0f} "
+            f"a correct submission needs about {needed:.0f} minutes with a whole CPU and {needed / DEFAULT_CPUS:.0f} "
         )
         text += f"with half a CPU, Gradescope's default, but the limit is {minutes}: missing runs are unresolved; use "
         text += "fewer --runs or --parts, or more --minutes"

@@ -7,7 +7,6 @@ If the autograder itself fails, results.json says so in place of a result. Only 
 
 from __future__ import annotations
 
-import datetime
 import hmac
 import json
 import os
@@ -17,20 +16,20 @@ import subprocess
 import sys
 import tempfile
 import traceback
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 from labrpc.errors import HarnessError
 from labrpc.storage.files import replacing
 from tester.course.rules.course_rules import load_course
-from tester.course.rules.days_late import days_between
 from tester.course.runs.grades_database import Store
 from tester.engine.interrupts import STOPPED
+from tester.instructor.platforms.gradescope import days_late, users_in
 from tester.instructor.results.results_json import as_bytes, fault_json
 from tester.instructor.results.write_results import write
 
-__all__ = ["days_late", "main", "run"]
+__all__ = ["main", "run"]
 
 NAME = "submission"
 """The name of the submission here. Gradescope knows who handed it in."""
@@ -86,38 +85,14 @@ def run(root: Path) -> dict[str, Any]:
         return results
 
 
-def days_late(metadata: Path, zone: datetime.tzinfo | None = None) -> float:
-    """The days for which the submission is late, from Gradescope's submission_metadata.json; 0 if they are unknown.
-
-    If there are several due dates, for several students or for an extension, the latest one counts. Days follow the
-    clocks of `zone`.
-    """
-    try:
-        data = json.loads(metadata.read_text(encoding="utf-8"))
-        created = datetime.datetime.fromisoformat(data["created_at"])
-        due = max(_due_dates(data))
-        return days_between(due.timestamp(), due.timestamp() + (created - due).total_seconds(), zone)
-    except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
-        print(f"the submission counts as on time, since its lateness is unknown: {type(error).__name__}: {error}")
-        return 0.0
-
-
 def _secret_of_students(secret: Path, metadata: Path, work: Path) -> Path:
     """A file with a secret for these students alone. All submissions have one name here, so they would share seeds."""
-    try:
-        users = sorted(str(user.get("id") or user["email"]) for user in json.loads(metadata.read_bytes())["users"])
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+    users = users_in(metadata)
+    if users is None:
         print("the submission has the seeds of a trial, since its students are unknown")
         return secret
     (work / "secret").write_text(hmac.digest(secret.read_bytes(), " ".join(users).encode(), "sha256").hex(), "ascii")
     return work / "secret"
-
-
-def _due_dates(data: dict[str, Any]) -> Iterator[datetime.datetime]:
-    for holder in (data, *data.get("users", ())):
-        text = (holder.get("assignment") or {}).get("due_date")
-        if text:
-            yield datetime.datetime.fromisoformat(text)
 
 
 def _within(command: Sequence[str], limit_s: float) -> int:

@@ -29,15 +29,14 @@ from tester.course.rules.course_rules import load_course
 from tester.course.rules.seeds import read_secret
 from tester.course.submission.skeleton import skeleton
 from tester.instructor.instructor_table import without_table
+from tester.instructor.platforms.gradescope import MOST_MINUTES
 from tester.instructor.release.skeleton_files import skeleton_json
 from tester.instructor.results.results_json import as_bytes, fault_json
 
-__all__ = ["LEAST_MINUTES", "MOST_MINUTES", "AutograderSettings", "autograder_zip"]
+__all__ = ["LEAST_MINUTES", "AutograderSettings", "autograder_zip"]
 
 LEAST_MINUTES = 3
 """With less time, hardly anything would be graded."""
-MOST_MINUTES = 40
-"""Gradescope's longest time limit."""
 
 _LONG_AGO = (1980, 1, 1, 0, 0, 0)
 _CODE = (("labrpc", "*"), ("raftlab", "*.py"), ("tester", "*"), ("tests/labs", "*.py"))

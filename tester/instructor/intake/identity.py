@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import functools
-import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from tester.course.submission.folders_and_archives import plain_name
 from tester.course.submission.submission_names import alike, safe_name
-from tester.instructor.intake.download_names import Owner, owners_in
+from tester.instructor.intake.download_names import owners_in
 from tester.instructor.intake.one_for_each_student import Taken
+from tester.instructor.platforms import canvas, moodle
+from tester.instructor.platforms.owner import Owner
 
 __all__ = ["CANVAS", "STEPS", "Id", "Identity", "Spelling", "identity_of", "owner_of", "spellings", "team_spelling"]
 
 Id = tuple[str, str]
 """(kind, value). The kind is a list's column, since a student may have another address in each course system."""
-CANVAS = "canvas user id"
+CANVAS = canvas.ID
 
 Spelling = tuple[int, str, str]
 """(step, what it spells, text)."""
@@ -83,7 +84,7 @@ def identity_of(taken: Taken) -> Identity:
         files=(taken.handed_in,) if taken.handed_in else (),
         participant=owner.number if owner.system == "Moodle" else "",
         is_file=True,
-        is_trial=(owner.system, owner.student) == ("Canvas", "studenttest"),
+        is_trial=(owner.system, owner.student) == ("Canvas", canvas.TEST_STUDENT),
     )
 
 
@@ -112,16 +113,11 @@ def _of_name(name: str) -> list[Spelling]:
     found = [(0, "name", name), (0, "name", safe_name(name)), (1, "name", plain)]
     if "@" in plain:
         return [*found, (2, "id", plain.partition("@")[0])]
-    # Canvas writes the last name first, without blanks. If there is no comma, any word may begin the last name.
-    words = plain.split()
-    joined = (re.sub(r"\W", "", "".join(words[at:] + words[:at])) for at in range(1 if comma else len(words)))
     in_order = f"{first.strip()} {last.strip()}" if comma else plain
-    return [*found, (2, "name", in_order), *((3, "joined", each) for each in joined)]
+    return [*found, (2, "name", in_order), *((3, "joined", each) for each in canvas.joined_names(plain))]
 
 
 @functools.cache
 def team_spelling(name: str, *, is_canvas: bool = False) -> str:
-    """What is left of a team's name in that of its file. Canvas keeps only letters and digits, and Moodle more."""
-    if is_canvas:
-        return re.sub(r"[\W_]", "", alike(name))
-    return alike(re.sub(r"amp;|[&<>\"`|':\\/]", "", name.replace("_", " ")))
+    """Returns what is left of a team's name in the name of its file."""
+    return canvas.team_spelling(name) if is_canvas else moodle.team_spelling(name)

@@ -7,23 +7,20 @@ from __future__ import annotations
 
 import contextlib
 import datetime
-import json
 import math
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 from labrpc.errors import UsageError
-from tester.base.stored_files import decoded
 from tester.base.text import some
 from tester.course.rules.arrival import Arrival
 from tester.course.rules.course_rules import Course
 from tester.course.rules.days_late import DAY_S, days_between, days_in, depends_on_zone, in_zone
 from tester.instructor.intake.students_in_list import EXPORTED, TEAM, WHO, name_in
-from tester.instructor.lists.spreadsheet import SheetRow, Table, list_bytes, read_tables
-from tester.instructor.platforms.upload_steps import CANVAS_LATE_POLICY
+from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
+from tester.instructor.platforms import canvas, gradescope, moodle
 
 __all__ = ["EXTENSION", "LateList", "due_of", "extension_in", "has_no_submission", "read_late_lists", "remarks"]
 
@@ -32,19 +29,8 @@ _MOST_DAYS = 10_000
 EXTENSION = "extension"
 _DAYS = ("days late", "late days")
 _TIMES = ("timestamp", "submission time", "submission timestamp", "submitted at")
-_LATENESS = "lateness h m s"
-"""Gradescope's, with extensions."""
-_SECONDS = "seconds late"
-"""Canvas's."""
-_DEDUCTED, _UNCOUNTED = "points deducted", "late without a time"
-"""Further cells of an entry in Canvas's list; see `_cells_of_entry`."""
-_STATUS, _MODIFIED = "status", "last modified submission"
-"""Moodle's. The status says how late it is, with extensions; the time has no offset from UTC."""
-_MOODLES_TIMES = ("%A, %d %B %Y, %I:%M %p", "%A, %B %d, %Y, %I:%M %p", "%A, %d %B %Y, %H:%M")
-_SOURCES = ((_LATENESS,), (_MODIFIED,), (_SECONDS,), _DAYS, _TIMES)
+_SOURCES = ((gradescope.LATENESS,), (moodle.MODIFIED,), (canvas.SECONDS_LATE,), _DAYS, _TIMES)
 """The columns that may say how late somebody is. The first that a list has decides."""
-_IN_STATUS = re.compile(r"((?:\d+ (?:years?|weeks?|days?|hours?|mins?|secs?) ?)+)late")
-_UNITS_S = {"year": 365 * DAY_S, "week": 7 * DAY_S, "day": DAY_S, "hour": 3600.0, "min": 60.0, "sec": 1.0}
 
 
 @dataclass(frozen=True)
@@ -109,7 +95,9 @@ def extension_in(
 
 def has_no_submission(row: SheetRow) -> bool:
     """Whether Moodle, Gradescope or Canvas says in this line that nothing was handed in."""
-    return row.cells.get(_STATUS, "").startswith(("No submission", "Missing")) or row.cells.get(_SECONDS) == ""
+    return (
+        moodle.has_no_submission(row) or gradescope.has_no_submission(row) or row.cells.get(canvas.SECONDS_LATE) == ""
+    )
 
 
 def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
@@ -119,12 +107,12 @@ def remarks(named: Sequence[tuple[str, SheetRow]], course: Course) -> list[str]:
         return some([*dict.fromkeys(name for name, row in named if has(row))])
 
     said = []
-    if drafts := names(lambda row: row.cells.get(_STATUS, "").startswith(("Draft", "Reopened"))):
+    if drafts := names(moodle.is_draft):
         said.append(f"Moodle has the work of {drafts} as a draft or reopened; it is graded like any other")
-    if course.late.percent_per_day and (charged := names(lambda row: row.cells.get(_DEDUCTED))):
+    if course.late.percent_per_day and (charged := names(lambda row: row.cells.get(canvas.DEDUCTED))):
         text = f"Canvas's own late policy deducts points from {charged}, and so does [late] in course.toml"
-        said.append(f"{text}; remove [late], or {CANVAS_LATE_POLICY}")
-    if course.late.percent_per_day and (marked := names(lambda row: row.cells.get(_UNCOUNTED))):
+        said.append(f"{text}; remove [late], or {canvas.LATE_POLICY}")
+    if course.late.percent_per_day and (marked := names(lambda row: row.cells.get(canvas.UNCOUNTED))):
         text = f"Canvas has the status Late for {marked}, but no days, so nothing is deducted"
         said.append(f"{text}; enter the days beside that status, and save the list again")
     return said
@@ -136,7 +124,7 @@ def read_late_lists(path: Path, course: Course) -> Iterator[LateList]:
     Raises:
         UsageError: the file cannot be read, a line is invalid, or it has times but the course has no due date.
     """
-    for table in _from_canvas(path) or read_tables(
+    for table in canvas.read_submissions(path) or read_tables(
         path,
         "--submitted",
         _header_in(path),
@@ -167,7 +155,7 @@ def _late_list(path: Path, table: Table, course: Course) -> LateList:
             lines.append((row, arrival, days if at is None else 0.0))
         elif days:
             raise UsageError(f"{row.where}: somebody is late, but the line has no name")
-    is_whole_class = source in (_LATENESS, _SECONDS, _MODIFIED, "submission timestamp")
+    is_whole_class = source in (gradescope.LATENESS, canvas.SECONDS_LATE, moodle.MODIFIED, "submission timestamp")
     empty = [name_in(row) for row, *_ in lines if not is_whole_class and not row.cells.get(source)]
 
     def is_known(column: str) -> bool:
@@ -180,7 +168,7 @@ def _late_list(path: Path, table: Table, course: Course) -> LateList:
 def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
     def is_header(columns: Sequence[str]) -> bool:
         has = set(columns)
-        if {"id", "section"} <= has and ("student" in has or {"lastname", "firstname"} <= has):
+        if canvas.is_gradebook(has) and ("student" in has or {"lastname", "firstname"} <= has):
             raise UsageError(
                 f"{path} is the gradebook of Canvas, which does not say when work was handed in: write a list with the "
                 "columns name,days_late, or save what Canvas's API says of the assignment's submissions"
@@ -190,46 +178,6 @@ def _header_in(path: Path) -> Callable[[Sequence[str]], bool]:
         return not has.isdisjoint((*WHO, *TEAM)) and any(map(has.intersection, _SOURCES))
 
     return is_header
-
-
-def _from_canvas(path: Path) -> list[Table]:
-    """The list of an assignment's submissions as Canvas's API gives it to a browser; empty for other files.
-
-    It comes in pages, which may follow each other in the file.
-    """
-    rows: list[SheetRow] = []
-    try:
-        rest = decoded(list_bytes(path, "--submitted")).strip()
-        while rest:
-            rest = rest.removeprefix("while(1);")  # Canvas puts it there for browsers
-            page, end = json.JSONDecoder().raw_decode(rest)
-            rest = rest[end:].lstrip()
-            for entry in page:
-                rows.append(SheetRow(f"{path}, entry {len(rows) + 1}", _cells_of_entry(entry)))
-    except (ValueError, LookupError, TypeError, AttributeError):
-        return []
-    columns = ("user id", "name", _SECONDS)
-    return [Table(columns, tuple(rows), columns)] if rows else []
-
-
-def _cells_of_entry(entry: dict[str, Any]) -> dict[str, str]:
-    """Follows `Tardiness` in Canvas's app/models/submission.rb.
-
-    `seconds_late` counts from the due date even if the work is excused, or has the status Extended, None, Missing or a
-    custom one. Only `late` says whether it counts. Under the status Late, it is the time that the instructor entered.
-    """
-    status, at = entry.get("late_policy_status"), entry.get("submitted_at")
-    is_waived = entry.get("late") is False or status not in (None, "late")
-    is_waived |= bool(entry.get("excused") or entry.get("custom_grade_status_id"))
-    seconds = 0 if is_waived else entry["seconds_late"]
-    return {
-        "user id": str(entry["user_id"]),
-        "name": (entry.get("user") or {}).get("sortable_name", ""),
-        _SECONDS: str(seconds) if at else "",
-        "submitted at": str(at) if at and status != "late" else "",
-        _DEDUCTED: str(entry.get("points_deducted") or ""),
-        _UNCOUNTED: "yes" if at and status == "late" and not seconds else "",
-    }
 
 
 def _span(
@@ -256,10 +204,8 @@ def _span(
 
 
 def _handed_in_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
-    for form in _MOODLES_TIMES:
-        with contextlib.suppress(ValueError):
-            text = " ".join(row.cells.get(_MODIFIED, "").split())
-            return datetime.datetime.strptime(text, form).replace(tzinfo=zone).timestamp()
+    if (at := moodle.modified_at(row, zone)) is not None:
+        return at
     with contextlib.suppress(UsageError):
         return _timestamp(row.first(_TIMES), row.where, zone)
     return None
@@ -267,25 +213,14 @@ def _handed_in_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
 
 def _seconds_late(row: SheetRow, source: str) -> float:
     """The seconds in a line of a course system. An empty cell means on time."""
-    if source == _MODIFIED:
-        return _seconds_in_status(row.cells.get(_STATUS, ""))
+    if source == moodle.MODIFIED:
+        return min(moodle.seconds_late(row), _MOST_DAYS * DAY_S)
     text = row.cells.get(source)
     if not text:
         return 0.0
-    if source == _SECONDS:
+    if source == canvas.SECONDS_LATE:
         return _number(text, row.where, "seconds", _MOST_DAYS * DAY_S)
-    if found := re.fullmatch(r"(\d{1,5}):(\d\d):(\d\d)", text):
-        return int(found[1]) * 3600 + int(found[2]) * 60 + int(found[3])
-    raise UsageError(f"{row.where}: {text[:40]!r} is not a lateness like 13:05:00, in hours, minutes and seconds")
-
-
-def _seconds_in_status(status: str) -> float:
-    """Moodle's `Submitted for grading - 1 day 2 hours late`. It leaves out all but two units, so a second is added."""
-    found = _IN_STATUS.search(status)
-    if found is None:
-        return 0.0
-    parts = re.findall(r"(\d+) ([a-z]+?)s? ", found[1])
-    return min(sum(int(count) * _UNITS_S[unit] for count, unit in parts) + 1, _MOST_DAYS * DAY_S)
+    return gradescope.seconds_late(row)
 
 
 def _number(text: str, where: str, unit: str, most: float) -> float:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from tester.course.submission.graded_files import one_line
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import readable, safe_name
-from tester.instructor.intake.download_names import Owner
+from tester.instructor.platforms.owner import Owner
 
 __all__ = ["Taken", "one_for_each_student", "one_of"]
 

@@ -40,9 +40,11 @@ from tester.course.submission.skeleton import skeleton
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import PACKAGES, folder_list, readable
 from tester.instructor.intake.class_archives import ClassArchive, archives_below
-from tester.instructor.intake.download_names import METADATA, Owner, is_download, owners_in, submitters_in
+from tester.instructor.intake.download_names import is_download, owners_in
 from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student, one_of
 from tester.instructor.intake.upload_hash import upload_hash
+from tester.instructor.platforms.gradescope import METADATA, submitters_in
+from tester.instructor.platforms.owner import Owner
 
 __all__ = [
     "doubtful",

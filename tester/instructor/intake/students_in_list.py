@@ -12,6 +12,7 @@ from tester.course.submission.submission_names import alike
 from tester.instructor.intake.identity import CANVAS, Identity
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow, read_tables
+from tester.instructor.platforms import canvas, github, gradescope, moodle
 from tester.instructor.platforms.classroom50 import ROSTER, names_in_roster
 
 __all__ = ["EXPORTED", "TEAM", "WHO", "identity_in", "name_in", "numbers_in", "read_names", "students_of"]
@@ -23,24 +24,15 @@ _OTHERS = (
     "email", "email address", "e mail", "sid", "sis user id", "sis login id", "login", "username", "user name",
     "id number", "student id", "github username", "student repository name", "roster identifier", "login id",
 )  # fmt: skip
-_NUMBERS = {
-    "identifier": "Moodle", "canvas user id": "Canvas", "id": "Canvas", "user id": "Canvas",
-    "submission id": "Gradescope",
-}  # fmt: skip
+_NUMBERS = {column: system.NAME for system in (moodle, canvas, gradescope) for column in system.NUMBER_COLUMNS}
 """Columns with the numbers that a course system puts into the names of hand-ins. The first of a system counts."""
 WHO = frozenset((*_NAMES, *_FIRST, *_LAST, *_OTHERS, *_NUMBERS))
 """The columns that say who a line is about."""
 TEAM = ("team", "team name", "group", "group name")
 """The columns that say in which team a student is."""
-EXPORTED = re.compile(
-    r"status|(maximum )?grade|scale|grade can be changed|last modified .*|feedback comments|online text|marker"
-    r"|marking workflow.*|sections?( name)?|total score|max points|submission (time|count)|view count|.* pts"
-    r"|assignment (name|url)|(starter code|student repository) url|points (awarded|available)|github id"
-    r"|(canvas )?group id|marker \d+|allow submissions from|due date|cut off date"
-)
+EXPORTED = re.compile("|".join(system.OTHER_COLUMNS for system in (moodle, canvas, gradescope, github)))
 """The other columns that course systems write. Any further one was added by somebody who expects it to count."""
 
-_REPOSITORY = "student repository name"
 _NOTHING = ("", "-", "n/a")
 
 _STUDENT = ("student", "roster identifier", "identifier")
@@ -61,8 +53,8 @@ def identity_in(row: SheetRow) -> Identity:
     names = [cells.get(column, "") for column in _NAMES]
     if row.first(_FIRST) and row.first(_LAST):
         names += [f"{row.first(_FIRST)} {row.first(_LAST)}", f"{row.first(_LAST)}, {row.first(_FIRST)}"]
-    ids = [(column, alike(cells.get(column, ""))) for column in _OTHERS if column != _REPOSITORY]
-    files = cells.get(_REPOSITORY), "Gradescope" in numbers and f"submission_{numbers['Gradescope']}"
+    ids = [(column, alike(cells.get(column, ""))) for column in _OTHERS if column != github.REPOSITORY]
+    files = cells.get(github.REPOSITORY), gradescope.NAME in numbers and gradescope.folder_of(numbers[gradescope.NAME])
     return Identity(
         name=name_in(alone),
         where=row.where,
@@ -72,20 +64,13 @@ def identity_in(row: SheetRow) -> Identity:
         hints=tuple(filter(None, map(cells.get, _NUMBERS))),
         participant=numbers.get("Moodle", ""),
         is_in_a_team=bool(row.first(TEAM)),
-        is_trial="Canvas" in numbers and _is_test_student(row),
+        is_trial="Canvas" in numbers and canvas.is_test_student(name_in(row), row),
     )
-
-
-def _is_test_student(row: SheetRow) -> bool:
-    """Canvas translates the name of its test student. The login is a SHA-1 hash, and there is no SIS ID."""
-    login = row.first(("sis login id", "login id"))
-    is_hash = re.fullmatch(r"[0-9a-f]{40}", login) is not None and row.cells.get("sis user id") == ""
-    return name_in(row).lower() in ("student, test", "test student") or is_hash
 
 
 def students_of(rows: Iterable[SheetRow]) -> list[SheetRow]:
     """Returns the rows without those that Canvas adds to a gradebook above its students."""
-    return [row for row in rows if name_in(row).lower() not in ("", "points possible")]
+    return [row for row in rows if name_in(row).lower() not in ("", canvas.POINTS_POSSIBLE)]
 
 
 def numbers_in(row: SheetRow) -> dict[str, str]:
@@ -93,7 +78,7 @@ def numbers_in(row: SheetRow) -> dict[str, str]:
     numbers: dict[str, str] = {}
     for column, system in _NUMBERS.items():
         found = re.fullmatch(r"(?:\S+ )?(\d+)", row.cells.get(column, ""))
-        if found and (column != "id" or "section" in row.cells):  # not only Canvas has an ID
+        if found and (column != "id" or canvas.is_gradebook(row.cells)):  # not only Canvas has an ID
             numbers.setdefault(system, found[1])
     return numbers
 

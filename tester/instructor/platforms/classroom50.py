@@ -1,20 +1,27 @@
-"""The names of students whose work is in repositories called CLASSROOM-ASSIGNMENT-ACCOUNT, as in Classroom 50.
+"""What the lab assumes of Classroom 50: its download, its roster, and its autograder.
 
-Each of the three may contain hyphens, so only the name of the download's folder says where the account begins; see
-`tester.instructor.intake.download_names`. In another folder, a student has another name in each assignment.
+    ds-2a_submissions_2026_10_02_T_08_30_00/ds-2a-zoe     a repository: the classroom, the assignment, the account
+
+Each of the three may contain hyphens, so only the name of the download's folder says where the account begins. In
+another folder, a student has another name in each assignment. `tester.course.check.classroom50_result` has the format
+in which it takes points.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+import json
+from collections.abc import Collection, Iterable, Sequence
 from itertools import takewhile
+from pathlib import Path
 
 from labrpc.errors import UsageError
 from tester.course.submission.submission_names import alike
 from tester.instructor.lists.safe_text import plain
 from tester.instructor.lists.spreadsheet import SheetRow
+from tester.instructor.platforms import github
+from tester.instructor.platforms.owner import Owner
 
-__all__ = ["ROSTER", "all_new", "names_in_roster"]
+__all__ = ["ROSTER", "all_new", "names_in_roster", "owners_in", "write_autograder"]
 
 ROSTER = frozenset(("username", "first name", "last name"))
 """Columns of Classroom 50's roster.csv and scores.csv."""
@@ -53,3 +60,56 @@ def all_new(names: Collection[str], earlier: Collection[str]) -> list[str]:
         + "; if these are the same students, grade each part again with --only, and either with --names or from a "
         + f"folder that is called as its repositories begin: {plain(assignment) or 'ASSIGNMENT'}-submissions"
     ]
+
+
+def owners_in(names: Iterable[str], folder: str) -> dict[str, Owner]:
+    """Returns the owner of each repository in `folder`, if that is a download of Classroom 50."""
+    return github.owners_in(names, folder, r"_submissions_\d{4}_\d\d_\d\d_T_\d\d_\d\d_\d\d")
+
+
+_AUTOGRADER = '''\
+"""Grades a submission as `tester check` does. Classroom 50 runs this in the student's repository."""
+
+import subprocess
+import sys
+import tempfile
+
+OPTIONS = {options}
+MINUTES = {minutes}
+
+
+def install(folder):
+    """Installs the lab in a new environment; returns its Python."""
+    python = folder + "/bin/python"
+    subprocess.run([sys.executable, "-I", "-m", "venv", folder], check=True)
+    subprocess.run([python, "-I", "-m", "pip", "install", "-q", "-c", "constraints.txt", "-e", "."], check=True)
+    return python
+
+
+def grade(python):
+    """Writes result.json; returns 0, or another exit code if there are no points to report."""
+    with subprocess.Popen([python, "-m", "tester", "check", "--github", *OPTIONS]) as check:
+        try:
+            check.wait(MINUTES * 60)
+        except subprocess.TimeoutExpired:
+            check.terminate()
+    # There are points to report also if some are lost (1) or the time is over (130).
+    return 0 if check.returncode in (0, 1, 130) else check.returncode
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as environment:
+        sys.exit(grade(install(environment)))
+'''
+
+
+def write_autograder(tree: Path, out: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
+    """Writes Classroom 50's autograder.py for the students' tree `tree` into the folder `out`; returns its path.
+
+    Raises:
+        UsageError: as for `github.write_workflow`.
+    """
+    options = github.check_options(tree, parts, runs, needs="classroom50_result.py")
+    return github.write_new(
+        out / "autograder.py", _AUTOGRADER.format(options=json.dumps(options), minutes=minutes), force
+    )

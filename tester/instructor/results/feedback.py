@@ -20,6 +20,7 @@ from tester.instructor.intake.download_names import owners_in
 from tester.instructor.intake.students_in_list import name_in, numbers_in
 from tester.instructor.lists.archives import packed
 from tester.instructor.lists.spreadsheet import SheetRow
+from tester.instructor.platforms import moodle
 from tester.instructor.results.class_page import REPORT
 
 __all__ = ["Reports", "name_for_canvas", "name_for_moodle", "with_summary"]
@@ -81,11 +82,10 @@ def name_for_moodle(row: SheetRow, score: SubmissionScore) -> str:
     worksheet's number of a member could be that of another team.
     """
     who, number = name_in(row), numbers_in(row).get("Moodle", "")
-    if row.cells.get("group"):  # only the worksheet of an assignment for teams has this column
+    if moodle.is_for_teams(row):
         owner = next((each for each in owners_in(_files(score)).values() if each.system == "Moodle"), None)
         who, number = (owner.student, owner.number) if owner else ("", "")
-    name = " ".join(re.findall(r"[^\W_]+", who))[:60] or "Participant"  # Moodle splits at _ and /
-    return f"{name}_{number}_assignsubmission_file_report.zip" if number else ""
+    return moodle.report_name(who, number) if number else ""
 
 
 def name_for_canvas(row: SheetRow, score: SubmissionScore) -> str:

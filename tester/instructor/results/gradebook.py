@@ -26,7 +26,7 @@ from tester.instructor.intake.students_in_list import WHO, identity_in, name_in,
 from tester.instructor.lists.archives import zipped
 from tester.instructor.lists.safe_text import csv_text, plain
 from tester.instructor.lists.spreadsheet import SheetRow, Table, read_tables
-from tester.instructor.platforms.upload_steps import steps_in_canvas, steps_in_moodle
+from tester.instructor.platforms import canvas, moodle
 from tester.instructor.results.feedback import Reports, name_for_canvas, name_for_moodle, with_summary
 from tester.instructor.results.results_folder import is_edited, keep_copy
 from tester.instructor.results.unrun_work import unrun_causes, unrun_lines
@@ -35,15 +35,6 @@ from tester.instructor.term.facts import open_grading
 from tester.instructor.term.teams import best_reading
 
 __all__ = ["Filled", "fill", "register"]
-
-_MOODLE = {"identifier", "grade", "last modified grade"}
-_MOODLES_MOST = "maximum grade"
-_MOODLES_LOCK = "grade can be changed"
-_MOODLES_COMMENT = "feedback comments"
-_CANVAS = {"id", "section"}
-_CANVAS_MOST = "points possible"
-_ASSIGNMENT = re.compile(r".*\(\d+\)\s*", re.DOTALL)
-"""Canvas writes the number of an assignment behind its name."""
 
 
 @dataclass(frozen=True)
@@ -138,12 +129,12 @@ def fill(
         rows = students_of(table.rows)
         keys_of_rows = upload.match(rows, teams)
         at = _column(table, column, parts, gradebook)
-        heads = [row for row in table.rows if row.written[0].strip().lower() == _CANVAS_MOST]
-        is_moodle = _MOODLE.issubset(table.columns)
+        heads = [row for row in table.rows if row.written[0].strip().lower() == canvas.POINTS_POSSIBLE]
+        is_moodle = moodle.is_worksheet(table.columns)
         scale = Scale(tuple(sorted(parts)), None if most is None else Decimal(str(most)), is_capped=is_moodle)
         _check_most(table, at, heads, scale.most(of))
         upload.set_scale(scale)
-        if with_reports and not is_moodle and not _CANVAS.issubset(table.columns):
+        if with_reports and not is_moodle and not canvas.is_gradebook(table.columns):
             raise UsageError(
                 f"--feedback needs Moodle's grading worksheet or Canvas's gradebook, and {gradebook} is neither; "
                 f"hand out the reports in {grades / 'submissions'} yourself"
@@ -178,8 +169,8 @@ def fill(
         if why := reports.add(row, score) if with_reports else "":
             left_out.append(f"{name}: no report, since {why}")
         line = row.written
-        if is_moodle and _MOODLES_COMMENT in table.columns:
-            comment = table.columns.index(_MOODLES_COMMENT)
+        if is_moodle and moodle.COMMENT in table.columns:
+            comment = table.columns.index(moodle.COMMENT)
             summary = with_summary(line[comment], score, grade, has_report=with_reports and not why)
             line = _with(line, comment, summary)
         filled[row.where] = _with(line, at, shown(new))
@@ -199,7 +190,7 @@ def fill(
     ]
     lines = [table.written, *(row.written for row in heads)]
     lines += [filled[row.where] for row in table.rows if row.where in filled]
-    kept = _kept(table, at)
+    kept = canvas.columns_to_upload(table, at) if canvas.is_gradebook(table.columns) else range(len(table.columns))
     return Filled(
         lines=tuple(tuple(line[each] for each in kept) for line in lines),
         column=table.written[at],
@@ -216,12 +207,10 @@ def fill(
 def _steps(table: Table, at: int, scores: Iterable[SubmissionScore], *, has_reports: bool) -> list[str]:
     """Returns the steps in the course system that `table` is from; none for another list."""
     is_late = any(score.deduction for score in scores)
-    if _MOODLE.issubset(table.columns):
-        has_workflow = "marking workflow state" in table.columns
-        return steps_in_moodle(has_reports=has_reports, has_deductions=is_late, has_workflow=has_workflow)
-    if _CANVAS.issubset(table.columns):
-        is_by_hand = any(row.written[at].strip() and not any(row.written[:2]) for row in table.rows[:2])
-        return steps_in_canvas(has_reports=has_reports, has_deductions=is_late, is_posted_by_hand=is_by_hand)
+    if moodle.is_worksheet(table.columns):
+        return moodle.steps(table, has_reports=has_reports, has_deductions=is_late)
+    if canvas.is_gradebook(table.columns):
+        return canvas.steps(table, at, has_reports=has_reports, has_deductions=is_late)
     return []
 
 
@@ -232,7 +221,7 @@ def _with(line: tuple[str, ...], at: int, text: str) -> tuple[str, ...]:
 def _why_kept(row: SheetRow, at: int) -> str:
     """Why a student's cell must stay as it is; "" if it may get points. Canvas writes EX for who is excused."""
     text = row.written[at].strip()
-    if row.cells.get(_MOODLES_LOCK, "").lower() == "no":
+    if moodle.is_locked(row):
         return "Moodle says that the grade cannot be changed"
     return f"the cell says {plain(text)!r}" if text not in ("", "-") and _number(text) is None else ""
 
@@ -262,11 +251,11 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
         if names.count(column) != 1:
             raise UsageError(f"{gradebook} has no column {column!r}; there are {', '.join(filter(None, names))}")
         return names.index(column)
-    if set(table.columns) >= _MOODLE:
-        return table.columns.index("grade")
+    if moodle.is_worksheet(table.columns):
+        return table.columns.index(moodle.GRADE)
     found = [place for place, name in enumerate(names) if any(part.lower() in name.lower() for part in parts)]
     if len(found) != 1:
-        which = ", ".join(name for name in names if _ASSIGNMENT.fullmatch(name)) or ", ".join(filter(None, names))
+        which = ", ".join(name for name in names if canvas.is_assignment(name)) or ", ".join(filter(None, names))
         raise UsageError(
             f"which column of {gradebook} is for the points of {', '.join(parts)}? Add --column with one of: {which}"
         )
@@ -275,9 +264,9 @@ def _column(table: Table, column: str, parts: Sequence[str], gradebook: Path) ->
 
 def _check_most(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -> None:
     """Checks that a full score is one in the course system, too."""
-    if _MOODLE.issubset(table.columns) and "scale" in table.columns:
+    if moodle.is_worksheet(table.columns) and moodle.has_scale(table):
         raise UsageError("Moodle grades this assignment on a scale, and skips numbers; set its type of grade to Point")
-    texts = [row.written[at] for row in heads] or [row.cells.get(_MOODLES_MOST, "") for row in table.rows[:1]]
+    texts = [row.written[at] for row in heads] or [row.cells.get(moodle.MAXIMUM, "") for row in table.rows[:1]]
     for text in texts:
         most = _number(text)
         if most is not None and most != of:
@@ -285,13 +274,6 @@ def _check_most(table: Table, at: int, heads: Sequence[SheetRow], of: Decimal) -
                 f"{table.written[at]!r} is out of {shown(most)} points, but the points are out of {shown(of)}: change "
                 f"that in the course system, or scale them with --of {shown(most)}"
             )
-
-
-def _kept(table: Table, at: int) -> list[int]:
-    """The columns to upload. Of Canvas's only this assignment's: the others may have changed since the export."""
-    if not _CANVAS.issubset(table.columns):
-        return list(range(len(table.columns)))
-    return [*range(table.columns.index("section") + 1), at]
 
 
 _FROM_COURSE = ("gradebook", "feedback", "column", "of", "names", "missing_as_zero")

@@ -19,10 +19,10 @@ from tester.course.runs.allowances import Allowance
 from tester.course.runs.grades_database import FILE, Store
 from tester.course.runs.scores import Scale
 from tester.course.submission.submission import Refusal, Submission
-from tester.instructor.intake.download_names import Owner
 from tester.instructor.intake.identity import Identity, identity_of, owner_of
 from tester.instructor.intake.one_for_each_student import Taken
 from tester.instructor.lists.safe_text import plain
+from tester.instructor.platforms.owner import Owner
 from tester.instructor.term.roster import Roster, Student, Team
 
 __all__ = ["SECOND", "Exceptions", "Facts", "Shown", "Work", "open_grading", "stored_course"]

@@ -18,7 +18,7 @@ from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.check.github_report import GitHubReport
 from tester.course.runs.scores import score_submission
-from tester.instructor.autograders.classroom_workflow import PLAIN_WORKFLOW, WORKFLOW
+from tester.instructor.platforms.github import PLAIN_WORKFLOW, WORKFLOW
 from tests.harness.solutions import plant_mutant
 from tests.harness.tester.course.made_up import FAILED, PASSED, a_rule, outcomes, submission
 from tests.harness.tester.instructor.release.a_tree import students_tree

@@ -22,8 +22,8 @@ from typer.testing import CliRunner
 from labrpc.errors import UsageError
 from tester.cli import app
 from tester.course.rules.grading_options import graded_here
-from tester.instructor.autograders.gradescope_run import days_late
 from tester.instructor.autograders.gradescope_zip import AutograderSettings, autograder_zip
+from tester.instructor.platforms.gradescope import days_late
 from tester.instructor.results.results_json import fault_json
 from tests.harness.conftest import ROOT
 from tests.harness.tester.instructor.autograders.gradescope_format import assert_is_gradescope

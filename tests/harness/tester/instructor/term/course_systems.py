@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from functools import cached_property
 
-from tester.instructor.intake.download_names import Owner
+from tester.instructor.platforms.owner import Owner
 from tests.harness.tester.instructor.term.plain_term import DAY, Row
 from tests.harness.tester.instructor.term.quick_commands import File
 

@@ -28,8 +28,9 @@ from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import safe_name
 from tester.instructor import grade
 from tester.instructor.grade import GradeRequest
-from tester.instructor.intake.download_names import Owner, owners_in
+from tester.instructor.intake.download_names import owners_in
 from tester.instructor.intake.one_for_each_student import Taken, one_for_each_student
+from tester.instructor.platforms.owner import Owner
 from tester.instructor.results import write_results
 from tester.instructor.results.gradebook import Filled, fill
 from tester.instructor.term import read_class, todays_rules

@@ -1,26 +1,45 @@
-"""Writes the files with which GitHub grades each push in a student's repository.
+"""What the lab assumes of GitHub: the download of a class, and the workflows that grade each push.
+
+    lab-2a-submissions/lab-2a-zoe     a repository in a download: the assignment, then the account
 
     push --> tester check --github --> plain GitHub Actions: a status beside the commit
                                    --> Classroom 50: result.json, which it publishes and collects
                                    --> GitHub Classroom, which is retired: its reporter
 
-They use public seeds: students can read and change all that runs in their repositories.
+Workflows use public seeds: students can read and change all that runs in their repositories. The side that runs there
+is `tester.course.check`. Sources: the documentation of GitHub Actions, and of the reporter that `_CLASSROOM` names.
 """
 
 from __future__ import annotations
 
-import json
-from collections.abc import Sequence
+import re
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from labrpc.errors import UsageError
 from raftlab.labs import is_small_lab
 from tester.course.commands import on_os_error
 from tester.course.rules.course_rules import FILE, load_course
+from tester.course.submission.folders_and_archives import plain_name
+from tester.course.submission.submission_names import readable
 from tester.course.update.changes import WORKFLOWS
 from tester.course.update.marker import MARKER, marker_in
+from tester.instructor.platforms.owner import Owner
 
-__all__ = ["PLAIN_WORKFLOW", "WORKFLOW", "write_autograder", "write_workflow"]
+__all__ = [
+    "OTHER_COLUMNS",
+    "PLAIN_WORKFLOW",
+    "REPOSITORY",
+    "WORKFLOW",
+    "check_options",
+    "owners_in",
+    "write_new",
+    "write_workflow",
+]
+
+REPOSITORY = "student repository name"
+OTHER_COLUMNS = r"assignment (name|url)|(starter code|student repository) url|points (awarded|available)|github id"
+"""A pattern for exported columns that say nothing about a student's identity or lateness."""
 
 PLAIN_WORKFLOW, WORKFLOW = map(Path, WORKFLOWS)
 """The second is where GitHub Classroom looks for it."""
@@ -108,40 +127,14 @@ jobs:
 """
 )
 
-_AUTOGRADER = '''\
-"""Grades a submission as `tester check` does. Classroom 50 runs this in the student's repository."""
 
-import subprocess
-import sys
-import tempfile
-
-OPTIONS = {options}
-MINUTES = {minutes}
-
-
-def install(folder):
-    """Installs the lab in a new environment; returns its Python."""
-    python = folder + "/bin/python"
-    subprocess.run([sys.executable, "-I", "-m", "venv", folder], check=True)
-    subprocess.run([python, "-I", "-m", "pip", "install", "-q", "-c", "constraints.txt", "-e", "."], check=True)
-    return python
-
-
-def grade(python):
-    """Writes result.json; returns 0, or another exit code if there are no points to report."""
-    with subprocess.Popen([python, "-m", "tester", "check", "--github", *OPTIONS]) as check:
-        try:
-            check.wait(MINUTES * 60)
-        except subprocess.TimeoutExpired:
-            check.terminate()
-    # There are points to report also if some are lost (1) or the time is over (130).
-    return 0 if check.returncode in (0, 1, 130) else check.returncode
-
-
-if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as environment:
-        sys.exit(grade(install(environment)))
-'''
+def owners_in(names: Iterable[str], folder: str, ending: str = "-submissions") -> dict[str, Owner]:
+    """Returns the owner of each repository in `folder`, if that is named by the assignment and the pattern `ending`."""
+    assignment, count = re.subn(f"{ending}$", "-", readable(folder))
+    own = [name for name in names if count and readable(name).startswith(assignment)]
+    return {
+        name: Owner(plain_name(readable(name)).removesuffix(".git").removeprefix(assignment), "GitHub") for name in own
+    }
 
 
 def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
@@ -151,22 +144,12 @@ def write_workflow(tree: Path, file: Path, *, parts: Sequence[str], runs: int, m
         UsageError: `tree` is no students' tree of this version, it has another workflow, or there is no such part.
     """
     text, needs = (_CLASSROOM, "github_report.py") if file == WORKFLOW else (_PLAIN, "classroom50_result.py")
-    options = " ".join(["", *_options(tree, parts, runs, needs=needs)])
+    options = " ".join(["", *check_options(tree, parts, runs, needs=needs)])
     text = text.format(options=options, minutes=minutes, job_minutes=minutes + _SET_UP_MINUTES)
-    return _write(tree / file, text, force)
+    return write_new(tree / file, text, force)
 
 
-def write_autograder(tree: Path, out: Path, *, parts: Sequence[str], runs: int, minutes: int, force: bool) -> Path:
-    """Writes Classroom 50's autograder.py for the students' tree `tree` into the folder `out`; returns its path.
-
-    Raises:
-        UsageError: as for `write_workflow`.
-    """
-    options = _options(tree, parts, runs, needs="classroom50_result.py")
-    return _write(out / "autograder.py", _AUTOGRADER.format(options=json.dumps(options), minutes=minutes), force)
-
-
-def _options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list[str]:
+def check_options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list[str]:
     """The options of `tester check` in `tree`, whose lab is new enough if it has the module `needs`."""
     if marker_in(tree) is None:
         raise UsageError(f"{tree} is no students' tree: it has no {MARKER}; make one with tester release")
@@ -176,7 +159,7 @@ def _options(tree: Path, parts: Sequence[str], runs: int, *, needs: str) -> list
     return [*(["--parts", ",".join(course.parts)] if parts else []), "--runs", str(runs)]
 
 
-def _write(path: Path, text: str, force: bool) -> Path:
+def write_new(path: Path, text: str, force: bool) -> Path:
     with on_os_error(f"{path} cannot be written"):
         if path.exists() and not force and path.read_bytes().replace(b"\r\n", b"\n") != text.encode():
             raise UsageError(f"{path} exists, with other content; replace it with --force")

@@ -1,0 +1,134 @@
+"""What the lab assumes of Gradescope: its export of a class, and what it tells an autograder.
+
+    submission_439103359     a folder of the export; `METADATA` says whose it is
+
+`tester.instructor.results.results_json` writes the results in Gradescope's format.
+Source: Gradescope's documentation of autograders, "Autograder Specifications" and "Submission Metadata".
+"""
+
+from __future__ import annotations
+
+import datetime
+import json
+import re
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from labrpc.errors import UsageError
+from tester.course.rules.days_late import days_between
+from tester.course.submission.folders_and_archives import Refused
+from tester.course.submission.submission_names import readable
+from tester.instructor.lists.spreadsheet import SheetRow
+from tester.instructor.platforms.owner import Owner
+
+__all__ = [
+    "DEFAULT_CPUS",
+    "LATENESS",
+    "METADATA",
+    "MOST_MINUTES",
+    "NAME",
+    "NUMBER_COLUMNS",
+    "OTHER_COLUMNS",
+    "days_late",
+    "folder_of",
+    "has_no_submission",
+    "owners_in",
+    "seconds_late",
+    "submitters_in",
+    "users_in",
+]
+
+NAME = "Gradescope"
+METADATA = "submission_metadata.yml"
+NUMBER_COLUMNS = ("submission id",)
+OTHER_COLUMNS = r"sections?( name)?|total score|max points|submission (time|count)|view count|.* pts"
+"""A pattern for exported columns that say nothing about a student's identity or lateness."""
+LATENESS = "lateness h m s"
+"""The column that says how late a submission is. It respects extensions."""
+MOST_MINUTES, DEFAULT_CPUS = 40, 0.5
+"""The longest time limit of an autograder, and the CPUs that it gets by default."""
+
+
+def owners_in(names: Iterable[str]) -> dict[str, Owner]:
+    """Returns a placeholder for the owner of each of `names` that is a folder of the export."""
+    found = {name: match for name in names if (match := re.fullmatch(r"submission_(\d+)", readable(name)))}
+    return {name: Owner(match[0], NAME, match[1]) for name, match in found.items()}
+
+
+def folder_of(number: str) -> str:
+    return f"submission_{number}"
+
+
+def has_no_submission(row: SheetRow) -> bool:
+    return row.cells.get("status", "").startswith("Missing")
+
+
+def seconds_late(row: SheetRow) -> float:
+    """Raises: UsageError: the row's `LATENESS` is malformed."""
+    text = row.cells[LATENESS]
+    if found := re.fullmatch(r"(\d{1,5}):(\d\d):(\d\d)", text):
+        return int(found[1]) * 3600 + int(found[2]) * 60 + int(found[3])
+    raise UsageError(f"{row.where}: {text[:40]!r} is not a lateness like 13:05:00, in hours, minutes and seconds")
+
+
+class _Submitter(msgspec.Struct):
+    name: str = msgspec.field(name=":name", default="")
+    sid: str = msgspec.field(name=":sid", default="")
+    email: str = msgspec.field(name=":email", default="")
+
+
+class _Submission(msgspec.Struct):
+    submitters: list[_Submitter] = msgspec.field(name=":submitters", default_factory=list)
+
+
+def submitters_in(metadata: bytes) -> dict[str, list[tuple[str, str, str]]]:
+    """Folder -> name, e-mail address and number of each student, from Gradescope's `submission_metadata.yml`.
+
+    Raises:
+        Refused: it is not such a file.
+    """
+    import yaml  # only this needs it
+
+    loader = getattr(yaml, "CBaseLoader", yaml.BaseLoader)  # all values are texts, and no tag has a meaning
+    try:
+        submissions = msgspec.convert(yaml.load(metadata, Loader=loader), dict[str, _Submission])
+    except (yaml.YAMLError, msgspec.ValidationError) as error:
+        raise Refused(f"{METADATA} cannot be read: {' '.join(str(error).split())[:200]}") from None
+    return {
+        folder: [(each.name or each.email or folder, each.email, each.sid) for each in submission.submitters]
+        for folder, submission in submissions.items()
+    }
+
+
+def days_late(metadata: Path, zone: datetime.tzinfo | None = None) -> float:
+    """The days for which the submission is late, from Gradescope's submission_metadata.json; 0 if they are unknown.
+
+    If there are several due dates, for several students or for an extension, the latest one counts. Days follow the
+    clocks of `zone`.
+    """
+    try:
+        data = json.loads(metadata.read_text(encoding="utf-8"))
+        created = datetime.datetime.fromisoformat(data["created_at"])
+        due = max(_due_dates(data))
+        return days_between(due.timestamp(), due.timestamp() + (created - due).total_seconds(), zone)
+    except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
+        print(f"the submission counts as on time, since its lateness is unknown: {type(error).__name__}: {error}")
+        return 0.0
+
+
+def _due_dates(data: dict[str, Any]) -> Iterator[datetime.datetime]:
+    for holder in (data, *data.get("users", ())):
+        text = (holder.get("assignment") or {}).get("due_date")
+        if text:
+            yield datetime.datetime.fromisoformat(text)
+
+
+def users_in(metadata: Path) -> list[str] | None:
+    """Returns the ids of the students in an autograder's submission_metadata.json, or None if they are unknown."""
+    try:
+        return sorted(str(user.get("id") or user["email"]) for user in json.loads(metadata.read_bytes())["users"])
+    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        return None

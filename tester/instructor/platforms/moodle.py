@@ -1,0 +1,144 @@
+"""What the lab assumes of Moodle: its download, and its grading worksheet.
+
+    Zoë Müller_123457_assignsubmission_file     a folder of the download; the number is another one in each assignment
+
+Teams and participants are numbered separately. Moodle skips a grade above the maximum.
+Source: `process_import_grades` in Moodle's mod/assign/feedback/offline/locallib.php, and `get_user_grade` and
+`update_grade` in mod/assign/locallib.php.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import re
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+
+from tester.course.rules.days_late import DAY_S
+from tester.course.submission.submission_names import alike, readable
+from tester.instructor.lists.spreadsheet import SheetRow, Table
+from tester.instructor.platforms.owner import Owner
+
+__all__ = [
+    "COMMENT",
+    "GRADE",
+    "MAXIMUM",
+    "MODIFIED",
+    "NAME",
+    "NUMBER_COLUMNS",
+    "OTHER_COLUMNS",
+    "STATUS",
+    "has_no_submission",
+    "has_scale",
+    "is_draft",
+    "is_for_teams",
+    "is_locked",
+    "is_worksheet",
+    "modified_at",
+    "owners_in",
+    "report_name",
+    "seconds_late",
+    "steps",
+    "team_spelling",
+]
+
+NAME = "Moodle"
+NUMBER_COLUMNS = ("identifier",)
+OTHER_COLUMNS = (
+    r"status|(maximum )?grade|scale|grade can be changed|last modified .*|feedback comments|online text|marker( \d+)?"
+    r"|marking workflow.*|allow submissions from|due date|cut off date"
+)
+"""A pattern for exported columns that say nothing about a student's identity or lateness."""
+GRADE, MAXIMUM, COMMENT = "grade", "maximum grade", "feedback comments"
+STATUS, MODIFIED = "status", "last modified submission"
+"""The status says how late a submission is, and respects extensions. The time has no offset from UTC."""
+
+_FOLDER = re.compile(r"(?P<student>.+?)(?:_(?P<number>\d+))?_assignsubmission_[a-z]+(?:_.*)?", re.DOTALL)
+_ANONYMOUS = "Participant"
+_TIME_FORMATS = ("%A, %d %B %Y, %I:%M %p", "%A, %B %d, %Y, %I:%M %p", "%A, %d %B %Y, %H:%M")
+_LATE = re.compile(r"((?:\d+ (?:years?|weeks?|days?|hours?|mins?|secs?) ?)+)late")
+_UNITS_S = {"year": 365 * DAY_S, "week": 7 * DAY_S, "day": DAY_S, "hour": 3600.0, "min": 60.0, "sec": 1.0}
+
+
+def owners_in(names: Iterable[str]) -> dict[str, Owner]:
+    """Returns the owner of each of `names` that is a folder or file of Moodle's download.
+
+    Where Moodle hides the names, all students are called Participant, in the site's language. They get their numbers.
+    """
+    found = {name: match for name in names if (match := _FOLDER.fullmatch(readable(name)))}
+    owners = {name: Owner(match["student"], NAME, match["number"] or "") for name, match in found.items()}
+    students, numbers = {owner.student for owner in owners.values()}, {owner.number for owner in owners.values()}
+    if students != {_ANONYMOUS} and (len(students) > 1 or len(numbers) < 3):
+        return owners
+    return {name: replace(owner, student=f"{owner.student} {owner.number}") for name, owner in owners.items()}
+
+
+def team_spelling(name: str) -> str:
+    """Returns what is left of a team's name in the name of its folder."""
+    return alike(re.sub(r"amp;|[&<>\"`|':\\/]", "", name.replace("_", " ")))
+
+
+def is_worksheet(columns: Collection[str]) -> bool:
+    return {"identifier", GRADE, "last modified grade"}.issubset(columns)
+
+
+def has_scale(worksheet: Table) -> bool:
+    """Whether the assignment is graded on a scale of words. Moodle then skips numbers."""
+    return "scale" in worksheet.columns
+
+
+def is_for_teams(row: SheetRow) -> bool:
+    return bool(row.cells.get("group"))
+
+
+def is_locked(row: SheetRow) -> bool:
+    return row.cells.get("grade can be changed", "").lower() == "no"
+
+
+def is_draft(row: SheetRow) -> bool:
+    return row.cells.get(STATUS, "").startswith(("Draft", "Reopened"))
+
+
+def has_no_submission(row: SheetRow) -> bool:
+    return row.cells.get(STATUS, "").startswith("No submission")
+
+
+def modified_at(row: SheetRow, zone: datetime.tzinfo | None) -> float | None:
+    """Returns the time of the submission in seconds since 1970, or None if the row has none."""
+    text = " ".join(row.cells.get(MODIFIED, "").split())
+    for form in _TIME_FORMATS:
+        with contextlib.suppress(ValueError):
+            return datetime.datetime.strptime(text, form).replace(tzinfo=zone).timestamp()
+    return None
+
+
+def seconds_late(row: SheetRow) -> float:
+    """Reads `Submitted for grading - 1 day 2 hours late`. Moodle shows only two units, so a second is added."""
+    found = _LATE.search(row.cells.get(STATUS, ""))
+    if found is None:
+        return 0.0
+    return sum(int(count) * _UNITS_S[str(unit)] for count, unit in re.findall(r"(\d+) ([a-z]+?)s? ", found[1])) + 1
+
+
+def report_name(student: str, number: str) -> str:
+    """Returns the name under which Moodle gives a feedback file to the participant or team with `number`."""
+    name = " ".join(re.findall(r"[^\W_]+", student))[:60] or _ANONYMOUS  # Moodle splits at _ and /
+    return f"{name}_{number}_assignsubmission_file_report.zip"
+
+
+def steps(worksheet: Table, *, has_reports: bool, has_deductions: bool) -> list[str]:
+    """Returns what the instructor must do for an upload, in order.
+
+    Moodle skips a line whose grade it has changed since the worksheet was downloaded. An upload of reports counts as
+    such a change for each student who had no grade.
+    """
+    found = [
+        has_deductions and "if the assignment has 'Grade penalties', set them to No, or late work is charged twice",
+        "choose 'Upload grading worksheet'. Moodle skips each grade that was saved after you downloaded the worksheet. "
+        "So for a second upload, download the worksheet again and repeat this command, or tick 'Allow updating records "
+        "that have been modified more recently in Moodle than in the spreadsheet'",
+        has_reports and "only then choose 'Upload multiple feedback files in a zip'",
+        "marking workflow state" in worksheet.columns and "set the marking workflow state to Released",
+    ]
+    return [f"in Moodle, {step}" for step in found if step]
