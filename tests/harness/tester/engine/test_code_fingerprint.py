@@ -164,7 +164,7 @@ def test_a_change_counts_if_a_run_can_reach_it(hash_of, name):
     ids=["a function that is left out", "an import of what is left out", "another import"],
 )
 def test_what_is_left_out_of_a_module_does_not_count(hash_of, before, after, is_same):
-    changed = {name: code.replace(before, after) if ".grade." in name else code for name, code in PROJECT.items()}
+    changed = {name: code.replace(before, after) if ".runs." in name else code for name, code in PROJECT.items()}
     assert (hash_of(changed) == hash_of(PROJECT)) is is_same
 
 

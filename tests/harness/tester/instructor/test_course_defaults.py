@@ -12,7 +12,7 @@ import pytest
 from typer.testing import CliRunner
 
 from labrpc.errors import UsageError
-from tester.cli import app
+from tester.cli import _make_app
 from tester.course.rules.course_rules import load_course
 from tester.instructor import grade
 from tester.instructor.instructor_table import KEYS, without_table
@@ -44,7 +44,7 @@ def stand_ins(tmp_path, monkeypatch):
 def run(line: str, course: str, path: str = "course.toml"):
     Path(path).parent.mkdir(exist_ok=True)
     Path(path).write_text(course)
-    return CliRunner().invoke(app, shlex.split(line))
+    return CliRunner().invoke(_make_app(line.split()[:1]), shlex.split(line))
 
 
 def meaning(line: str, course: str, path: str = "course.toml") -> tuple:

@@ -12,10 +12,10 @@ from labrpc.errors import UsageError
 from tester.course.runs.grades_database import Store
 from tester.course.submission import folders_and_archives
 from tester.course.submission.given_files import own_files
+from tester.course.submission.graded_files import MOST_FILES
 from tester.course.submission.read_submission import digest_of
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import is_name, safe_name
-from tester.instructor.intake import read_download as read_submissions
 from tester.instructor.intake.read_download import doubtful, passed_over, take_all
 from tests.harness.solutions import NOT_OF_THE_LAB
 from tests.harness.tester.course.a_class import make_class
@@ -241,7 +241,7 @@ def test_who_hands_in_again_what_could_not_be_taken_is_graded(tmp_path):
         ({"raft/x.py": b"#!/usr/bin/python\n# -*- coding: utf-7 -*-\n"}, "declares the encoding b'utf-7'"),
         ({"raft/x.py": b"\r# coding=rot13\r"}, "declares the encoding b'rot13'"),
         ({"raft/x.py": b"#" * (folders_and_archives.MOST_FILE + 1)}, "raft/x.py has more than 512 KiB"),
-        ({f"raft/x{n}.py": b"" for n in range(read_submissions.MOST_FILES + 1)}, "has 301 Python files"),
+        ({f"raft/x{n}.py": b"" for n in range(MOST_FILES + 1)}, "has 301 Python files"),
         ({f"raft/x{n}.py": b"#" * folders_and_archives.MOST_FILE for n in range(9)}, "its files have more than 4 MiB"),
     ],
     ids=lambda value: value[:30] if isinstance(value, str) else "",

@@ -17,9 +17,9 @@ import pytest
 from tester.course.submission import folders_and_archives
 from tester.course.submission.given_files import as_run
 from tester.course.submission.limited_process import Overrun, apart
+from tester.course.submission.read_submission import read_files
 from tester.course.submission.submission import Refusal, Submission
 from tester.course.submission.submission_names import is_name
-from tester.instructor.intake import read_download as read_submissions
 from tester.instructor.intake.read_download import take_all
 from tests.harness.tester.course.a_class import ROOT
 from tests.harness.tester.course.handed_in import GOOD, make_folder, make_tar, make_zip, one, reason, submission
@@ -261,7 +261,7 @@ def test_damaged_archives_are_taken_or_refused_and_nothing_else(tmp_path, form):
                     data[at : at + 4] = rng.choice((b"\xff\xff\xff\xff", b"\0\0\0\0", b"/../", b"\x7f\xff\xff\xff"))
             data = data or bytearray(b"x")
         path.write_bytes(data)
-        said = read_submissions._said(lambda: folders_and_archives.archive_source(path), ["2A"])
+        said = read_files(lambda: folders_and_archives.archive_source(path), ["2A"])
         if "refused" in said:
             refused += 1
             assert said["refused"].isprintable()
