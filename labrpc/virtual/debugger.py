@@ -3,8 +3,8 @@
     Break(host "2", at 3.2 s) --> its code's first preemption point from then on --> (Pdb) in the frame of that code
     breakpoint() in the code under test -------------------------------------------> (Pdb) there
 
-While the prompt is open, nothing else runs and virtual time stands still. Code that is evaluated there passes no step
-points, costs no CPU time and cannot wait. So a run in which somebody only looked keeps its journal hash.
+While the prompt is open, nothing else runs and virtual time stands still. Code evaluated at the prompt skips preemption
+points, costs no CPU time and cannot wait. So a run keeps its journal hash if the student only inspects values.
 
 Stepping follows one thread of the host. When that thread waits, the simulation goes on until the thread runs again.
 
@@ -38,23 +38,23 @@ _LEVELS = 2
 """Extra stack frames below the code under test on a debugged host."""
 
 _PROMPT_LEVELS = 1000
-"""How many calls the prompt, and code that is evaluated there, may nest."""
+"""The recursion allowance for the prompt and for the code that is evaluated there."""
 
 _STOPPED = "no other thread runs while this prompt is open, so nothing here can wait"
 
 
 Terminal = Callable[["Debugger"], contextlib.AbstractContextManager[object]]
-"""Entered while the debugger reads and writes: a test runner may have taken stdin and stdout."""
+"""Returns a context manager that gives the debugger stdin and stdout, which a test runner may have captured."""
 
 
 class Break(NamedTuple):
-    """Where to stop.
+    """A breakpoint: where and when to stop a host.
 
     Attributes:
         host: the name of the host.
         at: the earliest virtual time, in ns. Without `line`, the host stops at its first preemption point from then on.
         file: the file of `line`, as reports show it: raft/raft.py.
-        line: the line at which to stop; 0: any.
+        line: the line at which to stop, or 0 for any line.
     """
 
     host: str
@@ -71,8 +71,8 @@ def check_line(bundle: CodeBundle, file: str, line: int) -> None:
     """Checks that a break at file:line of the code under test is possible.
 
     Raises:
-        UsageError: there is no such file, or no code on that line. The text names the files, or the next line with
-            code.
+        UsageError: there is no such file, or no code on that line. The message lists the files, or names the next line
+            with code.
     """
     path = next((path for path, short in bundle.files.items() if short == file), None)
     if path is None:
@@ -122,10 +122,10 @@ class DebuggedMachines:
         names = dict.fromkeys(each.host for each in breaks)
         self._debuggers = {
             name: Debugger([each for each in breaks if each.host == name], leave, terminal) for name in names
-        }  # one for each host, and for all its incarnations
+        }  # all incarnations of a host share one debugger
 
     def create(self, settings: frames.HostSettings) -> Host:
-        if settings.incarnation == 0:  # the judge's own
+        if settings.incarnation == 0:  # the judge's throwaway host
             return Host(settings, self._bundle, self._ledger)
         if self._everywhere and settings.name not in self._debuggers:
             self._debuggers[settings.name] = Debugger([], self._leave, self._terminal)
@@ -169,22 +169,21 @@ class Debugger(Prompt):
         self._go_on()
 
     def attach(self, host: _DebuggedHost) -> None:
-        """Attaches the debugger to `host`, the latest incarnation."""
         self._host = host
         self._thread = self._shown = None
 
     @property
     def missed(self) -> list[Break]:
-        """The breaks that the run did not reach, by time."""
+        """The breaks that the run did not reach, sorted by time."""
         return sorted((*self._coming, *self._lines), key=lambda each: each.at)
 
     @property
     def tracing(self) -> bool:
-        """Whether lines must be traced: the student steps, or there is a line to stop at."""
+        """Whether lines must be traced, because the student is stepping or a line has a breakpoint."""
         return bool(self._lines or self.breaks or self.stoplineno != -1)
 
     def trace_again(self, host: _DebuggedHost) -> None:
-        """Resumes tracing when a thread goes on, since it is switched off whenever the host stops running."""
+        """Turns tracing back on when a thread resumes. Tracing is switched off at the end of each step of the host."""
         if host is self._host and self.tracing:
             sys.settrace(self.trace_dispatch)
 
@@ -198,7 +197,7 @@ class Debugger(Prompt):
         self.stop(host, frame)
 
     def stop(self, host: _DebuggedHost, frame: FrameType) -> None:
-        """Opens the prompt in `frame`, unless it is of an incarnation that was shut down, or called at the prompt."""
+        """Opens the prompt in `frame`. Does nothing if `host` is an earlier incarnation or the prompt is open."""
         if host is not self._host or host.stopped:
             return
         caller: FrameType | None = frame
@@ -216,7 +215,7 @@ class Debugger(Prompt):
             self._go_on()
 
     def gone(self, host: _DebuggedHost) -> None:
-        """Called when `host` ends."""
+        """Stops stepping when `host` ends."""
         if host is self._host:
             self._thread = None
             self._go_on()
@@ -251,7 +250,7 @@ class Debugger(Prompt):
         return super().break_here(frame)
 
     def get_stack(self, f: FrameType | None, t: Any) -> tuple[list[tuple[FrameType, int]], int]:
-        """The frames of the code under test, without those of the lab below them."""
+        """Returns the stack without the lab's own frames, and the index of the current frame in it."""
         stack, index = super().get_stack(f, t)
         host = self._host
         own = [entry for entry in stack if host is not None and host.is_server_file(entry[0].f_code.co_filename)]
@@ -305,15 +304,13 @@ class Debugger(Prompt):
     do_restart = do_run
 
     def lookupmodule(self, filename: str) -> str | None:
-        """The full path of a short one, for `b raft/raft.py:120`."""
+        """Resolves a short file name to its full path, so that `b raft/raft.py:120` works."""
         files = self._host.bundle.files if self._host is not None else {}
         known = next((path for path, short in files.items() if short == filename), None)
         return known or super().lookupmodule(filename)
 
 
 class _DebuggedHost(Host):
-    """A host that runs under `debugger`."""
-
     def __init__(
         self, settings: frames.HostSettings, bundle: CodeBundle, ledger: Ledger | None, debugger: Debugger
     ) -> None:
@@ -355,7 +352,7 @@ class _DebuggedHost(Host):
         self._debugger.gone(self)
         super().end()
 
-    # Tracing resumes wherever a thread begins or goes on.
+    # Tracing is turned back on wherever a thread starts or resumes.
 
     def spawn(self, name: str, function: Callable[..., object], *args: Any) -> GreenThread:
         return super().spawn(name, self._traced, function, *args)
@@ -371,7 +368,7 @@ class _DebuggedHost(Host):
         super()._pause(thread, deadline, waits_for, parked)
         self._debugger.trace_again(self)
 
-    # These behave differently while the prompt is open.
+    # These methods behave differently while the prompt is open.
 
     def park(self, deadline: int | None, waits_for: Any) -> bool:
         if self.stopped:
@@ -401,7 +398,7 @@ class _DebuggedHost(Host):
 
 @contextlib.contextmanager
 def _stopped(host: Host) -> Iterator[None]:
-    """Stops `host` inside the `with` block: no preemption points, no CPU time and no waiting."""
+    """Freezes `host` inside the `with` block: its code skips preemption points, uses no CPU time and cannot wait."""
     left = host.left
     host.stopped = True
     try:

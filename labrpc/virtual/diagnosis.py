@@ -42,7 +42,7 @@ LOCK_WAIT_LIMIT_NS = 2_000_000_000
 """An acquire without a timeout that waits longer than this is reported as a deadlock."""
 
 _MOST_SHOWN = 60
-"""The longest value to show, in characters. Of a longer one only the size is shown."""
+"""The longest value to show, in characters. For a longer value, only its size is shown."""
 
 _PLAIN = {int, float, bool, str, bytes, type(None)}
 _CONTAINERS = {list, tuple, dict, set, frozenset, OrderedSet, OrderedFrozenSet}
@@ -100,7 +100,7 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
 
 
 def _where_forgotten(host: Kernel, lock: Any) -> str:
-    """Where `lock` was taken, if the function that took it has ended without a release; else ""."""
+    """Describes where `lock` was taken, if that function has returned without releasing it. Otherwise returns ""."""
     code, offset = lock.taken_at or (None, 0)
     if code is None or any(frame.f_code is code for frame in server_frames(host, lock.owner)):
         return ""
@@ -109,12 +109,12 @@ def _where_forgotten(host: Kernel, lock: Any) -> str:
 
 
 def warn_of_foreign_release(host: Kernel, lock: Any) -> None:
-    """Reports that the running thread releases `lock`, which another thread holds."""
+    """Warns that the running thread releases `lock`, which another thread holds."""
     host.warn("foreign-release", lambda: f"{lock_name(host, lock)} is released by a thread that does not hold it")
 
 
 def warn_of_put_under_lock(host: Kernel) -> None:
-    """Reports that the running thread, about to wait in `Queue.put`, holds other locks than the Queue's own."""
+    """Warns if the running thread is about to block in `Queue.put` while it holds a lock besides the queue's own."""
     thread = host.current
     if thread is not None and thread.locks_held > 1:
         host.warn(
@@ -124,12 +124,12 @@ def warn_of_put_under_lock(host: Kernel) -> None:
 
 
 def describe_threads(host: Kernel) -> str:
-    """Describes every thread: what it waits for, who holds that, and the part of its stack in the code under test."""
+    """Describes every thread: what it waits for, who holds that lock, and its stack frames in the code under test."""
     return described(thread_states(host))
 
 
 def thread_states(host: Kernel) -> list[ThreadState]:
-    """The threads that are alive, in the order of their start, and then the tasks of `asyncio`."""
+    """Returns the states of the live threads in the order of their start, followed by those of the `asyncio` tasks."""
     states = []
     for thread in host.threads.values():
         stack = [StackLine.of(host, frame) for frame in server_frames(host, thread)]
@@ -143,7 +143,7 @@ def thread_states(host: Kernel) -> list[ThreadState]:
 def describe_objects(host: Kernel) -> str:
     """Describes the objects whose methods the threads and tasks are running, one line each.
 
-    Shows only attributes whose values can be written without running any code under test.
+    Shows only the attributes whose values can be formatted without running any code under test.
     """
     owners: dict[int, Any] = {}
     stacks = [server_frames(host, thread) for thread in host.threads.values()]
@@ -162,7 +162,7 @@ def describe_objects(host: Kernel) -> str:
 
 
 def _told(value: Any) -> str:
-    """`value` as a short text; "" if writing it would run code under test."""
+    """Formats `value` briefly, or returns only its size. Returns "" if both would run code under test."""
     kind = type(value)
     if isinstance(value, enum.Enum):
         return value._name_
@@ -180,7 +180,7 @@ def _parts(value: Any) -> Iterator[Any]:
 
 
 def where(host: Kernel, thread: GreenThread | None) -> str:
-    """The innermost line of the code under test on `thread`'s stack, as file:line; "" if there is none."""
+    """Returns the innermost line of the code under test on `thread`'s stack as file:line, or "" if there is none."""
     if thread is None:
         return ""
     stack = server_frames(host, thread)
@@ -188,22 +188,22 @@ def where(host: Kernel, thread: GreenThread | None) -> str:
 
 
 def functions(host: Kernel, thread: GreenThread) -> list[str]:
-    """The names of the functions under test on `thread`'s stack."""
+    """Returns the names of the functions under test on `thread`'s stack, outermost first."""
     return [frame.f_code.co_name for frame in server_frames(host, thread)]
 
 
 def lock_name(host: Kernel, lock: Any) -> str:
-    """The name by which the code under test knows `lock`.
+    """Returns the name by which the code under test knows `lock`.
 
-    That is `Raft.mu` for an attribute of an object whose method some thread is running, or a variable's name. A lock
-    without such a name is called by its class and number.
+    That is a variable's name, or a name like `Raft.mu` for an attribute of an object whose method some thread is
+    running. If there is no such name, returns the lock's class and number.
     """
     named = (name for name, value in _named_values(host) if _lock_of(value) is lock)
     return next(named, f"{type(lock).__name__} {lock.number}")
 
 
 def held_locks(host: Kernel, thread: GreenThread, *, own: int = 0) -> str:
-    """Names the locks that `thread` holds, and counts those that have no name on any stack.
+    """Describes the locks that `thread` holds: lists their names, and counts the locks whose name cannot be found.
 
     Args:
         own: how many of the locks belong to the lab itself. These are left out.
@@ -221,7 +221,7 @@ def held_locks(host: Kernel, thread: GreenThread, *, own: int = 0) -> str:
 
 
 def _named_values(host: Kernel) -> Iterator[tuple[str, Any]]:
-    """All names and values that the code under test can see on its stacks: attributes of `self`, variables, globals."""
+    """Yields (name, value) for the attributes of `self`, the locals and the globals of each frame under test."""
     for thread in host.threads.values():
         for frame in server_frames(host, thread):
             variables = frame.f_locals
@@ -232,14 +232,14 @@ def _named_values(host: Kernel) -> Iterator[tuple[str, Any]]:
 
 
 def _lock_of(value: Any) -> Any:
-    """`value` if it is a lock, the lock of `value` if that is a Condition, else None."""
+    """Returns `value` if it is a lock, its underlying lock if it is a Condition, and None otherwise."""
     if type(value).__name__ == "Condition":
         value = _attributes(value).get("_lock")
     return value if hasattr(type(value), "is_signal") and hasattr(type(value), "owner") else None
 
 
 def _attributes(owner: object) -> dict[str, Any]:
-    """The instance's own attributes, read without running any code of its class."""
+    """Returns the instance attributes of `owner`, without running any code of its class."""
     try:
         attributes = object.__getattribute__(owner, "__dict__")
     except AttributeError:
@@ -248,7 +248,7 @@ def _attributes(owner: object) -> dict[str, Any]:
 
 
 def state(host: Kernel, thread: GreenThread) -> str:
-    """What `thread` does or waits for, such as "sleeps"."""
+    """Describes what `thread` is doing or waiting for, with a phrase such as "sleeps"."""
     waits_for = thread.waits_for
     if waits_for is None:
         return "is running" if thread is host.current else "is ready to run"
@@ -259,7 +259,7 @@ def state(host: Kernel, thread: GreenThread) -> str:
 
 
 def top_frame(thread: GreenThread) -> FrameType | None:
-    """The innermost frame of `thread`; None if it has ended."""
+    """Returns the innermost frame of `thread`, or None if the thread has ended."""
     green = thread.greenlet
     if green is None or green.dead:
         return None
@@ -270,7 +270,7 @@ def top_frame(thread: GreenThread) -> FrameType | None:
 
 
 def server_frames(host: Kernel, thread: GreenThread) -> list[FrameType]:
-    """The frames of the code under test on `thread`'s stack, outermost first."""
+    """Returns the frames of the code under test on `thread`'s stack, outermost first."""
     found = []
     frame = top_frame(thread)
     while frame is not None:

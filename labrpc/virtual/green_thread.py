@@ -1,4 +1,4 @@
-"""The record of one thread of a virtual host, which the scheduler, the standard library and the diagnosis share."""
+"""The state of one thread of a virtual host. The scheduler, the standard library and `diagnosis` all use it."""
 
 from __future__ import annotations
 
@@ -12,8 +12,6 @@ FOR_THE_DISK, STALLED = "waits for the disk", "is stalled by the scheduler"
 
 
 class GreenThread:
-    """One thread of a host."""
-
     __slots__ = (
         "__weakref__",
         "anchor",
@@ -54,42 +52,48 @@ class GreenThread:
         self.woken = True
         """Whether the thread's last wait was ended by another thread, not by its deadline."""
         self.timer = 0
-        """The number of its live timer; 0: it has none."""
+        """The number of the thread's active timer, or 0 if it has none."""
         self.waits_for: Any = None
-        """What it is parked on: a lock (anything with an `owner`), or a phrase such as "sleeps"."""
+        """What the thread is waiting for: a lock (any object with an `owner`), or a phrase such as "sleeps"."""
         self.wanted_lock: Any = None
-        """The lock that it waits for, with or without a timeout."""
+        """The lock that the thread is waiting for, with or without a timeout."""
         self.cpu_steps = 0
-        """Preemption points that it has passed since it last blocked."""
+        """The number of preemption points that the thread has passed since it last blocked."""
         self.free_steps = 0
-        """What its output has cost since then, in preemption points. It takes no virtual time, but may be a spin."""
+        """The cost of the thread's output since it last blocked, in preemption points.
+
+        Output takes no virtual time, but it counts towards the limit for a spin.
+        """
         self.parks = 0
-        """How many times it has blocked."""
+        """How many times the thread has blocked."""
         self.turns = 0
-        """How many times it has become ready since it last blocked. Counted only where turns are drawn or pinned."""
+        """How many times the thread has become ready since it last blocked. Used only for priorities and pins."""
         self.meetings = 0
-        """How many times it has come to a place where threads meet since it last blocked; see `Scheduler.may_stall`."""
+        """How many times the thread has reached `Scheduler.may_stall` (before a lock, say) since it last blocked."""
         self.variable_uses = 0
-        """The same for shared closure and global variables; see `Scheduler.at_variable`."""
+        """How many times the thread has reached `Scheduler.at_variable` since it last blocked."""
         self.priority = 0
         """Of the ready threads, the one with the highest priority runs first. Always 0 on a host without priorities."""
         self.anchor = ""
-        """`name#n`, where n counts the host's earlier threads of that name. Set only where stalls are pinned."""
+        """Identifies the thread in pinned stalls: `name#n`, where n counts the host's earlier threads of that name."""
         self.spinning = False
         self.atomic = 0
-        """How many module imports the thread is inside. It is preempted only when this is 0."""
+        """The number of module imports in progress in the thread. It can be preempted only while this is 0."""
         self.locks_held = 0
         self.locals: dict[Any, dict[str, Any]] = {}
         """The attributes of `threading.local` objects in this thread, by the object's key."""
         self.on_exit: list[Callable[[], None]] = []
         """Functions to call when the thread ends."""
         self.on_visible: Callable[[GreenThread, Any], None] | None = None
-        """Is called where others may see what the thread has assigned: with None after it has released a lock, and with
-        what it waits for before it blocks. Set only while `labrpc.virtual.watch` has assignments to judge."""
+        """A callback for the moments at which other threads may see this thread's assignments.
+
+        Its second argument is None after a lock was released, or the thread's `waits_for` just before it blocks. It is
+        set only while `labrpc.virtual.watch` has assignments to check.
+        """
         self.observed: Any = None
-        """What the host's observer keeps for this thread."""
+        """The data that the host's observer keeps about this thread."""
         self.runs_loop = False
-        """Whether it has run an `asyncio` event loop."""
+        """Whether the thread has run an `asyncio` event loop."""
         self.python_thread: Any = None
         """The `threading.Thread` object of this thread, if server code has one."""
 

@@ -1,4 +1,4 @@
-"""The messages in flight in a run on the virtual clock, for deciding their fates by hand."""
+"""Lets a user hold, deliver, drop or duplicate the messages that are in flight in a run on the virtual clock."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ __all__ = ["Flight", "InFlight"]
 
 
 class Flight(NamedTuple):
-    """One copy of message number `message`, which is `rpc` or its reply. `action(*args)` makes it arrive."""
+    """One copy of a message in flight: the request of `rpc`, or its reply.
+
+    `message` is the message's number, and `sequence` identifies the copy. Calling `action(*args)` delivers it.
+    """
 
     message: int
     sequence: int
@@ -27,13 +30,16 @@ class Flight(NamedTuple):
 
     @property
     def ends(self) -> tuple[str, str]:
-        """(source, target)"""
+        """The names of the sending host and the receiving host."""
         caller, callee = self.rpc.source.name, self.rpc.target
         return (callee, caller) if self.is_reply else (caller, callee)
 
 
 class InFlight:
-    """Takes messages out of the clock's queue, and puts them back. A closed link still loses what is delivered."""
+    """Takes messages out of the clock's event queue, and puts them back.
+
+    A message that is delivered over a closed link is still lost.
+    """
 
     def __init__(self, coordinator: Coordinator) -> None:
         assert isinstance(coordinator.clock, VirtualClock)
@@ -41,7 +47,7 @@ class InFlight:
         self.held: list[Flight] = []
 
     def all(self) -> list[Flight]:
-        """Those that are held, too; the oldest message first."""
+        """Returns all messages in flight, including the held ones, oldest first."""
         flights = [*self.held]
         for _, sequence, action, args in self._clock.queue:
             if message := self._coordinator.rpcs.message_of(action, args):
@@ -49,24 +55,22 @@ class InFlight:
         return sorted(flights, key=lambda each: each[:2])
 
     def hold(self, flight: Flight) -> None:
-        """It does not arrive until it is delivered."""
+        """Holds the message back until `deliver` is called for it."""
         self._take(flight)
         self.held.append(flight)
 
     def deliver(self, flight: Flight) -> None:
-        """It arrives now."""
         self._take(flight)
         self._clock.at(self._clock.now, flight.action, *flight.args)
 
     def drop(self, flight: Flight) -> None:
-        """It is lost."""
         self._take(flight)
         flight.rpc.copies -= not flight.is_reply
         if all(each.message != flight.message for each in self.all()) and (flight.is_reply or not flight.rpc.arrived):
             self._coordinator.rpcs.drop(flight.rpc, flight.message, "lost")
 
     def double(self, flight: Flight) -> None:
-        """Makes a copy, which is held."""
+        """Duplicates the message, and holds the new copy back."""
         flight.rpc.copies += not flight.is_reply
         self.held.append(flight._replace(sequence=self._clock.next_sequence()))
 

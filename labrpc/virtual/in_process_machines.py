@@ -11,12 +11,7 @@ __all__ = ["InProcessMachines"]
 
 
 class InProcessMachines:
-    """Makes hosts in this process.
-
-    Args:
-        bundle: the code under test.
-        ledger: records the hosts' scheduling decisions.
-    """
+    """Creates hosts for the code in `bundle`. `ledger` records their scheduling decisions."""
 
     def __init__(self, bundle: CodeBundle, ledger: Ledger | None = None) -> None:
         self._bundle = bundle

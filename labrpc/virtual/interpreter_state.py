@@ -1,6 +1,6 @@
-"""Switches off automatic garbage collection while runs last, and afterwards restores that and the recursion limit.
+"""Switches off automatic garbage collection during runs. Afterwards, restores that setting and the recursion limit.
 
-Runs may overlap (a test with two clusters). So the first one changes the process, and the last one restores it.
+Runs may overlap (a test with two clusters), so the first run changes the settings and the last one restores them.
 """
 
 from __future__ import annotations
@@ -14,28 +14,29 @@ from contextlib import contextmanager
 __all__ = ["collecting_afterwards", "enter", "leave"]
 
 _LOOKS_AT_ALL_EACH_S = 10.0
-"""After so much CPU time, the frozen objects are looked at, too, if memory has grown by the factor `_GROWTH`.
+"""The least CPU time between two collections that include frozen objects.
 
-Runs leave megabytes of reference cycles behind. The next run collects them before it begins, and then freezes what is
-left: to look at that before each run would double the time of short ones.
+Such a collection also requires that memory use has grown by the factor `_GROWTH`. Runs leave megabytes of reference
+cycles behind. The next run collects them before it begins, and freezes the surviving objects with `gc.freeze`. Scanning
+those before every run would double the time of short runs.
 """
 _GROWTH = 1.25
 
 
 class _Before:
-    """The state of the process before the first of the runs that overlap now."""
+    """The interpreter's settings from before the first active run, and the state of the last full collection."""
 
     runs = 0
     looked_at_all = 0.0
-    """The process's CPU time when the frozen objects were last due."""
+    """The process's CPU time at the last check whether to collect the frozen objects."""
     blocks = 0
-    """The blocks of memory that were in use after the last collection that included them."""
+    """The number of allocated memory blocks after the frozen objects were last collected."""
     recursion_limit = 0
     collects = False
 
 
 def enter() -> None:
-    """Must be called when a run begins."""
+    """Collects garbage and switches off automatic collection. Must be called when a run begins."""
     _Before.runs += 1
     if _Before.runs == 1:
         _Before.recursion_limit = sys.getrecursionlimit()
@@ -52,7 +53,7 @@ def enter() -> None:
 
 
 def leave() -> None:
-    """Must be called when a run is over."""
+    """Restores the interpreter's settings if no other run is active. Must be called when a run is over."""
     _Before.runs -= 1
     if not _Before.runs:
         sys.setrecursionlimit(_Before.recursion_limit)
@@ -62,9 +63,10 @@ def leave() -> None:
 
 @contextmanager
 def collecting_afterwards() -> Iterator[None]:
-    """For a block that makes a run and drops it: puts off the automatic collection until the block ends.
+    """Postpones garbage collection until the end of a `with` block that creates a run and then discards it.
 
-    That would come as soon as the run is over, while it is still in use. The next run would look at all of it again.
+    Otherwise Python would collect as soon as the run is over, while its objects are still referenced. The next run
+    would then have to scan all of them again.
     """
     collects = gc.isenabled()
     gc.disable()

@@ -1,8 +1,8 @@
 """The modules that the judge's throwaway host keeps from one boot to the next.
 
-The judge boots that host thousands of times in a run, and an import takes ten times as long as the rest of a boot. The
-modules are put back as far as `Definitions` can, which is not quite a fresh import. So the judge confirms each finding
-on a new host, and no server of the run ever gets such modules.
+The judge boots that host thousands of times in a run, and an import takes ten times as long as the rest of a boot. So
+`Definitions` resets the modules between boots, which is not quite the same as a fresh import. The judge therefore
+confirms each finding on a new host, and the run's own servers never get reused modules.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _OF_EVENT_LOOPS = "loop", "loops", "sockets"
 
 
 class KeptModules:
-    """Records what `host` holds right after it has imported its program."""
+    """A snapshot of the modules of `host`, taken right after it has imported its program."""
 
     def __init__(self, host: Kernel, bundle: CodeBundle) -> None:
         self._host, self._bundle = host, bundle
@@ -33,7 +33,7 @@ class KeptModules:
         """Undoes what the last boot did to the modules. Returns whether that was possible."""
         host = self._host
         for name in self._own_names():
-            if name not in self._own:  # a function has imported it
+            if name not in self._own:  # it was imported later, inside a function
                 del host.loader.modules[name]
         if "asyncio.tasks" in host.loader.modules:
             end_tasks(host.loader.modules)

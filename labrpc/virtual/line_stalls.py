@@ -3,7 +3,7 @@
     if bid > self.highest:           the racing line
         self.highest = bid           a stall does harm here, between the check and the act
 
-They are ordinary stalls: the ledger pins them to their threads, so a recorded or shrunk run needs no lines.
+These are ordinary stalls: the ledger pins them to their threads, so a recorded or shrunk run replays without the lines.
 """
 
 from __future__ import annotations
@@ -23,19 +23,19 @@ from labrpc.wire.frames import StalledLine
 __all__ = ["LineStalls"]
 
 _LONGEST_NS = 30_000_000
-"""As long as the longest stall that a seed draws. Every test must bear that."""
+"""The longest stall. Ordinary seeded stalls can be as long, so every test tolerates it."""
 _WINDOWS = (4, 12, 36)
-"""For so many steps from the line on, a thread may stall."""
+"""The choices for the window: how many steps after the line a thread may still stall."""
 _GAPS = (2, 5, 12)
-"""It does at one in so many of them. If all threads always stalled, they would keep their order."""
+"""The choices for n, where 1 in n steps of the window stalls. Threads that always stalled would keep their order."""
 
 
 class LineStalls:
     """The preemption points of a host whose threads stall at `line`.
 
     Args:
-        storm_ns: returns for how long a storm stalls this host's threads at present. The judge then excuses so long a
-            stall outside locks.
+        storm_ns: returns the length of the stalls that a storm currently injects on this host. The judge tolerates a
+            stall of that length if the thread holds no lock.
     """
 
     def __init__(
@@ -47,7 +47,7 @@ class LineStalls:
         self._draw = streams.stream(f"stall/line/{line.variant}").draw
         self._gap, self._window = _GAPS[self._draw(len(_GAPS))], _WINDOWS[self._draw(len(_WINDOWS))]
         self._passed: dict[int, tuple[int, int]] = {}
-        """Thread -> (its `parks` when it passed the line, its steps since then)."""
+        """For each thread, by number: its `parks` when it passed the line, and its steps since then."""
 
     def builtins(self) -> dict[str, Callable[..., Any]]:
         """Returns the functions that instrumented code calls at its preemption points."""
@@ -66,7 +66,7 @@ class LineStalls:
         return {"__step__": step, "__stepped__": step, "__at_variable__": at_variable}
 
     def _length_at(self, frame: FrameType) -> int:
-        """Returns how long the running thread stalls at the preemption point in `frame`, in ns; 0: not at all."""
+        """Returns how long the running thread stalls at the preemption point in `frame`, in ns (0 for no stall)."""
         thread = self._host.current
         if thread is None or thread.atomic or self._host.untimed_depth:
             return 0
@@ -90,8 +90,8 @@ class LineStalls:
 def _lines_of_points(source: str, line: int) -> frozenset[int]:
     """Returns the lines of the preemption points that belong to `line`.
 
-    A statement has its point in its first line. The next statement counts too, since a statement may have no point, and
-    the head of a loop has one only before the first round.
+    A statement's preemption point is on its first line. The next statement is included, because some statements have no
+    point, and a loop header has one only before the first iteration.
     """
     starts = [node.lineno for node in ast.walk(ast.parse(source.removeprefix("\ufeff"))) if isinstance(node, ast.stmt)]
     first = max((each for each in starts if each <= line), default=line)

@@ -1,4 +1,4 @@
-"""Finds the line that blocks a host's `asyncio` event loop, or keeps it spinning. It changes no run.
+"""Finds the line that blocks a host's `asyncio` event loop, or keeps it spinning. Monitoring does not affect the run.
 
 A loop is blocked if a task or a callback waits in any other way than with `await`. Two waits do not count:
 
@@ -19,21 +19,21 @@ from labrpc.virtual.kernel import Kernel
 __all__ = ["SPIN_REMEDY", "LoopMonitor"]
 
 _UNWATCHED_TURNS = 100
-"""Turns of a busy loop before the monitor looks at what runs in it."""
+"""How many iterations a loop may run without waiting before the monitor starts to count what runs in it."""
 
 _SPINNING_TURNS = 10_000
-"""A line that runs in so many turns, while its loop never waits, gets a warning."""
+"""A line gets a warning once it has run in this many iterations of a loop that has not waited in between."""
 
 SPIN_REMEDY = "await an asyncio.Event, or sleep longer than 0 s, in the code that spins"
 _SPINNING = f"the event loop has run {_SPINNING_TURNS:,} times without waiting; {SPIN_REMEDY}"
 
 
 class _Busy:
-    """What a loop has done since it last waited for an event.
+    """Counts the iterations (turns) of an event loop since it last waited for an event.
 
     Attributes:
-        sites: file:line -> in how many turns a task or a callback went on there.
-        cpu_steps: those of the loop's thread when the current turn began.
+        sites: for each file:line, the number of iterations in which a task or a callback resumed there.
+        cpu_steps: the `cpu_steps` of the loop's thread when the current iteration began.
     """
 
     def __init__(self) -> None:
@@ -61,14 +61,17 @@ class LoopMonitor:
                 self._host.warn("spinning-task", lambda: _SPINNING, site)
 
     def spinning_site(self, thread: GreenThread) -> str:
-        """The line that keeps the loop on `thread` busy; "" if there is no loop, or one of its turns does not end."""
+        """Returns the file:line that keeps the event loop on `thread` busy.
+
+        Returns "" if the thread runs no loop, or if it is stuck within a single iteration.
+        """
         busy = self._loops.get(thread)
         if busy is None or not busy.sites or busy.cpu_steps < thread.cpu_steps / 2:
             return ""
         return busy.sites.most_common(1)[0][0]
 
     def before_wait(self, thread: GreenThread) -> None:
-        """Called when `thread` is about to block. That may also block a loop that waits for one of its locks."""
+        """Checks whether `thread`, which is about to wait, blocks its own loop or a loop that needs its lock."""
         for each in list(self._loops):
             if each.ident not in self._host.threads:
                 del self._loops[each]

@@ -1,4 +1,4 @@
-"""The interface of an analysis that follows a virtual host's accesses, and the order among its threads.
+"""The interface for analyses, such as the race detector, that follow a host's memory accesses and synchronization.
 
 An observer takes no virtual time and draws no random number, so a run is the same with and without it.
 """
@@ -15,46 +15,46 @@ __all__ = ["Observer"]
 
 
 class Observer(Protocol):
-    """`CodeBundle.observer` makes one for a host. It serves all incarnations that use the host's modules."""
+    """The observer of one host, created by `CodeBundle.observer`. Incarnations that share modules also share it."""
 
     def builtins(self) -> dict[str, Callable[..., Any]]:
-        """The functions that `labrpc.hosts.code.observed_accesses` makes the code under test call."""
+        """Returns the hooks that code instrumented by `labrpc.hosts.code.observed_accesses` calls."""
 
     def list_accesses(self, trail: list[Any] | None) -> None:
-        """From now on, appends (the object's `id`, key, whether it writes) of each access to `trail`.
+        """From now on, appends a tuple (the object's `id`, key, is it a write) to `trail` for each access.
 
         The key is the name of an attribute or a variable, `(key,)` for an item, or None for a container as a whole.
         """
 
     def spawned(self, thread: GreenThread) -> None:
-        """The running thread, or else the host itself, has started `thread`."""
+        """Called when the running thread, or the host itself, has started `thread`."""
 
     def release(self, channel: object) -> None:
-        """What the running thread has done so far happens before each later `acquire` of `channel`."""
+        """Records that the running thread's actions so far happen before each later `acquire` of `channel`."""
 
     def acquire(self, channel: object) -> None:
-        """See `release`."""
+        """Records that each earlier `release` of `channel` happens before the running thread's next actions."""
 
     def locked(self, lock: object) -> None:
-        """The running thread has taken `lock`."""
+        """Called when the running thread has taken `lock`."""
 
     def unlocked(self, lock: object, owner: GreenThread) -> None:
-        """The running thread frees `lock`, which `owner` has taken."""
+        """Called when the running thread releases `lock`, which `owner` had taken."""
 
     def call_begins(self, answered: int) -> None:
-        """The running thread begins a call that the test has made after `answered` earlier calls had returned."""
+        """Called when a thread begins a call from the test. The test had the results of `answered` calls by then."""
 
     def call_returns(self) -> None:
-        """The running thread has finished a call from the test."""
+        """Called when the running thread has finished a call from the test."""
 
     def sends(self, value: object) -> None:
-        """The lab is about to encode `value`, a result of the code under test."""
+        """Called before the lab encodes `value`, a result of the code under test."""
 
     def drop_garbage(self) -> None:
-        """Time is about to pass. An object that only the observer refers to would have been finalized by now."""
+        """Releases the objects that only the observer keeps alive, so that they are finalized before time passes."""
 
     def take_races(self) -> list[Race]:
         """Returns the races that were found since the last call."""
 
     def clear(self) -> None:
-        """The incarnation has ended."""
+        """Resets the observer when the incarnation has ended."""

@@ -1,4 +1,4 @@
-"""The prompt of pdb, wherever the lab opens one: `q`, Ctrl-D and Ctrl-C pressed twice all quit."""
+"""The pdb prompt that all of the lab's debuggers use. `q`, Ctrl-D and a double Ctrl-C all quit."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ __all__ = ["Prompt"]
 
 
 class Prompt(pdb.Pdb):
-    """pdb whose Ctrl-C is for the prompt while that is open, and at no other time."""
+    """A pdb that handles Ctrl-C only while its prompt is open."""
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **{**options, "nosigint": True})
@@ -19,7 +19,7 @@ class Prompt(pdb.Pdb):
         """Whether Ctrl-C was the last thing that was typed."""
 
     def cmdloop(self, intro: Any = None) -> None:
-        """Reads commands. pdb calls it again after a `KeyboardInterrupt`."""
+        """Reads and runs commands. pdb calls this method again after a `KeyboardInterrupt`."""
         before = None
         if threading.current_thread() is threading.main_thread():
             before = signal.signal(signal.SIGINT, signal.default_int_handler)

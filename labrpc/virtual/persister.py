@@ -4,7 +4,7 @@ It keeps the latest contents for reading. The coordinator owns the durable conte
 effects: `Save` when server code hands the save over, and `Saved` when it completes. Saves complete in the order in
 which they were handed over.
 
-Each save takes a drawn time. In a run with quick disks a synchronous save takes no time: it completes at once, unless
+Each save takes a random time. In a run with quick disks a synchronous save takes no time: it completes at once, unless
 earlier saves are still pending.
 """
 
@@ -45,7 +45,7 @@ class HostPersister(LatestContents):
         self._sync_latency = host.streams.weather("disk/sync")
         self._file_latency: Stream | None = None
         self.extra_ns = 0
-        """How much longer each save takes while the disk is slow. Saves that are handed over together overlap."""
+        """The extra time that each save takes while the disk is slow. The delays of concurrent saves overlap."""
 
     def load(self, raft_state: bytes, snapshot: bytes) -> None:
         """Sets the contents that the disk held when the host started."""
@@ -74,7 +74,7 @@ class HostPersister(LatestContents):
         return future
 
     def wait_for_sync(self) -> None:
-        """Blocks for the time of an `fsync`, which is drawn like that of an asynchronous save."""
+        """Blocks for the duration of an `fsync`, which is random like that of an asynchronous save."""
         host = self._host
         self._file_latency = self._file_latency or host.streams.weather("disk/fsync")
         due = host.clock() + SYNC_NS + self._file_latency.draw(self._longest + 1) + self.extra_ns

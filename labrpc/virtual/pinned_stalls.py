@@ -1,4 +1,4 @@
-"""Stalls and turns that are pinned to threads, so that a recorded or a shrunk run can repeat them.
+"""Stalls and turns (changes to the order of ready threads), pinned to threads so that a replay can repeat them.
 
     host/1/2/stall/Raft.request_vote#7.0, number 41, value 3100000
     server 1, incarnation 2: its 8th thread of that name stalls for 3.1 ms after 41 steps, before it first blocks
@@ -12,9 +12,9 @@
     host/1/2/turn/ticker#0.5, number 1, value 2
     the 1st thread named ticker overtakes 2 ready threads when it first becomes ready after its 5th wait
 
-A seeded run draws how many steps lie between one stall and the next, whichever threads take them. After shrinking has
-removed something from the run, the same number of steps ends elsewhere in the code. The same step of the same thread
-mostly stays where it was.
+A seeded run draws the number of steps between two stalls, counted over all threads. Once shrinking has removed
+something from the run, the same count would end elsewhere in the code. A pin counts the steps of a single thread, so it
+usually stays at the same place.
 """
 
 from __future__ import annotations
@@ -33,26 +33,28 @@ _FAR = 1 << 30
 
 
 def pin_of(streams: Streams, thread: GreenThread) -> str:
-    """The name of the stream for `thread`'s stalls until it blocks next. The draw's number is the step."""
+    """Returns the name of the stream for `thread`'s stalls until it next blocks. Its draws are numbered by step."""
     return f"{streams.path}/stall/{thread.anchor}.{thread.parks}"
 
 
 def pin_at(streams: Streams, thread: GreenThread, place: str) -> tuple[str, int]:
-    """The stream and the number for a stall of `thread` where it is now: `AT_LOCK`, `AT_VARIABLE`, or "" at a step."""
+    """Returns the stream name and the draw number that identify a stall of `thread` at its current position.
+
+    `place` is `AT_LOCK`, `AT_VARIABLE`, or "" for an ordinary preemption point.
+    """
     number = thread.meetings if place == AT_LOCK else thread.variable_uses if place else thread.cpu_steps
     return pin_of(streams, thread) + place, number
 
 
 def turn_of(streams: Streams, thread: GreenThread) -> str:
-    """The name of the stream for `thread`'s turns until it blocks next. The draw's number is `thread.turns`."""
+    """Returns the name of the stream for `thread`'s turns until it next blocks. Draws are numbered by its `turns`."""
     return f"{streams.path}/turn/{thread.anchor}.{thread.parks}"
 
 
 class TurnPins:
-    """The pinned turns of a host. Without one, ready threads run first come, first served.
+    """The pinned turns of a host, read from the overrides of its `streams`.
 
-    Args:
-        streams: the host's random streams, whose overrides are the pins.
+    A pin lets a thread overtake other ready threads. Otherwise they run first come, first served.
     """
 
     def __init__(self, streams: Streams) -> None:
@@ -67,7 +69,7 @@ class TurnPins:
         return bool(self._pins)
 
     def overtaken(self, thread: GreenThread, ready: Sequence[GreenThread]) -> int:
-        """How many threads at the end of `ready` are overtaken by `thread`, which becomes ready now."""
+        """Returns how many threads at the end of `ready` are overtaken by `thread`, which is becoming ready."""
         wanted = self._pins.get((turn_of(self._streams, thread), thread.turns), 0)
         count = 0
         while count < min(wanted, len(ready)) and not ready[-1 - count].atomic:
@@ -76,11 +78,7 @@ class TurnPins:
 
 
 class StallPins:
-    """The pinned stalls of a host, which has no others.
-
-    Args:
-        streams: the host's random streams, whose overrides are the pins.
-    """
+    """The pinned stalls of a host, read from the overrides of its `streams`. They replace its random stalls."""
 
     def __init__(self, streams: Streams) -> None:
         self._streams = streams
@@ -90,19 +88,19 @@ class StallPins:
                 self._pins.setdefault(stream, {})[step] = length
 
     def steps_to_next(self, thread: GreenThread | None) -> int:
-        """How many preemption points `thread` passes before the one at which it stalls."""
+        """Returns how many preemption points `thread` passes before the one at which it stalls."""
         pins = self._of(thread)
         return max(0, min(pins) - thread.cpu_steps - 1) if pins and thread is not None else _FAR
 
     def take(self, thread: GreenThread) -> int:
-        """How long `thread` stalls at this step, in ns; 0: not at all. Removes the stall, so that it happens once."""
+        """Removes the stall that is due for `thread` at this step and returns its length in ns, or 0 if none is due."""
         pins = self._of(thread)
         if not pins or (step := min(pins)) > thread.cpu_steps:
             return 0
         return pins.pop(step)
 
     def take_at(self, thread: GreenThread, place: str) -> int:
-        """How long `thread` stalls at the lock or the variable that it is about to use, in ns; 0: not at all."""
+        """Returns how long `thread` stalls before the lock or variable that it is about to use, in ns (0 if not)."""
         if not self._pins:
             return 0
         stream, number = pin_at(self._streams, thread, place)

@@ -41,7 +41,7 @@ class Priorities:
     """The priorities of one host's threads, and the preemption points at which they change.
 
     Args:
-        streams: the host's random streams, of which this draws from `stall/…`.
+        streams: the host's random streams. Those named `stall/…` are used.
         stretch_steps: k, the number of preemption points in a stretch.
         changes: d - 1, the number of change points in a stretch; at least 1.
     """
@@ -58,7 +58,6 @@ class Priorities:
         self._lowest = 0
 
     def admit(self, thread: GreenThread) -> None:
-        """Gives the new thread `thread` a random priority."""
         thread.priority = 1 + self._priority.draw(_PRIORITIES)
 
     def demote(self, thread: GreenThread) -> None:
@@ -76,7 +75,7 @@ class Priorities:
         return max(1, self._gaps.pop())
 
     def overtaken(self, thread: GreenThread, ready: Sequence[GreenThread]) -> int:
-        """How many threads at the end of `ready` are overtaken by `thread`, which becomes ready now."""
+        """Returns how many threads at the end of `ready` are overtaken by `thread`, which is becoming ready."""
         count = 0
         for other in reversed(ready):
             if other.priority >= thread.priority or other.atomic:

@@ -62,9 +62,9 @@ _DEEDS = (
 
 
 _MOST_SAVED = 1024
-"""The longest save, in bytes, that the file keeps whole. Of a longer one it keeps the size and a digest.
+"""The longest save, in bytes, that the file stores in full. For a longer one it stores the size and a digest.
 
-A server saves its whole log again and again.
+This keeps the file small, since a server saves its whole log again and again.
 """
 
 _DIGEST = b"raftlab-digest "
@@ -75,13 +75,16 @@ class _Record(msgspec.Struct, array_like=True, tag=True, gc=False):
 
 
 class Born(_Record):
-    """An incarnation was made."""
+    """Records that an incarnation was created."""
 
     settings: frames.HostSettings
 
 
 class Stepped(_Record):
-    """The host got `inbox` at `now` ns and produced `effects`, with long saves as digests. See `Step` for the rest."""
+    """Records a step: the host got `inbox` at `now` ns and produced `effects`. See `Step` for the other fields.
+
+    Long saves among the effects are replaced by digests.
+    """
 
     now: int
     limit: int
@@ -92,19 +95,19 @@ class Stepped(_Record):
 
 
 class Ended(_Record):
-    """The incarnation ended when its own clock showed `at` ns."""
+    """Records that the incarnation ended, when its own clock showed `at` ns."""
 
     at: int
 
 
 class InboxHead(msgspec.Struct, kw_only=True, frozen=True):
-    """The file's first line: which host of which run it records.
+    """The header in the file's first line, which identifies the recorded host and its run.
 
     Attributes:
         host: the host's name.
         world: the options that, besides test and seed, determine the run.
         python: the Python version, since versions count nested calls differently.
-        project: the code under test, if it is no solution of the lab.
+        project: the project under test, or None for a solution of the lab.
     """
 
     format: str = FORMAT
@@ -118,7 +121,7 @@ class InboxHead(msgspec.Struct, kw_only=True, frozen=True):
 
 
 class Inbox(NamedTuple):
-    """A whole file."""
+    """The contents of a recorded file."""
 
     head: InboxHead
     records: list[Born | Stepped | Ended]
@@ -140,7 +143,7 @@ class Inbox(NamedTuple):
 
 
 def this_python() -> str:
-    """The part of Python's version that influences a run, e.g. 3.11."""
+    """Returns the part of Python's version that influences a run, such as "3.11"."""
     return f"{sys.version_info.major}.{sys.version_info.minor}"
 
 
@@ -184,7 +187,7 @@ def _read_records(path: Path, file: IO[bytes]) -> Iterator[Born | Stepped | Ende
 
 
 def size_of(saved: bytes) -> int:
-    """The size of a save in bytes. `saved` is its contents or the digest of them."""
+    """Returns the size of a save in bytes, given either its contents or the digest that replaced them."""
     return int(saved.split()[1]) if saved.startswith(_DIGEST) else len(saved)
 
 
@@ -202,12 +205,7 @@ def _digest(data: bytes) -> bytes:
 
 
 class RecordingMachines:
-    """Makes machines as `inner` does, and records what one host gets and does.
-
-    Args:
-        inner: makes the machines.
-        name: the name of the host to record.
-    """
+    """Wraps the machine factory `inner`, and records the inboxes and effects of the host called `name`."""
 
     def __init__(self, inner: StepMachines, name: str) -> None:
         self._inner = inner
@@ -216,9 +214,7 @@ class RecordingMachines:
 
     def create(self, settings: frames.HostSettings) -> StepMachine:
         machine = self._inner.create(settings)
-        if (
-            settings.name != self._name or settings.incarnation == 0
-        ):  # the judge's own incarnations have number 0 and are not part of the run
+        if settings.name != self._name or settings.incarnation == 0:  # 0 is the judge's host, which is not in the run
             return machine
         self.records.append(_encode(Born(settings.incarnation, settings)))
         return _RecordedMachine(machine, settings.incarnation, self.records)
@@ -277,8 +273,8 @@ class Difference(NamedTuple):
 
     Attributes:
         at: the time of the effect, in ns.
-        was: what the recorded host did; None: nothing more.
-        now: what the replayed host did; None: nothing more.
+        was: the effect of the recorded host, or None if it had no further effect.
+        now: the effect of the replayed host, or None if it had no further effect.
 
     If the effects of a step are equal but its `clock` or `wake` is not, `was` and `now` are the whole `Step`.
     """
@@ -289,7 +285,7 @@ class Difference(NamedTuple):
 
 
 class Lived(NamedTuple):
-    """One record, the effects of the replayed host at that point, and how they differ from the recorded ones."""
+    """The result of replaying one record: the new effects, and their first difference from the recorded ones."""
 
     record: Born | Stepped | Ended
     effects: list[frames.Effect]
@@ -299,9 +295,9 @@ class Lived(NamedTuple):
 def replay_alone(
     inbox: Inbox, create: Callable[[frames.HostSettings], StepMachine], *, until_ns: int | None = None
 ) -> Iterator[Lived]:
-    """Gives a new host the recorded inboxes, step by step, and stops at the first difference.
+    """Feeds the recorded inboxes to a new host, and yields the result for each record.
 
-    After a difference, the recorded inboxes no longer fit what the host has done.
+    Stops at the first difference, because the later inboxes no longer fit what the host has done.
 
     Args:
         create: makes the machine for one incarnation.

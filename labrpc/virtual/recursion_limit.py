@@ -30,9 +30,9 @@ def allow(levels_above: int) -> int:
 
 @contextlib.contextmanager
 def deeper(levels: int) -> Iterator[None]:
-    """Raises the limit by `levels` inside the `with` block.
+    """Raises the recursion limit by `levels` inside the `with` block.
 
-    It is for callers that add stack frames between a run and its hosts.
+    Callers that add stack frames between a run and its hosts use this to compensate for them.
     """
     before = sys.getrecursionlimit()
     sys.setrecursionlimit(before + levels)

@@ -1,4 +1,4 @@
-"""Checks what a child process says, which may be wrong or hostile, before the coordinator acts on it.
+"""Checks what a child process sends, which may be wrong or hostile, before the coordinator acts on it.
 
     inbox --hear--> what the child was asked     step --check--> a step that the coordinator can accept, or BrokenClaim
 
@@ -65,15 +65,11 @@ class Bounds:
 
 
 class BrokenClaim(Exception):
-    """A host sent something impossible, or too much. The text continues a sentence that begins with the host's name."""
+    """A host sent something impossible, or too much. The message lacks a subject, as in "used a socket"."""
 
 
 class RunBudget:
-    """The bytes and the wall time that all hosts of a run may use together.
-
-    Args:
-        bounds: the limits, of which `run_bytes` and `run_wall_s` apply here.
-    """
+    """Tracks the bytes and the wall time that all hosts of a run use together, against the limits in `bounds`."""
 
     def __init__(self, bounds: Bounds) -> None:
         self._bounds = bounds
@@ -85,7 +81,7 @@ class RunBudget:
     def spend(self, host: str, size: int, seconds: float) -> CodeFault | None:
         """Counts a step in which `host` sent `size` bytes and took `seconds` of wall time.
 
-        Returns None if the run may go on, else an error that names the host that used most.
+        Returns None while the run is within its budget. Otherwise returns an error that names the host that used most.
         """
         self._bytes[host] = self._bytes.get(host, 0) + size
         self._seconds[host] = self._seconds.get(host, 0.0) + seconds
@@ -109,11 +105,11 @@ class RunBudget:
 
 
 class Claims:
-    """Remembers what one incarnation was asked, and checks that what it sends fits.
+    """Records the requests that one incarnation receives, and checks its effects against them and the `bounds`.
 
     Args:
-        output_limit: how many bytes it may print and annotate.
-        is_a_project: whether it may use sockets and exit, unlike a solution of the lab.
+        output_limit: how many bytes the host may print and annotate.
+        is_a_project: whether the host may use sockets and exit, unlike a solution of the lab.
     """
 
     def __init__(self, bounds: Bounds, output_limit: int, *, is_a_project: bool = False) -> None:
@@ -121,18 +117,18 @@ class Claims:
         self._bounds = bounds
         self._output_limit = output_limit
         self._has_disk = False
-        """Whether its files survive. Those of a submission never do, so their changes need no further checks."""
+        """Whether the host's files survive a crash. A submission's never do, so changes need no further checks."""
         self._begin(frozenset())
 
     def _begin(self, ends: frozenset[str]) -> None:
-        """A boot, also a second one, begins everything anew."""
+        """Resets the counters and the open requests. Called at every boot, including a host's second one."""
         self._ends = ends
         self._output_left = self._output_limit + _MOST_TEXT
         self._requests: set[int] = set()
         self._controls: dict[int, int] = {}
         self._calls = 0
         self._waiting = 0
-        """How many of its calls have no outcome yet."""
+        """How many of the host's RPCs have no outcome yet."""
         self._saves = 0
         self._pending: deque[int] = deque()
         """The sizes of the saves that are not durable yet."""
@@ -141,7 +137,7 @@ class Claims:
         self._reports = 0
 
     def hear(self, inbox: list[frames.InboxItem]) -> None:
-        """Takes note of `inbox`, which the host is about to get."""
+        """Records the requests, replies and boots in `inbox`, which the host is about to receive."""
         for item in inbox:
             kind = type(item)
             if kind is frames.Request:
@@ -156,7 +152,7 @@ class Claims:
                 self._has_disk = bool(item.files)  # type: ignore[union-attr]
 
     def check(self, now: int, limit: int, effects: list[frames.Effect], clock: int, wake: int | None) -> None:
-        """Checks what the host claims to have done in the step that began at `now`. Makes its texts harmless.
+        """Checks the host's result for the step that began at `now`. Escapes and truncates its texts in place.
 
         Raises:
             BrokenClaim: the claim is impossible or exceeds the bounds.
@@ -309,7 +305,7 @@ _CHECKS: dict[type, Callable[[Claims, Any], None]] = {
 
 
 def harmless(text: str, most: int, *, keeps: str = "") -> str:
-    """`text`, cut after `most` characters, with escapes for all unprintable characters that are not in `keeps`."""
+    """Truncates `text` to `most` characters, and escapes all unprintable characters except those in `keeps`."""
     if len(text) > most:
         text = f"{text[:most]}… ({len(text) - most} more characters)"
     if text.isprintable():

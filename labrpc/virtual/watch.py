@@ -3,9 +3,9 @@
     assignment --watched_names--> VariableWatch --at the end of the host's step--> Diagnosis of kind "breach"
 
 `current_term`, `commit_index` and `last_applied` never fall, and a vote that was cast stays until the term changes.
-An assignment under a lock is judged when its thread releases the lock, waits or ends, and one in an event loop at the
-loop's next turn. Values in between do not count. Any other assignment is judged at once.
-The watch changes no run: it takes no virtual time, and calls none of the code under test.
+An assignment under a lock is judged when its thread releases the lock, waits or ends. An assignment in an event loop is
+judged at the loop's next iteration. Values in between do not count. Any other assignment is judged at once.
+The watch does not affect the run: it takes no virtual time, and calls none of the code under test.
 
 Deviation: `match_index` is not watched. A leader that lets a late reply lower it is slower, but correct.
 """
@@ -31,27 +31,27 @@ T = TypeVar("T")
 
 _MISSING: Any = object()
 _PLAIN = frozenset({int, str, type(None), MemberDescriptorType, GetSetDescriptorType})
-"""What a class may hold under an attribute's name, so that reading the attribute runs no Python code."""
+"""The types of class attributes that can be read without running Python code, unlike a property."""
 _CONSTRUCTORS = frozenset({"__init__", "__new__", "__post_init__", "__setstate__"})
 _PERSISTENT = frozenset({"current_term", "voted_for"})
 _COLLECTIONS: tuple[tuple[type, Any], ...] = ((list, list.__iter__), (tuple, tuple.__iter__), (dict, dict.values))
-"""How to read a collection without calling a method of its subclass."""
+"""For each collection type, a function that iterates over it without calling a method of a subclass."""
 _LONGEST_NAME = 100
 
 _get_attribute = object.__getattribute__
 
 
 class WatchedHost(Kernel, Protocol):
-    """What the watch asks of a host."""
+    """The interface that `VariableWatch` needs from a host."""
 
     services: tuple[object, ...]
-    """The objects whose handlers are open to the network."""
+    """The objects whose methods serve RPCs."""
 
     def is_constructing(self) -> bool:
         """Whether the running thread is the one that builds the server."""
 
     def is_message(self, value: object) -> bool:
-        """Whether `value` is of a class that may be sent."""
+        """Whether `value` is an instance of a registered message class."""
 
 
 class _Vote(NamedTuple):
@@ -60,11 +60,12 @@ class _Vote(NamedTuple):
 
 
 class _Change(Struct):
-    """What one thread has made of an attribute since others could last see it.
+    """The net change that one thread has made to an attribute since other threads could last see it.
 
     Attributes:
         locks: how many locks the thread held at the first assignment.
-        site, at: the line and the time of the assignment since which the value is suspect; "" if it is not.
+        site, at: the file:line and the time of the assignment that made the value suspect. `site` is "" while the value
+            is not suspect.
     """
 
     owner: object
@@ -84,29 +85,29 @@ class _Suspicion(NamedTuple):
 
 
 class VariableWatch:
-    """The watch of one incarnation. It reports each line of the code under test once."""
+    """Checks the watched variables of one incarnation. It reports each line of the code under test at most once."""
 
     def __init__(self, host: WatchedHost) -> None:
         self._host = host
         self._before: dict[tuple[GreenThread | None, int], list[tuple[object, str, Any]]] = {}
-        """(thread, line) of each assignment under way -> (object, attribute, old value) of its targets."""
+        """For each assignment in progress, by (thread, line): the (object, attribute, old value) of its targets."""
         self._unseen: dict[GreenThread, dict[tuple[int, str], _Change]] = {}
-        """Thread -> (id of an object, attribute) -> the change that is not judged yet."""
+        """Each thread's changes that have not been judged yet, by (the object's id, attribute)."""
         self._votes: dict[int, _Vote] = {}
-        """id of a class -> the latest change of `voted_for` in one of its objects, with the term when it was judged."""
+        """For each class, by id: the object whose `voted_for` changed last, and its term when that was judged."""
         self._reported: set[str] = set()
         self.suspicions: list[_Suspicion] = []
-        """What `settle` has yet to decide."""
+        """The possible breaches that `settle` has not yet reported or dismissed."""
 
     def builtins(self) -> dict[str, Callable[..., Any]]:
-        """The functions that assignments call.
+        """Returns the hooks that instrumented assignments call.
 
-        They catch a `RecursionError`, so that they need no more stack than the preemption point before them.
+        The hooks ignore a `RecursionError`, so that they need no more stack than the preemption point before them.
         """
         return {"__assigning__": self._assigning, "__storing__": self._storing, "__assigned__": self._assigned}
 
     def clear(self) -> None:
-        """Drops all references to objects of the code under test, and forgets what it has reported."""
+        """Drops all references to objects of the code under test, and forgets which lines were reported."""
         self._before, self._votes, self._reported, self.suspicions = {}, {}, set(), []
         self._unseen = {}
 
@@ -196,7 +197,7 @@ class VariableWatch:
                 self._judge(thread, change)
 
     def _vote_in_term(self, voter: object) -> _Vote | None:
-        """The last vote of `voter` that others could see, if its term has not changed since."""
+        """Returns the last vote of `voter` that other threads could see, or None if its term has changed since."""
         last = self._votes.get(id(type(voter)))
         return last if last and last.voter is voter and last.term is not None and last.term == _term_of(voter) else None
 
@@ -219,7 +220,7 @@ class VariableWatch:
             self.suspicions.append(_Suspicion(report, thread, undone if term_may_follow else None))
 
     def _is_state(self, owner: object, variable: str) -> bool:
-        """Whether `owner` holds a server's state, unlike a message, a copy or a leader's record of a peer."""
+        """Whether `owner` holds a server's own state, and is not a message, a copy or a leader's record of a peer."""
         services = self._host.services
         if any(owner is each for each in services):
             return True
@@ -235,9 +236,9 @@ class VariableWatch:
         return fits and not any(_collects(holder, owner) for each in services for holder in (each, *_values(each)))
 
     def settle(self, effects: list[frames.Effect], began: int) -> None:
-        """Adds the breaches that are certain by now to the `effects` of the step that `began` at that time.
+        """Inserts a report for each confirmed breach into `effects`, the output of the step that started at `began`.
 
-        Each comes before the effects that followed its assignment, since one of those may end the run.
+        A report goes before the effects that followed its assignment, since one of them may end the run.
         """
         suspicions, self.suspicions = self.suspicions, []
         for suspicion in suspicions:
@@ -252,12 +253,15 @@ class VariableWatch:
             bisect.insort_left(effects, report, key=lambda effect: effect.at)
 
     def _has_finished(self, thread: GreenThread) -> bool:
-        """Whether `thread` has ended or waits for something to happen. A stall or a lock only delays it."""
+        """Whether `thread` has ended or waits for an event. A stall or a wait for a lock does not count."""
         return thread.ident not in self._host.threads or (not thread.cpu_steps and isinstance(thread.waits_for, str))
 
 
 def _stored(owner: object, name: str) -> Any:
-    """Attribute `name` of `owner`; `_MISSING` if there is none, or if only a property or `__getattr__` knows it."""
+    """Returns attribute `name` of `owner` without running any code of its class.
+
+    Returns `_MISSING` if there is no such attribute, or if it comes from a property or `__getattr__`.
+    """
     for cls in type(owner).__mro__:
         if cls is not object and name in cls.__dict__ and type(cls.__dict__[name]) not in _PLAIN:
             return _MISSING
@@ -286,7 +290,7 @@ def _collects(owner: object, value: object) -> bool:
 
 
 def _values(owner: object) -> list[Any]:
-    """The values of the attributes of `owner`."""
+    """Returns the values of the attributes of `owner`, including those in slots."""
     attributes = _stored(owner, "__dict__")
     names = [
         name for cls in type(owner).__mro__ for name, each in vars(cls).items() if type(each) is MemberDescriptorType
@@ -312,7 +316,7 @@ def _is_number(value: Any) -> bool:
 
 
 def _is_vote(value: Any) -> bool:
-    """Whether `value` is a candidate, or stands for no vote."""
+    """Whether `value` is valid for `voted_for`: a server's number or name, or a placeholder for no vote."""
     return value is None or _is_number(value) or _is_candidate(value)
 
 

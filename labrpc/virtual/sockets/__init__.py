@@ -8,17 +8,17 @@ Nothing here can reach a real socket: of the real module only constants and pure
 
 A lost segment is sent again after 0.2 s, then after twice as long each time, up to 1.6 s. If a thread polls 50 times
 without a result and without blocking, that poll waits for up to 10 ms. So outside `asyncio`, a busy wait for a socket
-is no spin. As on Linux, closing with unread data resets the peer, and `shutdown` ends another thread's `recv` or
-`accept` while `close` does not.
+is not reported as a spin. As on Linux, closing with unread data resets the peer, and `shutdown` ends another thread's
+`recv` or `accept` while `close` does not.
 
 Differences from Linux, besides those in the manual:
 
 - `SOCK_SEQPACKET`, urgent data and ancillary data raise `OSError`.
 - `getservbyport`, `sethostname`, `CMSG_LEN`, `EPOLLRDHUP` and the like are missing.
-- The only names of services are `domain`, `http` and `https`.
+- The only known service names are `domain`, `http` and `https`.
 - An `epoll` stays open until `close`, and its own descriptor cannot be polled. `selectors` uses `poll` by default.
-- Other hosts reach a socket that has bound a loopback address, also by its host's name.
-- `accept` returns another port for a peer if an open connection has the same, such as one from before a restart.
+- Other hosts can reach a socket that is bound to a loopback address, even through its host's name.
+- `accept` reports a different peer port if an open connection, such as one from before a restart, uses the real one.
 - A backlog has no limit, and a pipe holds 64 KiB. Integers are not checked against the ranges of C.
 - `MSG_PEEK` with `MSG_WAITALL` returns what has arrived.
 - Without a connection, `shutdown` fails with no effect. After a reset or a refusal, `bind` and `listen` may differ.

@@ -17,17 +17,17 @@ Address = tuple[str, int]
 
 POLLERR, POLLHUP = 8, 16
 BUFFER = 256 * 1024
-"""The most bytes that are sent and not yet read, in one direction of a stream or in a port's datagrams."""
+"""The buffer size in bytes: the limit on unread data in one direction of a stream, or at a datagram port."""
 _SEGMENT = 64 * 1024
 
 
 class Endpoint:
-    """A socket that is neither connected nor listens."""
+    """The state of a socket that is neither connected nor listening. Also the base class of the other states."""
 
     peer: Any = None
-    """The address that it is connected to."""
+    """The address that the socket is connected to."""
     partner: Any = None
-    """The other end, if it is one of a socket pair."""
+    """The other end, if this socket is one of a socket pair."""
     has_all = False
     """Whether nothing more will be received."""
     has_sent_all = False
@@ -36,7 +36,7 @@ class Endpoint:
         self.host = host
         self.waiters: list[GreenThread] = []
         self.error = 0
-        """The errno that the next call gets."""
+        """The pending error: the errno with which the next call fails, or 0."""
         self.is_closed = False
 
     def is_readable(self) -> bool:
@@ -73,7 +73,7 @@ class Endpoint:
             self.host.unpark(thread)
 
     def close(self, *, abort: bool = False) -> None:
-        """With `abort`, a connection is reset."""
+        """Closes the endpoint and wakes its waiters. With `abort`, a connection is reset instead of shut down."""
         self.is_closed = True
         self.wake()
 
@@ -82,7 +82,7 @@ class Channel(Endpoint):
     """One end of a TCP connection or of a socket pair.
 
     Args:
-        send: takes a packet's kind, number and data to the other end; see `frames.Packet`.
+        send: a callback that sends a packet (kind, number, data) to the other end; see `frames.Packet`.
     """
 
     def __init__(self, host: Kernel, send: Callable[[str, int, bytes], None], peer: Address) -> None:
@@ -91,12 +91,12 @@ class Channel(Endpoint):
         self.received = bytearray()
         self.is_connected = False
         self.consumed: Callable[[int], None] = lambda count: None
-        """See `frames.Consumed`."""
+        """A callback that reports how many bytes the program has read; see `frames.Consumed`."""
         self.peer_has_sent_all = False
         self.is_reset = False
         self._room = BUFFER
         self._read = 0
-        """Bytes that were read since the other end was last told."""
+        """The bytes that were read since the last window update was sent to the other end."""
 
     def is_readable(self) -> bool:
         self.host.synchronize(self)
@@ -126,7 +126,7 @@ class Channel(Endpoint):
         return data
 
     def write(self, data: memoryview) -> int:
-        """Sends as much as there is room for, and returns how much that was."""
+        """Sends as much of `data` as the window allows, and returns the number of bytes sent."""
         count = min(len(data), self._room)
         self._room -= count
         for start in range(0, count, _SEGMENT):
@@ -134,7 +134,7 @@ class Channel(Endpoint):
         return count
 
     def receive(self, kind: str, number: int, data: bytes) -> None:
-        """Takes what the other end has sent."""
+        """Handles a packet from the other end."""
         if self.is_closed and kind in ("accept", "data"):
             self.send("reset", 0, b"")
         elif kind == "data" and self.has_all and self.has_sent_all and not self.is_reset:
@@ -170,16 +170,19 @@ class Channel(Endpoint):
 
 
 class ListeningPort(Endpoint):
-    """A port of TCP. Its backlog has no limit."""
+    """A listening TCP socket. Its backlog has no limit."""
 
     def __init__(self, host: Kernel) -> None:
         super().__init__(host)
         self.backlog: deque[tuple[Channel, Address]] = deque()
-        """The connections that wait for `accept`, each with its address on this side."""
+        """The connections that wait for `accept`, each with its local address."""
         self._by_peer: dict[Address, Channel] = {}
 
     def add(self, channel: Channel, address: Address) -> None:
-        """Takes a connection. All hosts share `localhost`, so a peer's port is changed if an open connection has it."""
+        """Adds a new connection to the backlog.
+
+        All hosts share `localhost`, so an open connection may have the same peer address. Then the port is changed.
+        """
         spare = 32_768
         while (other := self._by_peer.get(channel.peer)) is not None and not other.is_closed:
             channel.peer = channel.peer[0], (spare := spare - 1)
@@ -204,7 +207,7 @@ class ListeningPort(Endpoint):
 
 
 class Mailbox(Endpoint):
-    """A socket for datagrams. While it is full, those of UDP are lost, and its partner waits."""
+    """A datagram socket. While its buffer is full, UDP datagrams are dropped, and a sender in a socket pair blocks."""
 
     def __init__(self, host: Kernel) -> None:
         super().__init__(host)

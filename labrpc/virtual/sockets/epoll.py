@@ -27,7 +27,10 @@ def _refuse(what: str) -> NoReturn:
 
 
 class _Interests(Waitable):
-    """As on Linux, an entry lasts until the last descriptor of its description is closed."""
+    """The interest list of an `epoll`: the registered files and their event masks.
+
+    As on Linux, an entry lasts until the last descriptor of its open file is closed.
+    """
 
     def __init__(self, stack: Stack) -> None:
         super().__init__(stack, Endpoint(stack.host))
@@ -66,8 +69,6 @@ class _Interests(Waitable):
 
 
 class epoll:
-    """See the standard library's `select.epoll`."""
-
     def __init__(self, sizehint: int = -1, flags: int = 0) -> None:
         self._interests = _Interests(stack := stack_of())
         self._table = stack.table
@@ -120,5 +121,5 @@ class epoll:
 
 
 def epoll_namespace() -> dict[str, Any]:
-    """The class and its constants."""
+    """Returns the `epoll` class and its constants, by name."""
     return {"epoll": epoll, **{name: value for name, value in globals().items() if name.startswith("EPOLL")}}

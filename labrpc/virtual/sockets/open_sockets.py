@@ -23,7 +23,7 @@ _LONGEST_DATAGRAM = 65_507
 
 
 class OpenSocket(Waitable):
-    """What the descriptors of one socket share."""
+    """The state of an open socket, which all of its descriptors share."""
 
     mode = stat.S_IFSOCK | 0o777
     type: int
@@ -36,7 +36,7 @@ class OpenSocket(Waitable):
         self.family, self.address = family, (ANY, 0)
         self.options: dict[tuple[int, int], bytes] = {}
         self._bound: tuple[dict[str, Waitable], str] | None = None
-        """Its entry in `Stack.ports`."""
+        """Where the socket is registered in `Stack.ports`: the dict for its port, and its key in that dict."""
 
     def read(self, size: int) -> bytes:
         with self:
@@ -97,13 +97,13 @@ class OpenSocket(Waitable):
         return self.options.get((level, name), default)
 
     def poll(self, timeout: float | None, *, writes: bool) -> bool:
-        """Waits until a read or a write would not block, and returns whether that is so."""
+        """Waits up to `timeout` seconds until a read (or a write) would not block. Returns whether it is ready."""
         end = self.endpoint
         ready = end.is_writable if writes else end.is_readable
         return ready() or self.stack.wait([end], ready, timeout, end.waits_for(self.address[1], writes=writes))
 
     def _wait(self, flags: int = 0, *, writes: bool = False) -> bool:
-        """Like `poll`, for as long as the flags and the options allow."""
+        """Like `poll`, but takes the timeout from the flags and the socket's options."""
         timeout = None
         if flags & _OOB:
             raise failure(errno.EOPNOTSUPP, hint="urgent data is not simulated")
@@ -116,11 +116,11 @@ class OpenSocket(Waitable):
 
 
 class StreamSocket(OpenSocket):
-    """A socket of TCP, or one of a pair with a stream between them."""
+    """A TCP socket, or one end of a stream socket pair."""
 
     type = real.SOCK_STREAM
     _is_connecting = False
-    """Whether a `connect` has begun, and none has returned its outcome."""
+    """Whether a connection attempt has begun whose outcome no call of `connect` has reported yet."""
     _port = 0
     """The port that `connect` has reserved."""
 
@@ -213,7 +213,7 @@ class StreamSocket(OpenSocket):
 
 
 class DatagramSocket(OpenSocket):
-    """A socket of UDP, or one of a pair that exchanges messages."""
+    """A UDP socket, or one end of a datagram socket pair."""
 
     type = real.SOCK_DGRAM
     endpoint: Mailbox
@@ -241,7 +241,7 @@ class DatagramSocket(OpenSocket):
             mailbox.send_to_partner(bytes(data))
             return len(data)
         if target is None:
-            self.stack.enter()  # stored runs count on the time that this takes
+            self.stack.enter()  # stored runs depend on the time that this takes
         self._bind_if_unbound()
         if (target := target or mailbox.peer) is None:
             raise failure(errno.EDESTADDRREQ)

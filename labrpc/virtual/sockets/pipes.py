@@ -18,7 +18,7 @@ _CAPACITY = 65_536
 
 
 class _PipeEnd(Waitable):
-    """Both ends share `endpoint`, which is closed as soon as either end is."""
+    """One end of a pipe. Both ends share `endpoint`, which is closed as soon as either end is closed."""
 
     def __init__(self, stack: Stack, endpoint: Endpoint, unread: bytearray, flags: int) -> None:
         super().__init__(stack, endpoint)
@@ -64,7 +64,7 @@ class _PipeEnd(Waitable):
 
 
 def pipe(flags: int = 0, /) -> tuple[int, int]:
-    """Serves `os.pipe` and `os.pipe2`."""
+    """Implements `os.pipe` and `os.pipe2`."""
     stack = stack_of()
     shared, add = (stack, Endpoint(stack.host), bytearray()), stack.table.add
     return add(_PipeEnd(*shared, O_RDONLY | flags & O_NONBLOCK)), add(_PipeEnd(*shared, O_WRONLY | flags & O_NONBLOCK))

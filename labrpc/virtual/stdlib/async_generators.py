@@ -16,12 +16,12 @@ _Hooks = namedtuple("_Hooks", "firstiter finalizer", defaults=(None, None))
 
 
 class GeneratorHooks:
-    """Passes Python's calls on to the hooks of the thread that has begun the generator."""
+    """Forwards Python's asyncgen hook calls to the hooks of the green thread that first iterated the generator."""
 
     def __init__(self, host: Any) -> None:
         self._host = host
         self._finalizers: dict[int, Any] = {}
-        """By the generator's `id`. A weak reference would be dead by the time it is needed."""
+        """Each generator's finalizer, by the generator's `id`. A weak reference would be dead when it is needed."""
 
     def get(self) -> _Hooks:
         thread = self._host.current
@@ -36,7 +36,7 @@ class GeneratorHooks:
                 self.install()
 
     def install(self) -> None:
-        """Takes Python's hooks for one step of the host."""
+        """Replaces Python's asyncgen hooks with ours, for one step of the host."""
         self._before = sys.get_asyncgen_hooks()
         sys.set_asyncgen_hooks(self._begin, self._finalize)
 

@@ -21,13 +21,12 @@ _EPOCH = real.datetime(1970, 1, 1)
 
 
 def namespace() -> dict[str, Any]:
-    """The contents of a host's `datetime`."""
     public = {name: value for name, value in vars(real).items() if not name.startswith("_")}
     return {**public, "__all__": list(real.__all__), "date": date, "datetime": datetime}
 
 
 class _StandsFor(type):
-    """The metaclass of a class that replaces a real one: it accepts the real class's instances and subclasses."""
+    """A metaclass that makes `isinstance` and `issubclass` also accept the real class that a class replaces."""
 
     def __instancecheck__(cls, instance: object) -> bool:
         return isinstance(instance, cls.__dict__.get("_stands_for", ())) or super().__instancecheck__(instance)
@@ -37,8 +36,6 @@ class _StandsFor(type):
 
 
 class date(real.date, metaclass=_StandsFor):
-    """See the standard library's `datetime.date`."""
-
     __module__ = "datetime"
     _stands_for = real.date
 
@@ -51,15 +48,13 @@ class date(real.date, metaclass=_StandsFor):
         return cls.fromordinal(real.datetime.fromtimestamp(timestamp, real.UTC).toordinal())
 
     def strftime(self, format: str) -> str:
-        return super().strftime(format)  # called from here, it imports the real `time`
+        return super().strftime(format)  # called from this module, the C code imports the real `time`
 
     def __repr__(self) -> str:
         return f"datetime.{super().__repr__()}"
 
 
 class datetime(real.datetime, metaclass=_StandsFor):
-    """See the standard library's `datetime.datetime`."""
-
     __module__ = "datetime"
     _stands_for = real.datetime
 

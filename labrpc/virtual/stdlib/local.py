@@ -14,7 +14,7 @@ _set = object.__setattr__
 
 
 class _Key:
-    """The key of one `local` object in `GreenThread.locals`. When the object is deleted, its values are too."""
+    """The key of one `local` object in `GreenThread.locals`. Deleting the object deletes its values in all threads."""
 
     __slots__ = ("arguments", "host", "owner", "reference")
 

@@ -26,7 +26,7 @@ __all__ = ["Condition", "Lock", "RLock"]
 T = TypeVar("T")
 
 _OUTSIDE = GreenThread(0, "outside the host's threads")
-"""Owns the locks that code between the host's threads acquires, such as a `__del__` during garbage collection."""
+"""The placeholder owner of locks taken outside the host's threads, as by a `__del__` during garbage collection."""
 
 
 class _OwnedLock(NumberedObject):
@@ -41,8 +41,10 @@ class _OwnedLock(NumberedObject):
         self.owner: GreenThread | None = None
         """The thread that holds the lock; None while the lock is free."""
         self.taken_at: tuple[CodeType, int] | None = None
-        """The last call of `acquire`: the function that made it, and the offset of its instruction. A function that
-        ends without a release can be named by it. A `with` cannot forget to release."""
+        """The code object and the instruction offset of the last call of `acquire`.
+
+        Reports use it to name a function that forgot to release the lock. `with` cannot forget, so it does not set it.
+        """
         self._waiters: deque[GreenThread] | None = None
         self._observer = self._lab_host.observer
         self._lab_stalls = self._lab_host.stalls_at_locks
@@ -50,7 +52,7 @@ class _OwnedLock(NumberedObject):
 
     @classmethod
     def _without_stalls(cls) -> Self:
-        """Makes a lock for the inside of a queue or a barrier, which the schedule treats as one step."""
+        """Returns a lock at which threads never stall. Queues and barriers use it, so each operation is one step."""
         lock = cls()
         lock._lab_stalls = False
         return lock
@@ -93,7 +95,7 @@ class _OwnedLock(NumberedObject):
         return True
 
     def _wait(self, deadline: int | None) -> bool:
-        """Parks the running thread until the lock is free (True) or until `deadline` (False)."""
+        """Blocks the running thread until the lock is free or `deadline` passes. Returns whether the lock is free."""
         host = self._lab_host
         thread = host.current
         if thread is None:
@@ -106,7 +108,7 @@ class _OwnedLock(NumberedObject):
             thread.waits_for = self  # for the report
             suspect = not diagnosis.examine_acquire(host, self)
             until = host.clock() + diagnosis.LOCK_WAIT_LIMIT_NS if suspect else None
-        else:  # a wait with a timeout closes no cycle, so it leaves a phrase, which the wait-for graph does not follow
+        else:  # a wait with a timeout cannot deadlock, so store a phrase, which the cycle search does not follow
             waits_for = f"waits for {diagnosis.lock_name(host, self)}, with a timeout"
             until = deadline
         if self._waiters is None:
@@ -130,7 +132,7 @@ class _OwnedLock(NumberedObject):
         return self.owner is None
 
     def _refuse_release(self, text: str) -> BaseException:
-        """The exception for releasing a lock that is not held. On a host that has ended, no thread may catch it."""
+        """Returns the exception for releasing a lock that is not held: `HostEnded` if the host has ended."""
         return HostEnded() if self._lab_host.ended else RuntimeError(text)
 
 
@@ -146,7 +148,7 @@ class Lock(_OwnedLock):
     def __init__(self) -> None:
         super().__init__()
         self.is_signal = False
-        """Whether a thread that did not hold the lock has ever released it. Then its owner means nothing."""
+        """Whether a thread has ever released the lock without holding it. If so, deadlock checks ignore its owner."""
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         """Takes the lock. Returns False if it is not free at once (`blocking` false) or within `timeout` seconds."""
@@ -285,7 +287,7 @@ class RLock(_OwnedLock):
 
 
 _OF_THE_LOCK = ("_is_owned", "_release_save", "_acquire_restore", *(["locked"] if sys.version_info >= (3, 14) else []))
-"""The methods that a `Condition` takes over from its lock, besides `acquire` and `release`."""
+"""The methods that a `Condition` copies from its lock, besides `acquire` and `release`."""
 
 
 class Condition(HostObject):
@@ -300,7 +302,7 @@ class Condition(HostObject):
     acquire: Callable[..., bool]
     release: Callable[[], None]
     waits_for = "waits for a Condition to be notified"
-    """What its threads wait for, as reports say it."""
+    """The phrase by which reports describe a thread that waits on this condition."""
 
     def __init__(self, lock: Any = None) -> None:
         super().__init__()
@@ -347,7 +349,10 @@ class Condition(HostObject):
         return self._wait_until(deadline, not is_over)
 
     def _wait_until(self, deadline: int | None, parks: bool = True) -> bool:
-        """`wait` until virtual time `deadline` in ns (None: for ever). With `parks` False, the time is up already."""
+        """Like `wait`, but until virtual time `deadline` in ns (None for no limit).
+
+        If `parks` is False, the timeout has expired already, and the lock is only released and taken again.
+        """
         if not self._is_owned():
             raise self._refusal("cannot wait on un-acquired lock")
         host = self._lab_host
@@ -363,7 +368,7 @@ class Condition(HostObject):
         waiter.thread = None
         self._acquire_restore(saved)
         if not notified and not waiter.notified:
-            # Not earlier: as in CPython, a notify() may still choose this thread while it waits for the lock.
+            # Removed only now: as in CPython, a notify() may still choose this thread while it waits for the lock.
             self._waiters.remove(waiter)
         return notified
 
@@ -390,7 +395,6 @@ class Condition(HostObject):
             notify(self._lab_host, self._waiters, n)
 
     def notify_all(self) -> None:
-        """Wakes all threads that wait."""
         self.notify(len(self._waiters))
 
     notifyAll = notify_all

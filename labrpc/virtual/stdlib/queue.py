@@ -96,7 +96,7 @@ class Queue(HostObject):
         return deadline_after(self._lab_host, timeout)
 
     def _lab_wait(self, condition: Condition, block: bool, deadline: int | None) -> bool:
-        """Waits for one notification. Returns False at once if no time is left."""
+        """Waits for a notification or the deadline, and returns True. Returns False at once if it may not wait."""
         if not block or (deadline is not None and self._lab_host.clock() >= deadline):
             return False
         condition._wait_until(deadline)
@@ -144,7 +144,7 @@ class Queue(HostObject):
                 self.all_tasks_done.wait()
 
     def shutdown(self, immediate: bool = False) -> None:
-        """Refuses further items; `immediate` also drops the present ones. Waiting threads get `ShutDown`."""
+        """Refuses further items, and wakes waiting threads with `ShutDown`. `immediate` also drops the queued items."""
         with self.mutex:
             self.is_shutdown = True
             if immediate:
@@ -172,8 +172,6 @@ class Queue(HostObject):
 
 
 class LifoQueue(Queue):
-    """A queue that returns the latest item first."""
-
     __module__ = "queue"
 
     def _init(self, maxsize: int) -> None:
@@ -184,8 +182,6 @@ class LifoQueue(Queue):
 
 
 class PriorityQueue(Queue):
-    """A queue that returns the smallest item first."""
-
     __module__ = "queue"
 
     def _init(self, maxsize: int) -> None:

@@ -13,7 +13,7 @@ __all__ = ["Barrier", "BoundedSemaphore", "BrokenBarrierError", "Event", "Semaph
 
 
 class Semaphore(NumberedObject):
-    """A number of permits, `value` at first. `acquire` takes one and `release` gives some back."""
+    """A counter of permits that starts at `value`. `acquire` takes a permit, and `release` gives permits back."""
 
     __module__ = "threading"
 
@@ -107,7 +107,6 @@ class Event(NumberedObject):
     isSet = is_set
 
     def set(self) -> None:
-        """Sets the flag and wakes every thread that waits for it."""
         self._flag = True
         if (observer := self._lab_host.observer) is not None:
             observer.release(self)
@@ -134,14 +133,14 @@ class Event(NumberedObject):
 
 
 class _Round:
-    """One filling of a barrier."""
+    """One use of a barrier, from the arrival of the first thread until all threads are released."""
 
     __slots__ = ("arrived", "outcome")
 
     def __init__(self) -> None:
         self.arrived = 0
         self.outcome = ""
-        """"" while threads arrive; then "passed", "reset" or "broken"."""
+        """Empty while threads are arriving, and then "passed", "reset" or "broken"."""
 
 
 class Barrier(NumberedObject):
@@ -217,7 +216,6 @@ class Barrier(NumberedObject):
 
     @property
     def n_waiting(self) -> int:
-        """How many threads are waiting at the barrier."""
         return 0 if self._round.outcome else self._round.arrived
 
     @property

@@ -30,8 +30,8 @@ _WALL_CLOCKS = {_CLOCKS[name] for name in ("CLOCK_REALTIME", "CLOCK_TAI") if nam
 class HostTime:
     """The functions of one host's `time` module.
 
-    They are bound methods because the real functions are built in. Neither kind becomes a method when a class stores it
-    as an attribute.
+    They are bound methods so that they behave like the real built-in functions: if a class stores one as an attribute,
+    it does not get the instance as an extra argument.
     """
 
     def __init__(self, host: Kernel) -> None:
@@ -107,7 +107,7 @@ class HostTime:
         return real_time.asctime(self.gmtime(seconds))
 
     def strptime(self, text: str, layout: str = "%a %b %d %H:%M:%S %Y", /) -> struct_time:
-        return real_time.strptime(text, layout)  # called from here, it imports the real _strptime
+        return real_time.strptime(text, layout)  # called from this module, the C code imports the real _strptime
 
     def strftime(self, layout: str, moment: Any = None, /) -> str:
         return real_time.strftime(layout, self.gmtime() if moment is None else moment)
@@ -117,7 +117,6 @@ _FUNCTIONS = [name for name in dir(HostTime) if not name.startswith("_")]
 
 
 def namespace(host: Kernel) -> dict[str, Any]:
-    """The contents of a host's `time`."""
     functions = HostTime(host)
     contents = {name: getattr(functions, name) for name in _FUNCTIONS}
     contents.update(_CLOCKS, struct_time=struct_time)

@@ -33,7 +33,7 @@ TIMER_SLACK_NS = 50_000
 """The shortest timed wait, which is Linux's default timer slack. It lets time advance in a loop of tiny sleeps."""
 
 _WELL_ABOVE_SLACK_S = 4 * TIMER_SLACK_NS / 1e9
-"""A wait that is longer than the slack on the fastest clock too, which runs at twice the speed."""
+"""A wait longer than this exceeds the slack even on the fastest host clock, which runs at twice the speed."""
 
 POLL_STEPS = 5
 """The CPU time, in preemption points, of a wait with timeout 0.
@@ -69,7 +69,7 @@ class NumberedObject(HostObject):
         self.number = self._lab_host.lock_count
 
     def _lab_title(self) -> str:
-        """`threading.Event at server-1/7`, for `repr`."""
+        """Returns the start of the object's `repr`, such as `threading.Event at server-1/7`."""
         return f"{self._lab_kind()} at {self._lab_host.name}/{self.number}"
 
     def _lab_kind(self) -> str:
@@ -77,7 +77,7 @@ class NumberedObject(HostObject):
 
 
 class Waiter:
-    """A place in a queue of threads that wait to be notified. `thread` is None once the thread has given up."""
+    """An entry in a queue of threads that wait to be notified. `thread` is None once the thread has stopped waiting."""
 
     __slots__ = ("notified", "thread")
 
@@ -87,7 +87,7 @@ class Waiter:
 
 
 def deadline_after(host: Kernel, seconds: float) -> int:
-    """The virtual time, in ns, at which a wait of `seconds` by the host's own clock ends.
+    """Returns the virtual time, in ns, at which a wait of `seconds` on the host's own clock ends.
 
     It is at least `TIMER_SLACK_NS` from now.
 
