@@ -80,7 +80,7 @@ def check_line(bundle: CodeBundle, file: str, line: int) -> None:
     code = next((module.unpacked() for module in bundle.modules.values() if module.path == path), None)
     lines = sorted(_lines(code)) if code is not None else []
     if line not in lines:
-        later = next((each for each in lines if each > line), None)
+        later = next((number for number in lines if number > line), None)
         advice = f"the next that has some is line {later}" if later else f"its last is line {max(lines, default=0)}"
         raise UsageError(f"there is no code on line {line} of {file}; {advice}")
 
@@ -119,9 +119,9 @@ class DebuggedMachines:
         self._everywhere = everywhere
         self._leave = leave
         self._terminal = terminal
-        names = dict.fromkeys(each.host for each in breaks)
+        names = dict.fromkeys(point.host for point in breaks)
         self._debuggers = {
-            name: Debugger([each for each in breaks if each.host == name], leave, terminal) for name in names
+            name: Debugger([point for point in breaks if point.host == name], leave, terminal) for name in names
         }  # all incarnations of a host share one debugger
 
     def create(self, settings: frames.HostSettings) -> Host:
@@ -140,7 +140,7 @@ class DebuggedMachines:
     @property
     def missed(self) -> list[Break]:
         """The breaks that the run did not reach."""
-        return [each for debugger in self._debuggers.values() for each in debugger.missed]
+        return [point for debugger in self._debuggers.values() for point in debugger.missed]
 
 
 class Debugger(Prompt):
@@ -158,15 +158,15 @@ class Debugger(Prompt):
         super().__init__()
         self._leave = leave
         self._terminal = terminal
-        self._coming = sorted((each for each in breaks if not each.line), key=lambda each: each.at)
-        self._lines = [each for each in breaks if each.line]
+        self._timed_breaks = sorted((point for point in breaks if not point.line), key=lambda point: point.at)
+        self._lines = [point for point in breaks if point.line]
         self._host: _DebuggedHost | None = None
         self._thread: GreenThread | None = None
         """The thread that the student steps through."""
         self._shown: tuple[int, int] | None = None
         self.reset()
         self.botframe = sys._getframe()  # `c` makes bdb continue to this frame, which never runs again
-        self._go_on()
+        self._resume()
 
     def attach(self, host: _DebuggedHost) -> None:
         self._host = host
@@ -175,7 +175,7 @@ class Debugger(Prompt):
     @property
     def missed(self) -> list[Break]:
         """The breaks that the run did not reach, sorted by time."""
-        return sorted((*self._coming, *self._lines), key=lambda each: each.at)
+        return sorted((*self._timed_breaks, *self._lines), key=lambda point: point.at)
 
     @property
     def tracing(self) -> bool:
@@ -187,13 +187,13 @@ class Debugger(Prompt):
         if host is self._host and self.tracing:
             sys.settrace(self.trace_dispatch)
 
-    def look(self, host: _DebuggedHost, frame: FrameType) -> None:
+    def check_breaks(self, host: _DebuggedHost, frame: FrameType) -> None:
         """Called at each preemption point: opens the prompt in `frame` if a break is due."""
-        if not self._coming or host is not self._host or host.clock() < self._coming[0].at:
+        if not self._timed_breaks or host is not self._host or host.clock() < self._timed_breaks[0].at:
             return
         if not host.is_server_file(frame.f_code.co_filename):
             return
-        self._coming = [each for each in self._coming if each.at > host.clock()]
+        self._timed_breaks = [point for point in self._timed_breaks if point.at > host.clock()]
         self.stop(host, frame)
 
     def stop(self, host: _DebuggedHost, frame: FrameType) -> None:
@@ -212,15 +212,15 @@ class Debugger(Prompt):
         if thread is self._thread and self.stoplineno != -1:
             with self._on_terminal():
                 self.message(f"thread {diagnosis.thread_name(thread)} has ended; the run goes on")
-            self._go_on()
+            self._resume()
 
     def gone(self, host: _DebuggedHost) -> None:
         """Stops stepping when `host` ends."""
         if host is self._host:
             self._thread = None
-            self._go_on()
+            self._resume()
 
-    def _go_on(self) -> None:
+    def _resume(self) -> None:
         self.set_continue()
 
     # -------------------------------------------------------------- methods that bdb calls
@@ -243,9 +243,9 @@ class Debugger(Prompt):
         host = self._host
         if host is not None and self._lines:
             place = (host.short_path(frame.f_code.co_filename), frame.f_lineno)
-            for each in self._lines:
-                if place == (each.file, each.line) and host.clock() >= each.at:
-                    self._lines.remove(each)
+            for point in self._lines:
+                if place == (point.file, point.line) and host.clock() >= point.at:
+                    self._lines.remove(point)
                     return True
         return super().break_here(frame)
 
@@ -285,10 +285,10 @@ class Debugger(Prompt):
 
         Ends the run.
         """
-        self._coming.clear()
+        self._timed_breaks.clear()
         self._lines.clear()
         self.clear_all_breaks()
-        self._go_on()
+        self._resume()
         self._leave()
         return True
 
@@ -321,7 +321,7 @@ class _DebuggedHost(Host):
         self.loader.add_builtins({"__step__": step, "__stepped__": stepped})
 
     def _step_functions(self) -> tuple[Callable[[], bool], Callable[[Any], Any]]:
-        look = self._debugger.look
+        check_breaks = self._debugger.check_breaks
 
         def at(frame: FrameType) -> None:
             if self.stopped:
@@ -329,7 +329,7 @@ class _DebuggedHost(Host):
             self.left -= 1
             if self.left < 0 or self.interrupted:
                 self.slow_step()
-            look(self, frame)
+            check_breaks(self, frame)
 
         def step() -> bool:
             at(sys._getframe(1))

@@ -90,7 +90,7 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
     me, owner = host.current, lock.owner
     held = ""
     if owner is not None:
-        forgotten = _where_forgotten(host, lock)
+        forgotten = _describe_missing_release(host, lock)
         why = f"which took it {forgotten}" if forgotten else f"in {where(host, owner)}, where it {state(host, owner)}"
         held = f", held by {thread_name(owner)} ({why})"
     text = f"thread {thread_name(me)} has waited {LOCK_WAIT_LIMIT_NS / 1e9:g} s for {lock_name(host, lock)}{held}"
@@ -99,7 +99,7 @@ def overdue_acquire(host: Kernel, lock: Any) -> None:
     )
 
 
-def _where_forgotten(host: Kernel, lock: Any) -> str:
+def _describe_missing_release(host: Kernel, lock: Any) -> str:
     """Describes where `lock` was taken, if that function has returned without releasing it. Otherwise returns ""."""
     code, offset = lock.taken_at or (None, 0)
     if code is None or any(frame.f_code is code for frame in server_frames(host, lock.owner)):
@@ -154,19 +154,19 @@ def describe_objects(host: Kernel) -> str:
                 owners.setdefault(id(owner), owner)
     lines = []
     for owner in owners.values():
-        told = [(name, _told(value)) for name, value in _attributes(owner).items()]
-        fields = ", ".join(f"{name} {text}" for name, text in told if text)
+        formatted = [(name, _format_value(value)) for name, value in _attributes(owner).items()]
+        fields = ", ".join(f"{name} {text}" for name, text in formatted if text)
         if fields:
             lines.append(f"  {type(owner).__name__}: {fields}")
     return "\n".join(lines)
 
 
-def _told(value: Any) -> str:
+def _format_value(value: Any) -> str:
     """Formats `value` briefly, or returns only its size. Returns "" if both would run code under test."""
     kind = type(value)
     if isinstance(value, enum.Enum):
         return value._name_
-    if kind in _PLAIN or (kind in _CONTAINERS and all(type(each) in _PLAIN for each in _parts(value))):
+    if kind in _PLAIN or (kind in _CONTAINERS and all(type(part) in _PLAIN for part in _parts(value))):
         text = repr(value)
         if len(text) <= _MOST_SHOWN:
             return text

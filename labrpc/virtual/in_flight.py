@@ -52,7 +52,7 @@ class InFlight:
         for _, sequence, action, args in self._clock.queue:
             if message := self._coordinator.rpcs.message_of(action, args):
                 flights.append(Flight(message, sequence, args[0], action, args))
-        return sorted(flights, key=lambda each: each[:2])
+        return sorted(flights, key=lambda flight: flight[:2])
 
     def hold(self, flight: Flight) -> None:
         """Holds the message back until `deliver` is called for it."""
@@ -66,7 +66,7 @@ class InFlight:
     def drop(self, flight: Flight) -> None:
         self._take(flight)
         flight.rpc.copies -= not flight.is_reply
-        if all(each.message != flight.message for each in self.all()) and (flight.is_reply or not flight.rpc.arrived):
+        if all(other.message != flight.message for other in self.all()) and (flight.is_reply or not flight.rpc.arrived):
             self._coordinator.rpcs.drop(flight.rpc, flight.message, "lost")
 
     def double(self, flight: Flight) -> None:
@@ -75,5 +75,5 @@ class InFlight:
         self.held.append(flight._replace(sequence=self._clock.next_sequence()))
 
     def _take(self, flight: Flight) -> None:
-        self.held = [each for each in self.held if each.sequence != flight.sequence]
+        self.held = [other for other in self.held if other.sequence != flight.sequence]
         self._clock.cancel(flight.sequence)

@@ -27,7 +27,7 @@ class _Before:
     """The interpreter's settings from before the first active run, and the state of the last full collection."""
 
     runs = 0
-    looked_at_all = 0.0
+    full_check_at = 0.0
     """The process's CPU time at the last check whether to collect the frozen objects."""
     blocks = 0
     """The number of allocated memory blocks after the frozen objects were last collected."""
@@ -43,8 +43,8 @@ def enter() -> None:
         _Before.collects = gc.isenabled()
         gc.disable()
         gc.collect()
-        if time.process_time() - _Before.looked_at_all > _LOOKS_AT_ALL_EACH_S:
-            _Before.looked_at_all = time.process_time()
+        if time.process_time() - _Before.full_check_at > _LOOKS_AT_ALL_EACH_S:
+            _Before.full_check_at = time.process_time()
             if sys.getallocatedblocks() >= _GROWTH * _Before.blocks:
                 gc.unfreeze()
                 gc.collect()

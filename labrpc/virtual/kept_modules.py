@@ -14,7 +14,7 @@ from labrpc.virtual.kernel import Kernel
 
 __all__ = ["KeptModules"]
 
-_OF_EVENT_LOOPS = "loop", "loops", "sockets"
+_EVENT_LOOP_KEYS = "loop", "loops", "sockets"
 """The entries of `host.stdlib` that are of no use once the host's threads have ended."""
 
 
@@ -37,7 +37,7 @@ class KeptModules:
                 del host.loader.modules[name]
         if "asyncio.tasks" in host.loader.modules:
             end_tasks(host.loader.modules)
-        for name in _OF_EVENT_LOOPS:
+        for name in _EVENT_LOOP_KEYS:
             host.stdlib.pop(name, None)
         host.registry.takes_strangers, host.registry.types = False, dict(self._types)
         return self._definitions.restore()

@@ -94,5 +94,5 @@ def _lines_of_points(source: str, line: int) -> frozenset[int]:
     point, and a loop header has one only before the first iteration.
     """
     starts = [node.lineno for node in ast.walk(ast.parse(source.removeprefix("\ufeff"))) if isinstance(node, ast.stmt)]
-    first = max((each for each in starts if each <= line), default=line)
-    return frozenset(range(first, min((each for each in starts if each > line), default=line) + 1))
+    first = max((start for start in starts if start <= line), default=line)
+    return frozenset(range(first, min((start for start in starts if start > line), default=line) + 1))

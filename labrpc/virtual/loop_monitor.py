@@ -72,11 +72,11 @@ class LoopMonitor:
 
     def before_wait(self, thread: GreenThread) -> None:
         """Checks whether `thread`, which is about to wait, blocks its own loop or a loop that needs its lock."""
-        for each in list(self._loops):
-            if each.ident not in self._host.threads:
-                del self._loops[each]
-            elif each is thread or (each.wanted_lock is not None and thread.locks_held):
-                self._examine(each)
+        for loop_thread in list(self._loops):
+            if loop_thread.ident not in self._host.threads:
+                del self._loops[loop_thread]
+            elif loop_thread is thread or (loop_thread.wanted_lock is not None and thread.locks_held):
+                self._examine(loop_thread)
 
     def _examine(self, thread: GreenThread) -> None:
         host, chain = self._host, [thread]

@@ -48,7 +48,7 @@ VERSION = 1
 
 _LONGEST_HEAD = 1 << 16
 
-_DEEDS = (
+_COMPARED_EFFECTS = (
     frames.Call,
     frames.Answer,
     frames.Save,
@@ -191,7 +191,7 @@ def size_of(saved: bytes) -> int:
     return int(saved.split()[1]) if saved.startswith(_DIGEST) else len(saved)
 
 
-def _condensed(effect: frames.Effect) -> frames.Effect:
+def _with_digests(effect: frames.Effect) -> frames.Effect:
     if not isinstance(effect, frames.Save):
         return effect
     snapshot = None if effect.snapshot is None else _digest(effect.snapshot)
@@ -245,7 +245,7 @@ class _RecordedMachine:
         with recursion_limit.deeper(1):
             step = self._inner.step(now, limit, inbox)
         self._clock = step.clock
-        effects = [_condensed(effect) for effect in step.effects]
+        effects = [_with_digests(effect) for effect in step.effects]
         self._records.append(_encode(Stepped(self._incarnation, now, limit, inbox, effects, step.clock, step.wake)))
         return step
 
@@ -332,8 +332,8 @@ def replay_alone(
 
 
 def _compare(record: Stepped, step: Step) -> Difference | None:
-    was = [effect for effect in record.effects if isinstance(effect, _DEEDS)]
-    now = [_condensed(effect) for effect in step.effects if isinstance(effect, _DEEDS)]
+    was = [effect for effect in record.effects if isinstance(effect, _COMPARED_EFFECTS)]
+    now = [_with_digests(effect) for effect in step.effects if isinstance(effect, _COMPARED_EFFECTS)]
     for before, after in zip(was, now, strict=False):
         if before != after:
             return Difference(min(before.at, after.at), before, after)

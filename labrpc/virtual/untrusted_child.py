@@ -264,7 +264,7 @@ class Claims:
         if effect is not self._last or self._reports > self._bounds.reports:
             raise BrokenClaim(f"sent races before the end of a step, or more than {self._bounds.reports}")
         effect.races = msgspec.convert(
-            [_with_harmless_texts(msgspec.to_builtins(it)) for it in effect.races], list[Race]
+            [_with_harmless_texts(msgspec.to_builtins(race)) for race in effect.races], list[Race]
         )
 
     def _packet(self, effect: frames.Packet | frames.Consumed) -> None:
@@ -311,13 +311,13 @@ def harmless(text: str, most: int, *, keeps: str = "") -> str:
     if text.isprintable():
         return text
     return "".join(
-        each if each in keeps or each.isprintable() else each.encode("unicode_escape").decode() for each in text
+        char if char in keeps or char.isprintable() else char.encode("unicode_escape").decode() for char in text
     )
 
 
 def _with_harmless_texts(value: Any) -> Any:
     if isinstance(value, list | tuple):
-        return [_with_harmless_texts(each) for each in value[:_MOST_PARTS]]
+        return [_with_harmless_texts(item) for item in value[:_MOST_PARTS]]
     return harmless(value, _MOST_NAME) if isinstance(value, str) else value
 
 

@@ -132,11 +132,11 @@ class VariableWatch:
             for owner, name, old in self._before.pop((thread, line), ()):
                 new = _stored(owner, name)
                 if thread is not None and old is not new:
-                    self._note(thread, owner, name, old, new)
+                    self._record_change(thread, owner, name, old, new)
         except RecursionError:
             pass
 
-    def _note(self, thread: GreenThread, owner: object, name: str, old: Any, new: Any) -> None:
+    def _record_change(self, thread: GreenThread, owner: object, name: str, old: Any, new: Any) -> None:
         if old is _MISSING and VARIABLES[name] != "voted_for":
             return
         change = _Change(owner, name, old, old, thread.locks_held)
@@ -222,18 +222,20 @@ class VariableWatch:
     def _is_state(self, owner: object, variable: str) -> bool:
         """Whether `owner` holds a server's own state, and is not a message, a copy or a leader's record of a peer."""
         services = self._host.services
-        if any(owner is each for each in services):
+        if any(owner is service for service in services):
             return True
         is_message = self._host.is_message(owner)
         if not _has(owner, "voted_for") and not _has(owner, "commit_index"):  # a state machine
-            fits = variable == "last_applied" and not is_message and any(_holds(owner, each) for each in services)
-        elif any(_has(each, variable) and (_has(each, "voted_for") or _has(each, "commit_index")) for each in services):
+            fits = variable == "last_applied" and not is_message and any(_holds(owner, service) for service in services)
+        elif any(_has(raft, variable) and (_has(raft, "voted_for") or _has(raft, "commit_index")) for raft in services):
             fits = False  # the Raft has the variable itself
         elif is_message:  # a server may keep its state in the message that it saves
-            fits = _has(owner, "voted_for") and any(_holds(each, owner) for each in services)
+            fits = _has(owner, "voted_for") and any(_holds(service, owner) for service in services)
         else:
             fits = _has(owner, "voted_for") or _has(owner, "last_applied")
-        return fits and not any(_collects(holder, owner) for each in services for holder in (each, *_values(each)))
+        return fits and not any(
+            _in_collection(holder, owner) for service in services for holder in (service, *_values(service))
+        )
 
     def settle(self, effects: list[frames.Effect], began: int) -> None:
         """Inserts a report for each confirmed breach into `effects`, the output of the step that started at `began`.
@@ -277,14 +279,14 @@ def _has(owner: object, variable: str) -> bool:
 
 def _holds(owner: object, value: object) -> bool:
     """Whether `value` is an attribute of `owner`."""
-    return any(each is value for each in _values(owner))
+    return any(attribute is value for attribute in _values(owner))
 
 
-def _collects(owner: object, value: object) -> bool:
+def _in_collection(owner: object, value: object) -> bool:
     """Whether `value` is in a list, tuple or dict that is an attribute of `owner`."""
-    for each in _values(owner):
+    for attribute in _values(owner):
         for kind, items in _COLLECTIONS:
-            if issubclass(type(each), kind) and any(item is value for item in items(each)):
+            if issubclass(type(attribute), kind) and any(item is value for item in items(attribute)):
                 return True
     return False
 
@@ -293,7 +295,7 @@ def _values(owner: object) -> list[Any]:
     """Returns the values of the attributes of `owner`, including those in slots."""
     attributes = _stored(owner, "__dict__")
     names = [
-        name for cls in type(owner).__mro__ for name, each in vars(cls).items() if type(each) is MemberDescriptorType
+        name for cls in type(owner).__mro__ for name, attr in vars(cls).items() if type(attr) is MemberDescriptorType
     ]
     return [
         _stored(owner, name)

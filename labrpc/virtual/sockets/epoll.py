@@ -53,7 +53,7 @@ class _Interests(Waitable):
 
     def _wait_for_change(self, timeout: float | None) -> bool:
         changes = self._changes
-        ends = [self.endpoint, *(each.endpoint for _, each in self.masks if isinstance(each, Waitable))]
+        ends = [self.endpoint, *(file.endpoint for _, file in self.masks if isinstance(file, Waitable))]
         return self.stack.wait(ends, lambda: changes != self._changes or bool(self._ready()), timeout, "waits in epoll")
 
     def take(self, timeout: float | None, most: int | None) -> list[tuple[int, int]]:

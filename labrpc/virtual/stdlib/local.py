@@ -48,7 +48,7 @@ class local:
         _set(self, "_local__key", key)
         thread = key.host.current
         if thread is not None:  # in this thread, type.__call__ will call __init__
-            _show(self, key, thread)
+            _install_dict(self, key, thread)
         return self
 
     def __getattribute__(self, name: str) -> Any:
@@ -76,16 +76,16 @@ def _swap(instance: local, key: _Key) -> None:
     if thread is None:
         raise RuntimeError("threading.local is used outside the host's threads")
     known = key in thread.locals
-    _show(instance, key, thread)
+    _install_dict(instance, key, thread)
     cls = type(instance)
     if not known and cls.__init__ is not object.__init__:
         args, kwargs = key.arguments
         cls.__init__(instance, *args, **kwargs)
         if key.owner is not thread:  # __init__ was preempted
-            _show(instance, key, thread)
+            _install_dict(instance, key, thread)
 
 
-def _show(instance: local, key: _Key, thread: Any) -> None:
+def _install_dict(instance: local, key: _Key, thread: Any) -> None:
     values = thread.locals.get(key)
     if values is None:
         values = thread.locals[key] = {}

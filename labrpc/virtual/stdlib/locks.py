@@ -68,7 +68,7 @@ class _OwnedLock(NumberedObject):
         if self._observer is not None:
             self._observer.locked(self)
 
-    def _let_go(self, owner: GreenThread) -> None:
+    def _unlock(self, owner: GreenThread) -> None:
         self.owner = None
         owner.locks_held -= 1
         if self._observer is not None:
@@ -173,7 +173,7 @@ class Lock(_OwnedLock):
                 raise HostEnded
             self.is_signal = True
             diagnosis.warn_of_foreign_release(self._lab_host, self)
-        self._let_go(owner)
+        self._unlock(owner)
 
     def locked(self) -> bool:
         if self._observer is not None:
@@ -241,7 +241,7 @@ class RLock(_OwnedLock):
             raise self._refuse_release("cannot release un-acquired lock")
         self._count -= 1
         if not self._count:
-            self._let_go(owner)
+            self._unlock(owner)
 
     if sys.version_info >= (3, 14):
 
@@ -278,7 +278,7 @@ class RLock(_OwnedLock):
         if owner is None or owner is not (self._lab_host.current or _OUTSIDE):
             raise self._refuse_release("cannot release un-acquired lock")
         count, self._count = self._count, 0
-        self._let_go(owner)
+        self._unlock(owner)
         return count
 
     def _acquire_restore(self, count: int) -> None:
@@ -286,7 +286,7 @@ class RLock(_OwnedLock):
         self._count = count
 
 
-_OF_THE_LOCK = ("_is_owned", "_release_save", "_acquire_restore", *(["locked"] if sys.version_info >= (3, 14) else []))
+_LOCK_METHODS = ("_is_owned", "_release_save", "_acquire_restore", *(["locked"] if sys.version_info >= (3, 14) else []))
 """The methods that a `Condition` copies from its lock, besides `acquire` and `release`."""
 
 
@@ -310,7 +310,7 @@ class Condition(HostObject):
         self.acquire = self._lock.acquire
         self.release = self._lock.release
         self._waiters: deque[Waiter] = deque()
-        for name in _OF_THE_LOCK:
+        for name in _LOCK_METHODS:
             if hasattr(self._lock, name):  # a lock class of the caller's may lack it
                 setattr(self, name, getattr(self._lock, name))
 
