@@ -28,11 +28,11 @@ APPLY_MSG = Rule(
 IN_ORDER = Rule(
     "in-order", "Entries are applied in log order, each once.", "Fig. 2, All Servers", kind="safety", part="2B"
 )
-"""Facts: `expected`, the index that was next."""
+"""Facts: `expected` is the index that should have been applied next."""
 SAME_COMMAND = Rule(
     "same-command", "All servers apply the same command at an index.", "§5.4.3", kind="safety", part="2B"
 )
-"""Facts: `command`, as `short_repr` writes it."""
+"""Facts: `command` is the applied command, formatted by `short_repr`."""
 SNAPSHOT_AHEAD = Rule(
     "snapshot-ahead", "A snapshot does not take the state back.", "§7", kind="safety", part="2B", is_local=True
 )
@@ -41,11 +41,11 @@ SNAPSHOT_STATE = Rule(
 )
 
 _SMALL = 256
-"""Bytes of a command up to which it is kept decoded too."""
+"""Commands of up to this many bytes are also cached in decoded form."""
 
 
 class AppliedLogs(Check):
-    """What the servers of one Raft have applied.
+    """Records and checks the commands and snapshots that the servers of one Raft apply.
 
     Args:
         opaque_snapshots: whether snapshots hold anything other than an encoded (index, commands).
@@ -57,7 +57,7 @@ class AppliedLogs(Check):
         self._logs: dict[str, set[int]] = {}
         """server -> the indices that it has applied since its last start."""
         self._last: dict[str, int] = {}
-        """server -> the highest index it has applied. Unknown, and absent, after a start from an opaque snapshot."""
+        """server -> the highest index that it has applied. Absent after a start from an opaque snapshot."""
         self._last_commands: dict[str, int] = {}
         self._highest = 0
         """The highest index that any server has applied as a command."""
@@ -79,7 +79,7 @@ class AppliedLogs(Check):
         return sum(index in log for log in self._logs.values())
 
     def command(self, index: int) -> Any:
-        """The command that was applied at `index`.
+        """Returns the command that was applied at `index`.
 
         Raises:
             KeyError: no server has applied `index`.
@@ -87,15 +87,15 @@ class AppliedLogs(Check):
         return decode_record(self._agreed[index][0])
 
     def last_index(self, server: str) -> int:
-        """The highest index that the server has applied since its last start."""
+        """Returns the highest index that the server has applied since its last start."""
         return self._last.get(server, 0)
 
     def last_command(self, server: str) -> int:
-        """As `last_index`, without snapshots."""
+        """Returns the index of the last command that the server has applied since its last start. Ignores snapshots."""
         return self._last_commands.get(server, 0)
 
     def lacks(self, server: str, index: int) -> bool:
-        """Whether the server surely has not come as far as `index` since its last start."""
+        """Whether the server has surely not reached `index` since its last start."""
         return self._last.get(server, index) < index
 
     def on_apply(self, server: str, message: ApplyMsg) -> None:

@@ -38,8 +38,8 @@ __all__ = [
     "is_about",
 ]
 
-# The host is the clerk, and the event is the operation's return. Facts: `call`, "get" or "put"; `is_refused`, whether
-# it ended in VERSION.
+# In a verdict, the host is the clerk, and the event is the operation's return.
+# Facts: `call` is "get" or "put", and `is_refused` is whether the operation ended in VERSION.
 KNOWN_RESULT = Rule(
     "known-result",
     "A get ends in OK or NO_KEY; a put in OK, NO_KEY, VERSION or MAYBE.",
@@ -79,14 +79,17 @@ ONE_HOLDER = Rule(
     kind="safety",
     part="3A",
 )
-"""Hosts: who took the lock or wrote to it, then its holder. Events: when they got it, and the answer to that write."""
+"""A verdict's hosts are the clerk that took or overwrote the lock, and then the lock's holder.
+
+Its events are the returns of their `acquire` calls, and the reply to the write.
+"""
 
 _GET, _PUT = "KV.get", "KV.put"
 _LONGEST_VALUE = 200
 
 
 def is_about(method: str, args: Any, asked: KvInput) -> bool:
-    """Whether a request with the fields `args` is one for the operation `asked`."""
+    """Whether a request to `method` with the message `args` is an attempt at the operation `asked`."""
     fields = args.fields if isinstance(args, Record) else {}
     if asked.op == "get":
         return method == _GET and fields.get("key") == asked.key
@@ -107,11 +110,11 @@ class _Attempt:
 
 
 class ClerkRules:
-    """Listens to a journal. `tester.clusters.clerks` calls `begin` and `judge` around each operation.
+    """Checks clerks' results against the journal. `tester.clusters.clerks` calls `begin` and `judge` around operations.
 
     Args:
-        coordinator: of the run, which a violation ends.
-        unjudged: a server that clerks ask for something else than their operations.
+        coordinator: the run's coordinator. A violation ends the run.
+        unjudged: a server whose traffic is ignored, because clerks use it for something other than their operations.
     """
 
     def __init__(self, coordinator: Coordinator, unjudged: str = "") -> None:
@@ -130,7 +133,7 @@ class ClerkRules:
         self._puts: dict[int, tuple[str, Record]] = {}
         """Message number of a put without an answer -> (the clerk, the request)."""
         self._done: deque[tuple[str, Any, Any, int]] = deque(maxlen=1000)
-        """The latest puts that took effect: (the clerk, the key, the value or its beginning, the answer's event)."""
+        """(clerk, key, shortened value, the reply's event number) of the latest puts that took effect."""
         self._returns: dict[str, int] = {}
         """host -> the number of the event with which its latest call returned."""
 
@@ -172,18 +175,21 @@ class ClerkRules:
             self._returns[event.host] = len(self._coordinator.journal)
 
     def who_wrote_over(self, clerk: str, key: str) -> str:
-        """For an error message: who has written to `key` since `clerk` did, as far as the servers' answers say it."""
+        """Returns a clause on who overwrote the lock `key` after `clerk` wrote it, or "" if the replies show nobody."""
         for writer, value, _ in self._writes_after(clerk, key)[:1]:
             return f"clerk {writer[1:]} wrote {value!r} into lock {key!r} while clerk {clerk[1:]} held it"
         return ""
 
     def _writes_after(self, clerk: str, key: str) -> list[tuple[str, Any, int]]:
-        """(writer, value, the answer's event) of each put to `key` since the latest one of `clerk`, in order."""
+        """Returns (writer, value, the reply's event number) for each put to `key` since `clerk` last wrote it."""
         writes = ((writer, value, order) for writer, written, value, order in reversed(self._done) if written == key)
         return list(takewhile(lambda write: write[0] != clerk, writes))[::-1]
 
     def lock_taken(self, text: str, holder: str, key: str, taker: str = "") -> Verdict:
-        """The verdict that `taker` got the lock `key` while `holder` held it; by default, whoever wrote to it."""
+        """Returns the verdict that `taker` got the lock `key` while `holder` held it.
+
+        By default, `taker` is the first clerk that wrote to `key` after `holder`.
+        """
         writes = self._writes_after(holder, key)[:1]
         clerks = taker or writes[0][0], holder
         calls = read(self._coordinator.journal).calls
@@ -192,17 +198,16 @@ class ClerkRules:
         return ONE_HOLDER.broken(text, *clerks, events=events)
 
     def begin(self, clerk: str) -> None:
-        """`clerk` begins an operation. Requests that it sent earlier no longer count."""
+        """Records that `clerk` begins an operation. Requests that it sent earlier no longer count."""
         for attempt in self._attempts.get(clerk, ()):
             del self._requests[attempt.message]
         self._attempts[clerk] = []
 
     def requests_in_operation(self, clerk: str) -> int:
-        """How many requests `clerk` has sent during its current operation."""
         return len(self._attempts[clerk])
 
     def found_no_key(self, clerk: str, asked: KvInput) -> bool:
-        """Whether `clerk` has sent its current put more than once, and NO_KEY is the only result that it was told."""
+        """Whether `clerk` has sent its current put more than once, and has received NO_KEY but never OK or VERSION."""
         mine = self._attempts_at(clerk, asked)
         told = {err_of(attempt.reply) for attempt in _answered(mine)}
         return len(mine) > 1 and told & {"OK", "VERSION", "NO_KEY"} == {"NO_KEY"}
@@ -211,7 +216,9 @@ class ClerkRules:
         return [attempt for attempt in self._attempts[clerk] if is_about(attempt.method, attempt.args, asked)]
 
     def judge(self, clerk: str, asked: KvInput, result: KvOutput, *, only: Rule | None = None) -> None:
-        """Checks the `result` with which `clerk` ended the operation `asked`, by all rules or `only` by one.
+        """Checks the `result` with which `clerk` ended the operation `asked`.
+
+        If `only` is given, checks just that rule.
 
         Raises:
             InvariantViolation: the replies that the clerk received do not allow this result.
@@ -266,9 +273,9 @@ def _answered(attempts: list[_Attempt]) -> list[_Attempt]:
 
 
 def _is_recognised(attempt: _Attempt) -> bool:
-    """Whether a server may know from a field of the student's own that a request repeats this one.
+    """Whether the request has a field of the student's own, such as an id, by which a server may detect a retry.
 
-    Then it can repeat its first answer (§8), and VERSION is true: the put has not taken effect. If it has after all,
-    the history is not linearizable.
+    Such a server can repeat its first answer (§8), so VERSION means that the put has not taken effect. If the put did
+    take effect after all, the history is not linearizable.
     """
     return any(value for name, value in attempt.args.fields.items() if name not in ("key", "value", "version"))

@@ -1,4 +1,4 @@
-"""Checks what calls from the test return: a result of the wrong type is a fault of the server or clerk.
+"""Checks the results of a test's calls on hosts. A result of the wrong type is a mistake of the server or clerk.
 
 A server's process may answer anything. Tests only ever see values of the types below.
 """
@@ -39,14 +39,16 @@ _SHAPES: dict[str, tuple[tuple[type, ...], ...] | tuple[type, ...]] = {
 """Name of a call -> the types that its result may have, or for a tuple the types of each part."""
 
 _LARGEST = 1 << 64
-"""Integers must be smaller than this."""
+"""The limit on the absolute value of an integer in a result."""
 
 _LONGEST = 60
-"""Characters of a result that an error message shows."""
+"""How many characters of a result an error message shows."""
 
 
 def checked(host: str, control: str, value: Any) -> Any:
-    """Returns `value`, which `host` returned from `control`, if its type is right. A host that is down returns None.
+    """Checks the type of `value`, which `host` returned from the call `control`, and returns `value`.
+
+    None is always allowed, because a host that is down returns None.
 
     Raises:
         CodeFault: `control` does not return values of this type.

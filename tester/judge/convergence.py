@@ -1,4 +1,4 @@
-"""Without faults or further commands, a Raft converges: every server gets what the leader has committed."""
+"""Checks that a Raft converges without faults or new commands: every server applies what the leader has committed."""
 
 from __future__ import annotations
 
@@ -23,22 +23,25 @@ CONVERGES = Rule(
 class Convergence(Check):
     """Finds out why a Raft has not converged. It never ends the run.
 
-    A new leader need not know what earlier ones have committed (§5.4.2). So only what it has applied itself, or calls
-    committed, is due on the others.
+    A new leader need not know what earlier leaders have committed (§5.4.2). So the other servers must apply only the
+    entries that the leader has applied itself, or has announced as committed.
     """
 
     def __init__(self, group: RaftGroup, applied: AppliedLogs) -> None:
         super().__init__(group)
         self._applied = applied
         self._answered: dict[str, Append] = {}
-        """server -> the latest message that it has answered in the leader's own term."""
+        """server -> the latest append that it has answered with the append's own term."""
 
     def on_append_reply(self, append: Append, reply: Message) -> None:
         if append.reply_term == append.term:
             self._answered[reply.source] = append
 
     def lack(self, since: int, waited: float = 0.0) -> Verdict | None:
-        """Why it has not converged since `since` ns, `waited` seconds ago; None if it has, or if that is not known."""
+        """Returns a verdict on why the Raft has not converged, or None if it has or if that is unknown.
+
+        Only appends sent at `since` ns or later count. `waited` is the number of seconds since then, for the text.
+        """
         prefix, names = self._group.prefix, [str(number) for number in range(self.size)]
         is_running = all(self._group.coordinator.is_up(prefix + name) for name in names)
         if self.size == 1 or not is_running:

@@ -1,4 +1,4 @@
-"""The rule against data races, and the words for one."""
+"""Declares the rule against data races, and formats the reports of races."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ NO_RACE = Rule(
     "It is checked with `--race`.",
     kind="safety",
 )
-"""Facts: `variable`; `function`, which lacks the lock; `guard`, the lock; `count`, the number of reports."""
+"""Facts: the `variable`, the `function` that lacks the lock, the lock (`guard`), and the `count` of reported races."""
 
 _MOST_OTHERS = 6
 
 
 def verdict_on(races: Sequence[Race]) -> Verdict:
-    """The verdict on the first of `races`. Its text describes all of them."""
+    """Returns the verdict on the first of `races`. Its text describes all of them."""
     race, text = races[0], "\n".join([*map(describe, races), "mark a deliberate race with the comment `# race: ok`"])
     access = race.first
     return NO_RACE.broken(
@@ -36,7 +36,7 @@ def verdict_on(races: Sequence[Race]) -> Verdict:
 
 
 def describe(race: Race) -> str:
-    """A sentence, followed by an indented line for each access."""
+    """Formats `race` as a sentence, followed by an indented line for each access."""
     who = "the lab sends it" if race.first.by_lab else f"{race.first.function} uses it"
     why = f"{who} without {race.guard}, which guards it elsewhere" if race.guard else "no lock guards it"
     lines = [f"data race on {race.variable}: {why}", *_lines(race.first), *_lines(race.second, callers=not race.guard)]

@@ -1,4 +1,4 @@
-"""Checks when servers start elections, and says which server should have started one.
+"""Checks the timing of elections, and finds the servers that should have started one.
 
     hears its leader, or gives its vote --> its election timer is reset --> it starts an election in a newer term
 
@@ -47,20 +47,20 @@ TIMER_RESET = Rule(
     part="2A",
     is_local=True,
 )
-"""Facts: `leader`, if it has heard one."""
+"""Facts: `leader` is the leader whose message should have reset the timer. It is None if a vote should have."""
 
 AT_ONCE_NS = 50_000_000
-"""No election timeout is that short: heartbeats come more often, and only 30 a second are allowed."""
+"""Shorter than any election timeout, which must exceed the interval of heartbeats (at most 30 a second)."""
 
 _RACE_NS = 150_000_000
-"""The paper's shortest timeout. A thread whose timer has expired may be held up for less than that, while the leader is
-heard again. The election that it then starts is needless but safe, and only a warning."""
+"""The paper's shortest timeout. A thread whose timer has expired may be delayed for less than this, while a message
+from the leader arrives. The election that the thread then starts is needless but safe, and only gets a warning."""
 
 _TWICE_NS = 20_000_000
-"""Less than an election timeout, even if the first of two candidacies is seen late because a thread was stalled."""
+"""A candidacy that starts this soon after the previous one is too early, even allowing for a stalled thread."""
 
 _OVERDUE_NS = 2_500_000_000
-"""No election timeout is that long: the tests wait 5 s for a leader, and several elections may be needed."""
+"""Longer than any election timeout: the tests wait 5 s for a leader, and several elections may be needed."""
 
 
 class _Candidacy(Struct, gc=False):
@@ -70,14 +70,14 @@ class _Candidacy(Struct, gc=False):
     earliest: int
     seen: int
     asked: set[str]
-    """The servers that it has asked. Only the first request to each dates the election; a retry is sent later."""
+    """The servers asked for a vote. Only the first request to each shows when the election started."""
 
 
 class _Reset(Struct):
-    """The earliest time at which a server's timer may have been reset, and the request that did it.
+    """The earliest time `at` which a server's election timer may have been reset, and the `request` that reset it.
 
-    A handler resets the timer at some time between the request's arrival and its reply. Since `steady` the timer has
-    been reset so often that it cannot have expired, even if those times lay as far apart as possible.
+    A handler resets the timer at some time between the request's arrival and its reply. Since the time `steady`, resets
+    have been so frequent that the timer cannot have expired, even if they lay as far apart as possible.
     """
 
     incarnation: int
@@ -101,14 +101,14 @@ class ElectionTimers(Check):
         self._last_term_sent: dict[tuple[str, str], int] = {}
         """(leader, server) -> the last term in which the leader has sent something to the server."""
         self._outdated: dict[str, tuple[str, int]] = {}
-        """server -> (the leader of an older term whose message it last refused, when)."""
+        """server -> (leader, time) of the last message that the server refused because of its older term."""
         self._has_pre_votes = False
         self.judges = True
-        """False once a storm has upset the timers: then an election may seem to start at any time."""
+        """False once a storm has disturbed the timers. An election may then seem to start at any time."""
 
     @property
     def _is_as_in_the_paper(self) -> bool:
-        """False once servers have used messages of their own. One may ask a server to start an election at once."""
+        """Whether servers use only the paper's messages. A custom one might start an election at once."""
         return not self._has_pre_votes and not self.trace.has_own_messages
 
     def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
@@ -134,7 +134,10 @@ class ElectionTimers(Check):
             last.earliest = min(max(last.earliest, since), last.seen)
 
     def _check_candidacy(self, vote: Vote, before: _Candidacy) -> None:
-        """If the vote request was delayed, the server only seems to have waited longer."""
+        """Checks that the election of `vote` did not start too soon after the previous one, a restart or a timer reset.
+
+        A delayed vote request causes no false positive: the server then only seems to have waited longer.
+        """
         name, now = vote.message.source, vote.message.sent
         server = self.servers[name]
 
@@ -154,7 +157,7 @@ class ElectionTimers(Check):
             other, term = reset.request.message.source, reset.request.term
             leader = other if isinstance(reset.request, Append) else None
             why = f"heard server {other}, the leader of" if leader else f"voted for server {other} in"
-            # Where threads stall at every lock, one thread may be held up for any time. A missing reset repeats itself.
+            # If threads stall at every lock, a delay can be of any length. So warn first: a missing reset will recur.
             may_have_stalled = self._group.coordinator.disturbance.locks_between_stalls and not self._has_warned
             if now - reset.steady >= _RACE_NS and not may_have_stalled:
                 check(TIMER_RESET, reset.at, AT_ONCE_NS, f"it {why} term {term}", leader=leader)
@@ -183,7 +186,9 @@ class ElectionTimers(Check):
                 self._resets[server] = _Reset(incarnation, at, request, last.steady if last and is_steady else self.now)
 
     def who_is_overdue(self, servers: Iterable[int], best: int | None = None) -> tuple[list[int], str]:
-        """For a verdict: which of `servers` should have started an election long ago, and a sentence; ([], "") if none.
+        """Finds the `servers` that should have started an election long ago.
+
+        Returns them with a sentence for a verdict, or ([], "") if there are none.
 
         Args:
             servers: servers that do not lead.
@@ -209,7 +214,7 @@ class ElectionTimers(Check):
         return list(found), f"{text}; a server that hears no leader must start one (§5.2)"
 
     def who_is_not_told(self, servers: Iterable[int]) -> str:
-        """For a verdict: to which of `servers` the newest leader has sent nothing; "" if to all."""
+        """Returns a sentence naming one of `servers` to which the newest leader has sent nothing, or "" if none."""
         (term, _), leader = max(((server.led, name) for name, server in self.servers.items()), default=((0, 0), ""))
         for server in map(str, servers):
             if server != leader and term and self._last_term_sent.get((leader, server), 0) < term:
@@ -217,7 +222,7 @@ class ElectionTimers(Check):
         return ""
 
     def _idle_since(self, name: str) -> int:
-        """When the server last started an election or led, or its election timer was last reset."""
+        """Returns the last time at which the server started an election, led, booted, resumed or reset its timer."""
         server, reset, candidacy = self.servers[name], self._resets.get(name), self._candidacies.get(name)
         since = reset.at if reset else 0, candidacy.seen if candidacy else 0
         return max(server.led[1], server.booted_at, server.resumed_at, *since)

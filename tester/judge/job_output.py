@@ -25,7 +25,7 @@ ALL_KEYS = Rule("all-keys", "A job's output has a line for every key.", "handout
 
 
 class ExpectedOutput:
-    """The output of `job` for `inputs`. Any key may be in any of the `reduces` files, in any order."""
+    """The correct output of `job` for `inputs`. Any key may be in any of the `reduces` files, in any order."""
 
     def __init__(self, job: str, inputs: Mapping[str, str], reduces: int) -> None:
         map_file, reduce_key = JOBS[job]
@@ -36,7 +36,7 @@ class ExpectedOutput:
         self._files = [f"out-{number}" for number in range(reduces)]
 
     def fault_in(self, outputs: Mapping[str, tuple[str, str]]) -> Verdict | None:
-        """What is wrong with `outputs`, as `Storage.outputs` returns them; None if nothing is."""
+        """Returns a verdict on the first mistake in `outputs`, which come from `Storage.outputs`, or None."""
         for name, (_, writer) in sorted(outputs.items()):
             if writer:
                 text = f"{name} is half a file: {host_title(str(writer))} has begun to write it, and has not finished"

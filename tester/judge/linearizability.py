@@ -1,4 +1,4 @@
-"""The verdict on the history of a run's clients, whatever its model."""
+"""Checks the history of a run's clients against a model, and builds the verdict if it is not linearizable."""
 
 from __future__ import annotations
 
@@ -28,24 +28,24 @@ __all__ = [
 ]
 
 LINEARIZABLE = Rule("linearizable", "The history of the clients' operations is linearizable.", "§8", kind="safety")
-"""The hosts and events are those of the operations that the checker names; first the one without a place.
+"""A verdict's hosts and events are those of the operations that the checker names.
 
-Facts about that one: `called_ns` and `returned_ns`. A key/value store adds those of
-`tester.clusters.clerks.RIGHT_RESULT`.
+The culprit, which fits into no sequential order, comes first. Facts: its `called_ns` and `returned_ns`. A key/value
+store adds the facts of `tester.clusters.clerks.RIGHT_RESULT`.
 """
 
 SERIALIZABLE = Rule(
     "serializable", "The history of transactions is strictly serializable.", "handout 6A", kind="safety", part="6A"
 )
-"""As `LINEARIZABLE`. The operations are those of the anomaly."""
+"""Verdicts are built as for `LINEARIZABLE`, from the operations that make up the anomaly."""
 
 
 class NotLinearizable(AssertionError):
-    """A history is not linearizable. The text names the operation that has no place in any order, if one is known."""
+    """A history is not linearizable. The text names the operation that fits into no order, if one is known."""
 
 
 class Undecided(UsageError):
-    """The check of a history ran out of time. That is no verdict on the code under test."""
+    """The check of a history ran out of time. This says nothing about the code under test."""
 
 
 class Refutation(NamedTuple):
@@ -53,8 +53,8 @@ class Refutation(NamedTuple):
 
     Attributes:
         why: the checker's explanation, with times in seconds.
-        named: the operations in it, in the order of the history and with times in ns.
-        culprit: the one that it begins with, which has no place in any order.
+        named: the operations that `why` mentions, in the order of the history and with times in ns.
+        culprit: the first operation that `why` mentions, which fits into no order.
         property: see `Model.property`.
     """
 
@@ -66,7 +66,7 @@ class Refutation(NamedTuple):
     def verdict(
         self, reading: Reading, more: str = "", *servers: str, rule: Rule = LINEARIZABLE, **facts: Any
     ) -> Verdict:
-        """The verdict on the run that `reading` is of. Its text ends with `more`, which names `servers`."""
+        """Builds the verdict for the run `reading`. `more` is appended to its text, and `servers` to its hosts."""
         named = sorted(self.named, key=lambda each: each is not self.culprit)
         if self.culprit is not None:
             returned = self.culprit.return_time
@@ -79,10 +79,10 @@ class Refutation(NamedTuple):
 
 
 def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float | None = None) -> Refutation | None:
-    """None if `history`, whose times are in ns, is linearizable.
+    """Returns why `history`, whose times are in ns, is not linearizable. Returns None if it is linearizable.
 
     Raises:
-        Undecided: there is a `timeout`, in seconds of wall time, and it or the test's time limit has ended the check.
+        Undecided: `timeout` (in seconds of wall time) is set, and either it or the test's time limit has expired.
     """
     shown = [_in_seconds(operation) for operation in history]
     try:
@@ -105,27 +105,27 @@ def refutation_of(model: Model, history: Sequence[Operation], *, timeout: float 
 
 
 def returned_at(now: int, called: float) -> int:
-    """The `return_time` of an operation that returns `now`, in ns.
+    """Returns the `return_time` to record for an operation that returns at `now` ns: one nanosecond earlier.
 
-    It is a nanosecond early. A test calls its next operation at the same instant, and the checker takes operations that
-    touch for concurrent. So a read could otherwise miss the write that has just returned.
+    A test calls its next operation at the same instant, and the checker treats operations that touch as concurrent.
+    Without the offset, a read would be allowed to miss the write that has just returned.
     """
     return max(round(called), now - 1)
 
 
 def time_of_failure(verdict: Verdict) -> int | None:
-    """When the operation without a place returned, in ns; None for a failure that showed at once."""
+    """Returns the time, in ns, at which the culprit of a non-linearizable history returned. None for other verdicts."""
     returned = verdict.facts.get("returned_ns")
     return returned if type(returned) is int else None
 
 
 def host_of(operation: Operation) -> str:
-    """The client that did `operation`. After one that never returned, c0 is "c0/1" to the checker."""
+    """Returns the host that did `operation`. After an operation that never returned, c0 has the `client_id` "c0/1"."""
     return str(operation.client_id).partition("/")[0]
 
 
 def events_of(operations: Sequence[Operation], reading: Reading) -> list[int]:
-    """The numbers in the journal of the call and the return of each of `operations`, whose times are in ns."""
+    """Returns the event numbers of the call and the return of each of `operations`, whose times are in ns."""
     return [order for call in _calls_of(operations, reading) for order in (call.order, call.end_order) if order]
 
 
@@ -147,6 +147,5 @@ def _undecided(history: Sequence[Operation], limit: str, option: str) -> Undecid
 
 
 def _in_seconds(operation: Operation) -> Operation:
-    """`operation` with its times in seconds, as the rest of the report gives them."""
     end = operation.return_time
     return replace(operation, call_time=operation.call_time / 1e9, return_time=None if end is None else end / 1e9)

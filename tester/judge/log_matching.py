@@ -1,4 +1,4 @@
-"""Log Matching, on the entries that leaders send: an index and a term name one entry, and one log before it."""
+"""Checks Log Matching on the entries that leaders send: an index and a term identify an entry and all before it."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ SAME_PREFIX = Rule(
 
 
 class LogMatching(Check):
-    """Checks each entry against the first that was sent with its index and term."""
+    """Compares each entry with the first entry that was sent with the same index and term."""
 
     reads_logs = True
 
     def __init__(self, group: RaftGroup) -> None:
         super().__init__(group)
         self._sent: dict[tuple[int, int], tuple[int, int]] = {}
-        """(a leader's term, index) -> the term of the entry that it first sent there, and that event."""
+        """(a leader's term, index) -> (the term of the entry that the leader first sent there, the event number)."""
 
     def on_append(self, append: Append) -> None:
         for index, term, command, before, server in self.logs.news:

@@ -2,7 +2,7 @@
 
     put('x', 'b', version 1), called at 2.0 s, returned at 2.1 s --> applied at index 57, or by no entry at all
 
-A service may wrap requests as it likes. What cannot be recognised in any command is not judged.
+A service may wrap requests in its commands as it likes. If no command has a recognizable request, the place is unknown.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ __all__ = ["effect_time", "log_index", "log_place"]
 
 
 def log_place(operation: Operation, applied: AppliedLogs) -> str:
-    """At which index `operation`, a get or put with times in ns, took effect, as a clause; "" if that is not known."""
+    """Returns a clause such as "was applied at index 57", or "" if unknown. `operation` has its times in ns."""
     indices = _indices(operation, applied)
     if indices:
         return f"was applied at index {indices[0]}" if len(indices) == 1 else ""
@@ -26,13 +26,16 @@ def log_place(operation: Operation, applied: AppliedLogs) -> str:
 
 
 def log_index(operation: Operation, applied: AppliedLogs) -> int | None:
-    """The index at which `operation` took effect; None if that is not known."""
+    """Returns the log index at which `operation` took effect, or None if it is unknown."""
     indices = _indices(operation, applied) or []
     return indices[0] if len(indices) == 1 else None
 
 
 def effect_time(operation: Operation, applied: AppliedLogs) -> int:
-    """The earliest moment, in ns, at which `operation` is known to have taken effect; its call if nothing is known."""
+    """Returns the time, in ns, at which the log entry of `operation` was first applied.
+
+    If the entry is unknown, returns the operation's return time, or its call time if it never returned.
+    """
     index = log_index(operation, applied)
     if index is not None:
         return applied.moments[index]
@@ -40,7 +43,10 @@ def effect_time(operation: Operation, applied: AppliedLogs) -> int:
 
 
 def _indices(operation: Operation, applied: AppliedLogs) -> list[int] | None:
-    """Where the log may have `operation`; None if no command can be recognised as one of its kind."""
+    """Returns the indices of the commands that match `operation` and were first applied while it was in progress.
+
+    Returns None if no command at all can be recognized as the same kind of operation (get or put).
+    """
     asked = operation.input
     wanted = {"key": asked.key}
     if asked.op == "put":
@@ -58,7 +64,7 @@ def _indices(operation: Operation, applied: AppliedLogs) -> list[int] | None:
 
 
 def _requests(value: Any) -> list[Mapping[str, Any]]:
-    """The fields of all messages in `value` that have a key."""
+    """Returns the fields of each message nested in `value` that has a `key` field."""
     if isinstance(value, Record):
         inner = [found for part in value.fields.values() for found in _requests(part)]
         return [value.fields, *inner] if "key" in value.fields else inner

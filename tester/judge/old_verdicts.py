@@ -1,4 +1,4 @@
-"""Reads the verdicts in files of earlier releases, which hold only the sentence. No other code reads such words.
+"""Parses the verdicts in files of earlier releases, which stored only the sentence. No other code parses verdicts.
 
 The patterns match the sentences that those releases wrote, so they stay as they are when a verdict is reworded.
 """
@@ -13,7 +13,7 @@ from labrpc.base.verdict import Fact, Rule, Verdict
 __all__ = ["OLD", "read_old_verdict"]
 
 OLD = Rule("old", "Any rule, in a file of an earlier release that does not say which.", kind="progress")
-"""The place is the sentence without its numbers, so that similar failures are of one kind."""
+"""A verdict's `place` is its sentence without the numbers, so that similar failures count as the same kind."""
 
 _IMPORT_ERROR = "(Syntax|Indentation|Tab|Import|ModuleNotFound)Error"
 _DECIDING: list[tuple[str, Rule, dict[str, Fact]]] = [
@@ -23,7 +23,7 @@ _DECIDING: list[tuple[str, Rule, dict[str, Fact]]] = [
     (r"its constructor has not returned", code_rules.CALLS_RETURN, {"in_constructor": True}),
     (r"thread (MainThread|main) used [\d.]+ s of CPU without blocking", code_rules.NO_SPIN, {"in_constructor": True}),
 ]
-"""The failures by which a grading decides that more runs are not needed."""
+"""(pattern, rule, facts) of the failures after which grading needs no further runs."""
 
 _NOT_LINEARIZABLE = "the history is not linearizable"
 _RETURNED = re.compile(r"\(called at [\d.]+, returned at (\d{1,9}(?:\.\d+)?)\)")
@@ -41,7 +41,7 @@ _TOKEN = re.compile(
 
 
 def read_old_verdict(text: str) -> Verdict:
-    """The verdict whose sentence is `text`, with what timelines mark and gradings decide by."""
+    """Rebuilds a verdict from its sentence `text`, with the fields that timelines and grading need."""
     rule, known = next(((rule, facts) for words, rule, facts in _DECIDING if re.search(words, text)), (OLD, {}))
     facts = dict(known)
     hosts = [host for found in _SERVERS.findall(text) for host in re.findall(r"[\d.]+", found)]
@@ -62,7 +62,7 @@ def _number_after(word: str, text: str) -> int | None:
 
 
 def _pattern(text: str) -> str:
-    """A sentence without its numbers, and without the further facts that follow a semicolon.
+    """Returns `text` without its numbers, and without the further facts that follow a semicolon.
 
         server 1 voted for 1 and for 6 in term 2 (§5.2: …) at 0.870 s
         server A voted for A and for B in term # (§5.2: …) at # s

@@ -23,7 +23,10 @@ __all__ = ["Answerer", "OperationStory"]
 
 
 class Answerer(NamedTuple):
-    """The server whose answer is an operation's result, `told` in words, and the `log_index` that those mention."""
+    """The `server` whose reply gave an operation its result.
+
+    `told` describes that server for an error message, and `log_index` is the index that the description mentions.
+    """
 
     server: str = ""
     told: str = ""
@@ -31,8 +34,6 @@ class Answerer(NamedTuple):
 
 
 class OperationStory:
-    """Describes the operations of the clerks in a run."""
-
     def __init__(self, reading: Reading) -> None:
         self.reading = reading
         self._run = RaftRun(reading)
@@ -41,16 +42,17 @@ class OperationStory:
     # -------------------------------------------------------------- who answered
 
     def who_answered(self, operation: Operation, *, since: int | None = None) -> str:
-        """Returns the description that `answerer` gives."""
+        """Describes the server whose reply gave `operation` its result. See `answerer`."""
         return self.answerer(operation, since=since).told
 
     def answerer(self, operation: Operation, *, since: int | None = None) -> Answerer:
-        """The server whose answer is the result of `operation`, with times in ns; empty if that is not known.
+        """Finds the server whose reply gave `operation` its result. Returns an empty `Answerer` if it is unknown.
 
-        Says, too, who led if that server did not, and which snapshot it had restored last.
+        The description also says which server led, if this one did not, and which snapshot this one had restored last.
 
         Args:
-            since: snapshots that were restored before this moment are not mentioned; None: nor is any other.
+            operation: a get or put, with times in ns.
+            since: mention only a snapshot that was restored at this time or later. If None, mention no snapshot.
         """
         result, end = operation.output, operation.return_time
         if result is None or end is None:
@@ -70,7 +72,10 @@ class OperationStory:
         return Answerer(server, f"server {server}, which {clause}" if clause else f"server {server}", index)
 
     def _restored(self, server: str, since: int, until: int) -> tuple[str, int | None]:
-        """Which snapshot `server` restored last between two moments, and when, as a clause or ""; and its index."""
+        """Returns a clause on the last snapshot that `server` restored in this period, and the index that it mentions.
+
+        Returns ("", None) if there was no such snapshot.
+        """
         following: int | None = None
         for note in reversed(list(self._run.notes(server, "boot", "snapshot", "apply"))):
             if note.at < since:
@@ -100,7 +105,10 @@ class OperationStory:
     # -------------------------------------------------------------- what the clerk did
 
     def why_sent_again(self, operation: Operation) -> tuple[str, str]:
-        """Why the clerk sent the request of `operation` more than once, or ""; and the answer that made it, or ""."""
+        """Returns a clause on why the clerk retried `operation`, and the error that caused the retry.
+
+        The error is "" if the clerk retried for lack of a reply. Both are "" if it did not retry.
+        """
         sent = self._sent_for(operation)
         pairs = list(pairwise(sent))
         for exchange, following in pairs:
@@ -114,7 +122,7 @@ class OperationStory:
         return f"its clerk sent it again after server {server} had answered {answer}", answer
 
     def what_it_did(self, clerk: str, since: int, until: int) -> str:
-        """What `clerk` sent between two moments, or for how long it sent nothing."""
+        """Describes the requests that `clerk` sent in this period, or its longest silence if that fills half of it."""
         exchanges = [each for each in self._clerks.exchanges[clerk] if each.request.sent <= until]
         sent = [each.request for each in exchanges if each.request.sent >= since]
         moments = [since, *(request.sent for request in sent), until]
@@ -129,14 +137,13 @@ class OperationStory:
 
 
 def _explains(exchange: ClerkRequest, result: KvOutput, op: str) -> bool:
-    """Whether the clerk got `result` of its get or put from this answer."""
+    """Whether the reply in `exchange` accounts for `result`, which the clerk returned from its get or put."""
     if op == "put":
         return exchange.error == ("VERSION" if result.err == "MAYBE" else result.err)
     return (exchange.error, exchange.value, exchange.version) == (result.err, result.value, result.version)
 
 
 def _requests_to(servers: list[str]) -> str:
-    """How many requests went to which servers."""
     counts = Counter(sorted(servers, key=host_order))
     each = ", ".join(f"{count} to server {server}" for server, count in counts.items())
     return (

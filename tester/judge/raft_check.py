@@ -1,4 +1,4 @@
-"""What all checks of one Raft share: its trace, the probe of its disks, and the way to end the run."""
+"""The base class of Raft's checks, and the state that they share: the group's trace and its durability probe."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ __all__ = ["Check", "RaftGroup"]
 
 
 class RaftGroup:
-    """One Raft of `size` servers: all servers of a cluster, or those of its group `name`."""
+    """One Raft group of `size` servers: either a whole cluster, or the cluster's group `name`."""
 
     def __init__(self, coordinator: Coordinator, probe: DurabilityProbe, size: int, name: str = "") -> None:
         self.coordinator, self.probe, self.size, self.name = coordinator, probe, size, name
@@ -35,16 +35,16 @@ class Check(TraceListener):
 
     @property
     def now(self) -> int:
-        """The time of the run, in ns."""
+        """The current time of the run, in ns."""
         return self._group.coordinator.now
 
     def fail(self, rule: Rule, text: str, *servers: str | int, earlier: int = 0, **fields: Any) -> None:
         """Reports `rule` as broken at the latest event. The other arguments are those of `Rule.broken`.
 
-        If the probe has accused a disk at this event, the fact `probe` describes its request and the answer.
+        If the durability probe has evidence from this event, its request and the reply are added as the fact `probe`.
 
         Args:
-            earlier: the number of an earlier event that the verdict names, too.
+            earlier: the number of an earlier event that the verdict also refers to.
         """
         group = self._group
         if group.name:
@@ -63,14 +63,14 @@ class Check(TraceListener):
             group.coordinator.warnings.append(f"{group.name and f'in group {group.name}, '}{text}")
 
     def rival_of(self, vote: Vote, voter: str) -> int | None:
-        """A candidate that `voter` would vote for besides that of `vote` if it crashed now; None if there is none."""
+        """Returns a second candidate that `voter` would vote for in the term of `vote` if it crashed now, or None."""
         leader = self.trace.leader_of(vote.term)
         return self.probe.rival_that_wins(
             int(voter), vote.candidate, vote.message.body, int(leader) if leader else None
         )
 
     def holds(self, server: str, index: int, term: int) -> bool:
-        """Whether the disk of `server` has the entry of `term` at `index`. If it cannot be asked, it is believed to."""
+        """Whether the disk of `server` has the entry of `term` at `index`. True if the disk cannot be probed."""
         latest = self.logs.latest
         if self.logs.compacted[server] >= index or latest is None or not self.probe.are_disks_asked():
             return True

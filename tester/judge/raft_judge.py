@@ -34,8 +34,8 @@ class RaftJudge:
     Args:
         machines: creates the throwaway servers of the durability probe.
         opaque_snapshots: see `AppliedLogs`.
-        group: the group's name. In a group, timers and the terms in answers are not judged.
-        scope: that of the test.
+        group: the group's name. In a group, election timers and the terms in replies are not judged.
+        scope: the test's scope, which decides whether persistence is required.
     """
 
     def __init__(
@@ -69,10 +69,10 @@ class RaftJudge:
         self.trace.listen(self._checks)
 
     def begin_storm(self, draws: Stream) -> None:
-        """From now on probes the durable states that `draws` chooses."""
+        """Adds the checks for a storm: convergence, and recovery from a random sample of saves that `draws` chooses."""
         self._entries_saved.is_thorough = True
         self.trace.listen([*self._checks, self.convergence, Recoverable(self._raft, self.applied, draws)])
 
     def close(self) -> None:
-        """Must be called before the run ends."""
+        """Stops the probe's throwaway server. Must be called before the run ends."""
         self._probe.close()

@@ -1,8 +1,8 @@
-"""What each replica of the counter has done, and where that differs: for the verdicts of part 3B.
+"""Compares the work that the replicas of the counter have done, to explain a wrong count in part 3B.
 
     the state machine of each replica --call `record`--> ReplicaRecord --difference--> who went wrong, and since when
 
-A right RSM does the same commands in the same order on each replica, each once.
+A correct RSM executes the same commands in the same order on each replica, each once.
 """
 
 from __future__ import annotations
@@ -17,21 +17,21 @@ from tester.judge.graded_rules import RIGHT_COUNT
 __all__ = ["ReplicaRecord", "difference", "unrestored"]
 
 _LARGEST, _LONGEST_RECORD = 1 << 63, 1000
-"""Numbers in the record of a replica must be smaller, and its list of changes no longer."""
+"""Upper limits on the numbers in a replica's record, and on the length of its `runs`."""
 
 
 @dataclass(frozen=True)
 class ReplicaRecord:
-    """How many changes a replica has done, and had done whenever it took a command out of `apply_ch`.
+    """The number of changes that a replica has made to its counter: in total, and before each command.
 
     Each "inc" and each "dec" is a change.
 
     Attributes:
-        last: index of the last command that it took.
-        done: changes done by now.
-        runs: (index, changes done when it took this command, changes for it and for each one until the next run).
-        restores: index -> the replica of the `restore` before this command. That is another one if this one
-            has its state from there.
+        last: the index of the last command that the replica took out of `apply_ch`.
+        done: the total number of changes.
+        runs: the counts, run-length encoded as (first index of the run, changes before it, changes per command).
+        restores: index -> the replica that called `restore` just before this command. It is another replica if this
+            one got its state from that replica's snapshot.
     """
 
     last: int
@@ -56,11 +56,13 @@ class ReplicaRecord:
 
     @property
     def first(self) -> int:
-        """The first index that it remembers."""
         return self.runs[0][0]
 
     def done_before(self, index: int) -> int:
-        """Changes done when it took command `index`, which is `first` or later; by now, if it has not taken it."""
+        """Returns the number of changes made before command `index`, which must be `first` or later.
+
+        Returns the total if the replica has not taken that command yet.
+        """
         if index > self.last:
             return self.done
         start, before, each = next(run for run in reversed(self.runs) if run[0] <= index)
@@ -74,7 +76,7 @@ def _count(value: Any) -> int:
 
 
 def unrestored(records: dict[int, ReplicaRecord]) -> Verdict | None:
-    """For an error message: a replica that began after the first command, but without a snapshot."""
+    """Returns a verdict on a replica that skipped the first commands without restoring a snapshot, or None."""
     for server, record in records.items():
         if record.first > 1 and not record.restores and not record.done_before(record.first):
             text = f"server {server} has restored no snapshot, but its first command was index {record.first}"
@@ -83,9 +85,9 @@ def unrestored(records: dict[int, ReplicaRecord]) -> Verdict | None:
 
 
 def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
-    """For an error message: which replica has done more or fewer changes than another one, and since when.
+    """Returns a verdict on which replica has made more or fewer changes than another, and since which index.
 
-    All of them have had time to do every committed command. Returns None if they have done equally many.
+    Returns None if the counts are equal. All replicas must have had time to execute every committed command.
     """
     last = max((record.last for record in records.values()), default=0)
     for server, record in records.items():
@@ -128,10 +130,10 @@ def difference(records: dict[int, ReplicaRecord]) -> Verdict | None:
 
 
 def _last_change(one: ReplicaRecord, other: ReplicaRecord) -> int:
-    """The index from which on the two replicas' numbers of changes always differ."""
+    """Returns the index from which on the two replicas' numbers of changes always differ."""
     first = max(one.first, other.first)
     turns = {one.last, *(index for record in (one, other) for index, *_ in record.runs if index > first), first}
-    for index in sorted(turns, reverse=True):  # from one to the next, their difference grows evenly
+    for index in sorted(turns, reverse=True):  # between these indices, the difference changes linearly
         if one.done_before(index) == other.done_before(index):
             return index + 1
     return first

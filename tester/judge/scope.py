@@ -18,13 +18,13 @@ __all__ = ["Scope"]
 
 @dataclass(frozen=True)
 class Scope:
-    """A test's part, and the rules that it is `about`."""
+    """A test's part, and the rules that the test is `about`. Breaking one of those always fails the test."""
 
     part: str = ""
     about: frozenset[Rule] = frozenset()
 
     def waiver(self, rule: Rule) -> str:
-        """Why breaking `rule` is only a warning; "" if it fails the test."""
+        """Returns the reason why breaking `rule` is only a warning, or "" if it fails the test."""
         if rule in self.about:
             return ""
         if rule.kind == "advice":

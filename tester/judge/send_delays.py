@@ -2,8 +2,8 @@
 
     the server decides --> it waits for its disk, or for its last call to the same server --> the journal has Sent
 
-A correct Raft may do both, for longer than an election timeout. So a rule must not take the time at which a request was
-sent for the time at which the server decided to send it.
+A correct Raft may wait for both, for longer than an election timeout. So a rule must not assume that the server decided
+to send a request at the time at which it was sent.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ __all__ = ["SendDelays"]
 
 
 class _Saves(Struct, gc=False):
-    """A time in which a disk was busy without a break. Times are in ns."""
+    """A period in which a disk was busy without a break. Times are in ns."""
 
     began: int
     last_save: int
     ended: int | None = None
-    """None until that save is durable."""
+    """When the save with the number `last_save` became durable, or None if it is still pending."""
 
 
 class SendDelays:
@@ -37,7 +37,7 @@ class SendDelays:
         self._shortest_break_ns = shortest_break_ns
         self._disks: dict[str, _Saves] = {}
         self._links: dict[tuple[str, str], tuple[int, Exchange]] = {}
-        """(caller, target) -> (since when it has called without a break, its latest call)."""
+        """(caller, target) -> (since when the link has been busy without a break, the latest call on it)."""
 
     def on_request(self, exchange: Exchange) -> None:
         """Records a request. The journal does not say when a caller gives up, so only a reply ends a call."""
@@ -50,7 +50,6 @@ class SendDelays:
         self._links[link] = began, exchange
 
     def on_host(self, server: str, event: Booted | Stopped | Saving | Saved) -> None:
-        """Records a start or a save."""
         if type(event) is Saving:
             self._disks[server] = _Saves(self._disk_busy_since(server, event.at), event.number)
         elif type(event) is Saved and server in self._disks and event.number >= self._disks[server].last_save:
@@ -59,7 +58,7 @@ class SendDelays:
             self._disks.pop(server, None)
 
     def waiting_since(self, request: Message) -> int:
-        """The earliest time, in ns, since which `request` may have waited. Call it right after `on_request`."""
+        """Returns the earliest time, in ns, since which `request` may have waited. Call it right after `on_request`."""
         return min(self._links[request.source, request.target][0], self._disk_busy_since(request.source, request.sent))
 
     def _disk_busy_since(self, server: str, now: int) -> int:

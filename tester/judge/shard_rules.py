@@ -31,7 +31,7 @@ __all__ = [
     "ShardRules",
 ]
 
-# The hosts are the sender and the receiver of the message that breaks the rule, and the event is its sending.
+# In a verdict, the hosts are the sender and the receiver of the offending message, and the event is its sending.
 # Facts: `shard`.
 ONE_OWNER = Rule(
     "one-owner",
@@ -101,27 +101,27 @@ class _Version(NamedTuple):
 
 
 class _Operation(NamedTuple):
-    """A clerk's get or put, with what had been answered when its first request was sent."""
+    """A clerk's get or put, with the key's version and the shard's freezes as known when its first request was sent."""
 
     key: str
     version: _Version | None
     frozen: dict[str, _Answer]
-    """group -> its freeze of the key's shard with the highest number."""
+    """group -> its answer to the highest-numbered freeze of the key's shard."""
 
 
 class ShardRules:
-    """Listens to a journal.
+    """Checks the rules of shard moves against the events of a journal.
 
     Args:
-        coordinator: of the run, which a violation ends.
-        judges_answers: False if the answers to gets and puts are not what clerks return, as with transactions.
+        coordinator: the run's coordinator. A violation ends the run.
+        judges_answers: False if the servers' answers to gets and puts are not the clerks' results, as in transactions.
     """
 
     def __init__(self, coordinator: Coordinator, *, judges_answers: bool = True) -> None:
         self._judges_answers = judges_answers
         self._coordinator = coordinator
         self._moves: dict[int, tuple[Move, _Answer | None]] = {}
-        """Message number -> the request, and the answer of its group with the highest number when it was sent."""
+        """Message number -> (the request, its group's highest-numbered answer for the shard when it was sent)."""
         self._first_sent: dict[tuple[str, int, int], tuple[str, str]] = {}
         """(kind, shard, number) -> the controller that sent it first, and the group that it went to."""
         self._installs: dict[tuple[str, int], int] = {}
@@ -133,7 +133,7 @@ class ShardRules:
         self._highest: dict[tuple[str, int], _Answer] = {}
         """(group, shard) -> the first answer with the highest number."""
         self._frozen: dict[int, dict[str, _Answer]] = {}
-        """shard -> `_Operation.frozen`. Operations share these dicts, so they are replaced and never changed."""
+        """shard -> its `_Operation.frozen`. Operations share these dicts, so they are replaced, not changed."""
         self._states: dict[tuple[int, int], list[Any]] = {}
         """(shard, number) -> the states that freezes were answered with."""
         self._installed: set[tuple[int, int]] = set()
@@ -144,9 +144,9 @@ class ShardRules:
         """clerk -> the method and the key of its current operation."""
         self._current: dict[str, _Operation] = {}
         self._recognisable: dict[tuple[str, bytes], _Operation] = {}
-        """(clerk, request) -> its first operation, if a server can know the request again by fields of its own."""
+        """(clerk, payload) -> the first operation that sent it. Only for requests with extra fields, such as an id."""
         self._last_put: dict[str, _Operation] = {}
-        """clerk -> its newest put among those."""
+        """clerk -> its newest put in `_recognisable`."""
         self._requests: dict[int, tuple[_Operation, Record]] = {}
 
     observes = Sent, Controlled
@@ -176,7 +176,7 @@ class ShardRules:
         return bool(self._installed)
 
     def left_frozen(self) -> list[Move]:
-        """The freezes after which no answer has shown that the shard is deleted."""
+        """Returns the freezes whose shard, as far as the answers show, has not been deleted since."""
         freezes = (answer.move for groups in self._frozen.values() for answer in groups.values())
         return [
             move
@@ -260,7 +260,7 @@ class ShardRules:
             return
         name = event.method.removeprefix("KV.")
         if name == "put" and self._last_put.get(event.target, operation) is not operation:
-            return  # nobody waits for it, so a table of clients may repeat the answer to the newer put (§8)
+            return  # the put is over, so a table of duplicates may answer it with the newer put's result (§8)
         answered = f"group {group} answered {host_title(event.target)}'s {name}({operation.key!r}) with"
         frozen = operation.frozen.get(group)
         if frozen is not None and self._installs.get((group, shard), 0) <= frozen.move.number:

@@ -1,4 +1,4 @@
-"""The election restriction: a candidate offers its whole log, and gets no vote from a server with a better one."""
+"""Checks the election restriction: a candidate reports its last entry, and a server with a better log refuses it."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ OFFERS_ITS_LOG = Rule(
 
 
 class UpToDate(Check):
-    """Checks what candidates offer against the logs that they and their voters are known to have."""
+    """Compares the last entry in each vote request with the known logs of the candidate and the voter."""
 
     reads_logs = True
 
@@ -58,14 +58,17 @@ class UpToDate(Check):
             self.fail(UP_TO_DATE, text, reply.source, term=vote.term, index=end.last_index)
 
     def _is_on_disk(self, server: str, index: int, term: int) -> bool:
-        """A request that names an entry does not prove that the log has it, and to offer too little is safe."""
+        """Whether the entry is surely on the disk of `server`.
+
+        A vote request that names an entry does not prove that the log has it, and to understate one's log is safe.
+        """
         latest, newest = self.logs.latest, self.trace.newest_term
         if latest is None or not self.probe.are_disks_asked():
             return False
         return self.probe.has_entry(int(server), index, term, latest.message.body, newest)
 
     def _better_log(self, name: str, vote: Vote) -> LogEnd | None:
-        """The end of a server's log, if it is surely more up to date than what `vote` offers."""
+        """Returns the end of the log of server `name` if it is surely more up to date than `vote` offers, or None."""
         server, end = self.servers[name], self.logs.ends[name]
         # A newer leader's appends may have cut the log since, and a crash may have lost entries that were not saved.
         is_known = end.incarnation == server.incarnation and server.leaders_term <= end.leaders_term < vote.term

@@ -1,1 +1,1 @@
-"""Reads a journal into values, for the judge while the run goes on and for reports after it."""
+"""Parses a journal's events into typed values: for the judge during a run, and for reports after it."""

@@ -1,4 +1,4 @@
-"""Finds out how long annotations lasted: until their code ended them, or until their server or the run stopped.
+"""Computes how long annotations lasted: until the code ended them, or until their server or the run stopped.
 
     Annotated, AnnotationEnded, Booted, Stopped, in order --take--> End(which annotation, when, what ended it)
 
@@ -31,10 +31,10 @@ class OpenAnnotations(Generic[T]):
         self._open: dict[str, dict[int, tuple[T, bool]]] = {}
 
     def take(self, event: Any, annotation: T | None = None) -> list[End[T]]:
-        """Takes in `event`, and returns the annotations that it ends.
+        """Processes `event`, and returns the annotations that it ends.
 
         Args:
-            annotation: the caller's reference to the annotation that `event` begins, if it begins one.
+            annotation: the caller's reference to the new annotation, if `event` begins one.
         """
         kind = type(event)
         if kind is Annotated:
@@ -50,7 +50,7 @@ class OpenAnnotations(Generic[T]):
         return []
 
     def finish(self, at: int) -> list[End[T]]:
-        """The annotations that lasted to the end of the run, at `at` ns."""
+        """Ends and returns the annotations that lasted to the end of the run, which is at `at` ns."""
         return [end for host in sorted(self._open) for end in self._lasting(host, at, "run")]
 
     def _lasting(self, host: str, at: int, by: str) -> list[End[T]]:
@@ -61,7 +61,7 @@ _ENDED_BY = {"crash": ", to the crash", "shutdown": ", to the shutdown", "run": 
 
 
 def duration_of(ns: int, by: str) -> str:
-    """How long an annotation lasted, and what ended it if not its code, as `12.3 ms, to the crash`."""
+    """Formats the duration of an annotation, as in `12.3 ms, to the crash`. `by` is the cause of its end; see `End`."""
     size, unit = next(
         ((size, unit) for size, unit in ((10**9, "s"), (10**6, "ms"), (1000, "µs")) if ns >= size), (1, "ns")
     )

@@ -1,4 +1,4 @@
-"""A run as the clerks see it: their requests, the answers, and the operations that these belong to."""
+"""Indexes the clerks' side of a run: their requests, the replies, and the operations that these belong to."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ class ClerkRequest:
     """A clerk's request, and its answer if one arrived.
 
     Attributes:
-        value, version: of a put, what it asks for; of a get, the answer.
-        error: the answer's; "": there was none.
+        value, version: the arguments of a put, or the result of a get.
+        error: the `err` of the reply, or "" if no reply arrived.
     """
 
     request: Message
@@ -43,13 +43,13 @@ class ClerkRequest:
 
     @property
     def asked(self) -> str:
-        """The request as verdicts write it."""
+        """The request as text for a verdict, such as `get('k')`."""
         name = self.request.method.removeprefix("KV.")
         return f"put({self.key!r}, {self.value!r}, version {self.version})" if self.is_put else f"{name}({self.key!r})"
 
 
 class ClerkRun:
-    """The exchanges and operations of all clerks, each in order."""
+    """The requests and operations of each clerk, in chronological order."""
 
     def __init__(self, reading: Reading) -> None:
         self.reading = reading
@@ -66,11 +66,10 @@ class ClerkRun:
             self.calls[call.host].append(call)
 
     def all(self) -> Iterator[ClerkRequest]:
-        """The exchanges of one clerk after the other."""
         return chain.from_iterable(self.exchanges.values())
 
     def during(self, call: Call) -> Iterator[ClerkRequest]:
-        """What the clerk asked during one operation. Clerks do one operation at a time."""
+        """Yields the requests that a clerk sent during the operation `call`. Clerks do one operation at a time."""
         exchanges = self.exchanges[call.host]
         start = bisect_right(exchanges, call.order, key=lambda each: each.request.order)
         for exchange in exchanges[start:]:

@@ -1,4 +1,4 @@
-"""Derives from the name of a random stream what its decisions are about."""
+"""Parses the name of a random stream to find out what the stream's decisions are about."""
 
 from __future__ import annotations
 
@@ -14,11 +14,10 @@ _STREAM = re.compile(r"(?:cluster-(?P<cluster>\d+)/)?(?P<family>event|net|host|c
 
 
 class DecisionOrigin(NamedTuple):
-    """What a decision is about.
+    """The subject of a random decision.
 
-    `family` is event, net, host or crash. `kind` is more precise: disconnect, crash, start, …, jitter, drop, …, stall,
-    turn, save, sync save, fsync, survive, power loss. `place` is a link such as `0->1`, a host, or "" for the whole
-    run.
+    `family` is "event", "net", "host" or "crash". `kind` is more precise, such as "disconnect", "start", "jitter",
+    "drop", "stall", "fsync" or "power loss". `place` is a link such as `0->1`, a host, or "" for the whole run.
     """
 
     cluster: int
@@ -28,7 +27,6 @@ class DecisionOrigin(NamedTuple):
 
 
 def origin_of(stream: str) -> DecisionOrigin:
-    """What the decisions of `stream` are about."""
     match = _STREAM.fullmatch(stream)
     if match is None:
         return DecisionOrigin(0, "", stream, "")

@@ -1,4 +1,4 @@
-"""The kinds of faults of the simulated network, each declared once: what ends it, its hosts, and its words.
+"""Declares each kind of fault of the simulated network: the events that end it, its hosts, and its descriptions.
 
     Network --Faulted(kind, detail)--> journal_reader --Band--> terminal timeline, page, Perfetto trace
             --decision of event/kind--> decisions_in_words --> the story of a shrunk run
@@ -17,19 +17,22 @@ __all__ = ["FAULTS", "NOT_DRAWN", "Fault", "fault_drawn_as", "fault_of"]
 
 @dataclass(frozen=True)
 class Fault:
-    """A kind of fault. One that nothing ends is an instant. Another detail for the same hosts replaces the earlier one.
+    """A kind of fault.
+
+    A fault that no event ends is instantaneous. A new event of the same kind for the same hosts, but with another
+    detail, replaces the earlier fault.
 
     Attributes:
-        kind: the kind of the event that begins it.
-        sentence: describes its beginning. {0} and {1} are its hosts, and {link} is one or both. {detail} is the detail,
-            and {rest} is what follows the hosts in it.
-        has_hosts: whether the detail begins with a host, or with a link such as `0->1`. If not, the fault is about the
+        kind: the kind of the event that begins the fault.
+        sentence: a template that describes its beginning. {0} and {1} are its hosts, and {link} is one or both.
+            {detail} is the event's detail, and {rest} is the part of the detail after the hosts.
+        has_hosts: whether the detail begins with a host, or with a link such as `0->1`. If not, the fault affects the
             whole network.
         ended_by: the kinds of the events that end it: for the hosts that they name, or for all if they name none.
-        off: the detail with which an event of its own kind ends it.
+        off: an event of the same kind ends the fault if it has this detail.
         band: its name on timelines, if that is not `kind`.
         end: the word for its end on the terminal's timeline, if that is not "end of …".
-        shown: what timelines say while it lasts, with the fields of `sentence`, if its name does not explain it.
+        shown: a template like `sentence`, for timelines to show while the fault lasts. Empty if the name is enough.
     """
 
     kind: str
@@ -51,18 +54,18 @@ class Fault:
         return bool(self.ended_by) or self.off is not None
 
     def split(self, detail: str) -> tuple[tuple[str, ...], str]:
-        """The hosts that `detail` names, and the rest of it."""
+        """Splits `detail` into the hosts that it names and the remaining text."""
         if not (self.has_hosts and detail):
             return (), detail
         hosts, _, rest = detail.partition(" ")
         return tuple(hosts.split("->")), rest
 
     def tell(self, detail: str) -> str:
-        """The sentence for its beginning."""
+        """Returns the sentence that describes the beginning of the fault."""
         return self._filled(self.sentence, detail)
 
     def describe(self, detail: str) -> str:
-        """Its text in timelines; "" if its name and its detail are enough."""
+        """Returns the text that timelines show while the fault lasts, or "" if its name and detail are enough."""
         return self._filled(self.shown, detail)
 
     def _filled(self, text: str, detail: str) -> str:
@@ -178,17 +181,17 @@ FAULTS = (
 )
 
 NOT_DRAWN = frozenset({"delete", "add", *(kind for fault in FAULTS for kind in fault.ended_by)})
-"""Kinds of events that begin no band: the ends of faults, and what comes with a crash or a restart."""
+"""The kinds of events that begin no band: those that end a fault, and those that accompany a crash or a restart."""
 
 _BY_KIND = {fault.kind: fault for fault in FAULTS}
 _BY_NAME = {fault.name: fault for fault in FAULTS}
 
 
 def fault_of(kind: str) -> Fault:
-    """The fault that an event of `kind` begins. One that is not declared is an instant of the whole network."""
+    """Returns the fault that an event of `kind` begins. An undeclared kind is instantaneous, and has no hosts."""
     return _BY_KIND.get(kind) or Fault(kind, "the test causes a fault: {kind} {detail}")
 
 
 def fault_drawn_as(name: str) -> Fault:
-    """The fault whose bands are of kind `name`."""
+    """Returns the fault whose bands have `name` as their `kind`."""
     return _BY_NAME.get(name) or fault_of(name)

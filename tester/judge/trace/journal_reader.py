@@ -2,7 +2,7 @@
 
     journal events --read--> Reading --> terminal timeline, HTML page, Perfetto trace, reports
 
-What belongs to a protocol of the lab is added by `raft_history` and `shard_holdings`, if the run has its messages.
+`raft_history` and `shard_holdings` add the details of Raft and of shard moves, if the run has such messages.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ def read(events: Iterable[Any], *, last: int | None = None, end: int = 0) -> Rea
     """Reads a journal's events, which are given in order.
 
     Args:
-        last: of a long run, keep at least this many events at the end, and at most twice as many; None: keep all.
+        last: keep only the end of a long run: at least this many events, and at most twice as many. None keeps all.
         end: when the run ended, in ns, if that was after its last event.
     """
     reader = Reader()
@@ -72,7 +72,7 @@ _LONGEST_TEXT = 10_000
 
 
 class Reader:
-    """Reads events one by one."""
+    """Builds the trace of a run from its events, one event at a time."""
 
     def __init__(self) -> None:
         self._reading = Reading()
@@ -83,7 +83,7 @@ class Reader:
         self._open_calls: dict[int, Call] = {}
         self._annotations: OpenAnnotations[Note] = OpenAnnotations()
         self._lasted: set[int] = set()
-        """The `order` of annotations that lasted, and so are intervals and not notes."""
+        """The event numbers of the annotations that have a duration. These become intervals, not notes."""
         self._take: dict[type, Any] = {
             Booted: self._booted,
             Stopped: self._stopped,
@@ -110,7 +110,6 @@ class Reader:
             self.trace_of(host).take(event, host)
 
     def trace_of(self, host: str) -> RaftTrace:
-        """The tracker of the group that `host` belongs to."""
         group = group_of(host)
         if group not in self._traces:
             self._traces[group] = RaftHistory(self._reading, group).trace
@@ -138,7 +137,7 @@ class Reader:
         reading.progress = [*before.values(), *(each for each in reading.progress if each.order > first)]
 
     def so_far(self, end: int) -> Reading:
-        """As `finish`, but more events may follow. The reading is good until they do."""
+        """Like `finish`, but more events may follow. The returned trace is valid until the next event."""
         reading = self._reading
         own = replace(reading, roles=[*map(replace, reading.roles)], holdings=[*map(replace, reading.holdings)])
         own.intervals = [*reading.intervals]
@@ -146,7 +145,7 @@ class Reader:
         return copy.deepcopy(self, {id(reading): own, **{id(each): each for each in shared}}).finish(end)
 
     def finish(self, end: int = 0) -> Reading:
-        """The reading of a run that ends with its last event, or at `end` ns if that is later."""
+        """Completes and returns the trace. The run ends with its last event, or at `end` ns if that is later."""
         reading = self._reading
         reading.end = max(reading.end, end)
         reading.servers.sort(key=host_order)
@@ -192,7 +191,7 @@ class Reader:
         return note
 
     def _reported(self, event: Reported) -> None:
-        if event.kind == LEFT_OUT and not event.host:  # no host may say so
+        if event.kind == LEFT_OUT and not event.host:  # a host must not be able to fake a gap
             order = self._reading.events
             self._reading.gap = Band("", event.text, int(event.detail), event.at, (), order, order)
         else:
@@ -307,5 +306,5 @@ class Reader:
 
 
 def _shown(value: Any) -> str:
-    """`value` as text that is safe to print in a terminal. It comes from the code under test, so it may be anything."""
+    """Returns `value` as text that is safe to print in a terminal. The code under test may supply any value."""
     return harmless(value if isinstance(value, str) else words(value), _LONGEST_TEXT)

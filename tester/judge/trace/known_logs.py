@@ -1,10 +1,10 @@
-"""What Raft's messages show of the servers' logs.
+"""Reconstructs the servers' logs from Raft's messages.
 
     appends --> the entries in each leader's log
-    replies --> up to which index a majority has them, and each server at least
+    replies --> up to which index each server, and a majority, is known to have those entries
 
 An acknowledgement counts from the moment it is sent, so the trace never knows less than the leader. Students may add
-fields of their own, and acknowledge entries by them. The trace does not guess what those mean.
+fields of their own, and use them to acknowledge entries. The trace does not guess what such fields mean.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ from tester.judge.trace.server_trace import ServerTrace
 __all__ = ["KnownLogs", "Leadership", "LogEnd", "SentEntry"]
 
 _LONGEST = 1_000_000
-"""A higher index is a mistake of the code under test, and is not drawn."""
+"""The limit on log indices. A higher index is a mistake of the code under test, and is not drawn."""
 
 
 class SentEntry(NamedTuple):
-    """An entry as `sender` sent it, behind one of `previous_term`."""
+    """The log entry at index `at`, as `sender` sent it. `previous_term` is the term of the entry before it."""
 
     at: int
     term: int
@@ -39,7 +39,10 @@ class SentEntry(NamedTuple):
 
 
 class LogEnd(NamedTuple):
-    """The last entry that an incarnation is known to have, from the leader of `leaders_term`. All 0: none is known."""
+    """The last entry that an incarnation is known to have. It got the entry from the leader of `leaders_term`.
+
+    All fields are 0 if no entry is known.
+    """
 
     incarnation: int = 0
     leaders_term: int = 0
@@ -59,15 +62,15 @@ class Leadership:
         """The leader's entries from index `_sent_from` on, as it last sent them."""
         self._sent_from = 0
         self.received: dict[str, int] = {}
-        """server -> the highest index that it may have taken from this leader. A refused append counts only if it
-        arrived twice: the server may have taken the second copy."""
+        """server -> the highest index that it may have accepted from this leader. A refused append counts only if it
+        arrived twice: the server may have accepted the second copy."""
         self.last_sent = 0
         """The highest index at which the leader has sent an entry. Later it may have sent older ones to others."""
 
     def unchanged(self, first: int, entries: Sequence[Any]) -> int:
-        """How many of `entries` at the start are the same that the leader last sent from index `first` on.
+        """Counts the leading `entries` that are the same as the leader last sent from index `first` on.
 
-        These need no second look, and they are most of what a leader sends. Equal entries are the same object (see
+        These need no second check, and they are most of what a leader sends. Equal entries are the same object (see
         `decode_shared_record`), so it is enough, and fast, to compare identities.
         """
         position = first - self._sent_from
@@ -76,17 +79,16 @@ class Leadership:
         return sum(takewhile(bool, map(is_, entries, self._sent[position : position + len(entries)])))
 
     def term_at(self, index: int) -> int:
-        """The term of the entry that the leader last sent at `index`; 0 if that is not known."""
+        """Returns the term of the entry that the leader last sent at `index`, or 0 if it is unknown."""
         position = index - self._sent_from
         return self._sent[position].term if 0 <= position < len(self._sent) else 0
 
     def reaches(self, server: str, index: int) -> None:
-        """Records that `server` may have taken the leader's log up to `index`."""
+        """Records that `server` may have accepted the leader's log up to `index`."""
         if index > self.received.setdefault(server, 0):
             self.received[server] = index
 
     def sends(self, first: int, entries: Sequence[Record]) -> None:
-        """Records that the leader has sent `entries` from index `first` on."""
         position = first - self._sent_from
         if not 0 <= position <= len(self._sent):
             self._sent, self._sent_from, position = [], first, 0
@@ -103,26 +105,26 @@ class _Follower:
 
 
 class _WholeLog:
-    """A server's log as Figure 2 says it must be. If the code damages it, that shows when the server next sends it."""
+    """A server's log as Figure 2 says it must be. Any damage to the real log shows when the server next sends it."""
 
     def __init__(self) -> None:
         self.terms = [0]
-        """The term at each index; 0 if no message has named it."""
+        """The term at each index; 0 where no message has shown it."""
         self.edits: list[tuple[int, list[int], int]] = []
-        """The changes that no listener has taken yet; see `LogEdit`."""
+        """The changes that no listener has consumed yet; see `LogEdit`."""
         self.appends_seen: set[tuple[int, int, int]] = set()
         """(term, first index, last index) of the appends since the last change. Leaders repeat most of them."""
         self.durable = 0
-        """The index up to which a crash leaves the entries."""
+        """The index up to which the entries would survive a crash."""
         self._saves: dict[int, int] = {}
         """The number of a pending save -> the last index that it holds."""
         self._unexplained: Saving | None = None
-        """The latest save, if it made the state grow though no new entry was known."""
+        """The latest save, if it made the saved state grow although no new entry was known."""
         self._before_crash = [0]
         self._snapshot_index = self._snapshot_size = self._state_size = 0
 
     def take(self, event: Any, applied_index: int) -> None:
-        """Follows saves and restarts. A snapshot of a new size is assumed to hold all that the server has applied."""
+        """Tracks saves and restarts. A snapshot of a new size is assumed to hold all that the server has applied."""
         if type(event) is Saving:
             held, has_grown = max([self.durable, *self._saves.values()]), event.raft_state_size > self._state_size
             self._saves[event.number] = len(self.terms) - 1 if has_grown else held
@@ -140,7 +142,7 @@ class _WholeLog:
             self._edit(max(self.durable, self._snapshot_index) + 1 if event.raft_state_size else 1, [])
 
     def appends(self, index: int, term: int, since: int) -> None:
-        """Adds the entry of a call of `start` at `since` ns. The server may have saved it during the call."""
+        """Adds the entry for a `start` call that began at `since` ns. The server may have saved it during the call."""
         self.has_entries(index, [term])
         save, self._unexplained = self._unexplained, None
         if save is not None and save.at >= since:
@@ -155,7 +157,11 @@ class _WholeLog:
             self._edit(len(self.terms), [])
 
     def has_entries(self, first: int, terms: list[int], leaders: Sequence[int] = (), *, is_end: bool = False) -> None:
-        """Puts `terms` at index `first`. Later entries stay, unless one conflicts or this `is_end` of the log."""
+        """Records that the log has entries with these `terms` from index `first` on.
+
+        Later entries are kept, unless there is a conflict or `is_end` says that the log ends here. Earlier entries may
+        be filled in from `leaders`, the terms in the leader's log.
+        """
         own, end = self.terms, first + len(terms)
         if not 0 <= first < _LONGEST:
             return
@@ -181,7 +187,7 @@ class _WholeLog:
 
 
 class KnownLogs:
-    """The logs of `size` servers. `RaftTrace` keeps it up to date, and `servers` too."""
+    """The known logs of `size` servers. `RaftTrace` keeps this object and `servers` up to date."""
 
     def __init__(self, size: int, servers: Mapping[str, ServerTrace]) -> None:
         self._size, self._servers = size, servers
@@ -190,7 +196,7 @@ class KnownLogs:
         self.entries: dict[tuple[int, int], SentEntry] = {}
         """(index, term) -> the entry as it was first sent."""
         self.news: list[SentEntry] = []
-        """The entries of the latest append that its leader had not sent like this before."""
+        """The entries of the latest append that its leader had not already sent in the same form."""
         self.latest: Append | None = None
         """The latest append that is not a snapshot."""
         self.ends: dict[str, LogEnd] = defaultdict(LogEnd)
@@ -200,11 +206,11 @@ class KnownLogs:
         self.compacted: dict[str, int] = defaultdict(int)
         """server -> the index up to which it may have discarded its log: it has applied it, or was sent a snapshot."""
         self.heard_commit: dict[str, int] = defaultdict(int)
-        """server -> the highest index that an append which has reached it may have made its commit index."""
+        """server -> the highest commit index that it may have learned from the appends that have reached it."""
         self.unanswered: dict[int, Append] = {}
         """Message number -> an append that has arrived, and has no reply yet."""
         self.promised: dict[int, int] = {}
-        """Message number of an append -> up to which index its target had acknowledged that log when it arrived."""
+        """An append's message number -> the highest index that its target had already acknowledged in its term."""
         self.outdated: set[int] = set()
         """Message numbers of the unanswered appends that arrived after their target had answered in a newer term."""
         self.committed = 0
@@ -212,35 +218,40 @@ class KnownLogs:
         self.on_majority = 0
         """The highest index that a majority has acknowledged, whatever the entry's term."""
         self.has_own_fields = False
-        """Whether replies say more than the paper's, so that acknowledgements may have been missed."""
+        """Whether replies have fields beyond the paper's, so that the trace may have missed acknowledgements."""
 
-    # -------------------------------------------------------------- questions
+    # -------------------------------------------------------------- queries
 
     def term_at(self, leaders_term: int, index: int) -> int:
-        """The term of the entry at `index` in the log of the leader of `leaders_term`; 0 if that is not known."""
+        """Returns the term of the entry at `index` in the log of the leader of `leaders_term`, or 0 if unknown."""
         return self.terms[leaders_term].term_at(index) if leaders_term in self.terms else 0
 
     def unanswered_by(self, server: str) -> Iterator[Append]:
-        """The appends that have reached `server`, and that it has not answered."""
         return (each for each in self.unanswered.values() if each.message.target == server)
 
     def may_be_cut(self, server: str, until: float = math.inf) -> bool:
-        """Whether `server` has yet to answer a leader later than that of its known log, and of a term below `until`."""
+        """Whether an unanswered append may have truncated the known log of `server`.
+
+        An append counts if its term is below `until`, and above the term of the leader that the known log came from.
+        """
         return any(self.ends[server].leaders_term < each.term < until for each in self.unanswered_by(server))
 
     def contradicts(self, server: str, index: int, term: int, append: Append) -> bool:
-        """Whether `server` has another entry at `index` than one of `term`, which the sender of `append` has."""
+        """Whether `server` surely lacks the entry of `term` at `index`, because it has another entry there.
+
+        The entry of `term` is the one in the log of the leader that sent `append`.
+        """
         end = self.ends[server]
         if not self.compacted[server] < index <= end.last_index or end.leaders_term >= append.term:
             return False
         if self.term_at(end.leaders_term, index) in (0, term) or self.may_be_cut(server, append.term):
             return False
-        # It may have taken an earlier message of the same leader, with this entry, and answer that one later.
+        # The server may have accepted this entry in an earlier message of the same leader, and not have answered yet.
         others = (each for each in self.unanswered_by(server) if each.message.body is not append.message.body)
         return not any(each.term == append.term and each.last >= index for each in others)
 
     def best_log(self, servers: Sequence[int]) -> int | None:
-        """The one of `servers` whose log is known to be more up to date than all others'; None if there is none."""
+        """Returns the server among `servers` whose known log is more up to date than all others, or None."""
         ends = {server: self.ends[str(server)][2:] for server in servers}
         best = max(ends.values(), default=None)
         having = [server for server, end in ends.items() if end == best]
@@ -282,7 +293,7 @@ class KnownLogs:
         return True
 
     def arrived(self, append: Append) -> None:
-        """Records a copy of `append` that has reached its target."""
+        """Records that `append`, or a duplicate of it, has reached its target."""
         message = append.message
         if len(message.arrivals) > 1:
             if append.entries:
@@ -298,7 +309,6 @@ class KnownLogs:
             self.promised[message.number] = follower.acknowledged[1]
 
     def answered(self, append: Append, server: str) -> None:
-        """Records the reply that `server` has sent."""
         follower = self._followers[server]
         if append.reply_term > follower.answered_term:
             follower.answered_term = append.reply_term
@@ -315,22 +325,21 @@ class KnownLogs:
                 self._acknowledges(server, append)
             else:
                 self.has_own_fields = True
-                self.ends.pop(server, None)  # it may have taken less than it was sent
+                self.ends.pop(server, None)  # it may have accepted fewer entries than it was sent
         self._may_have_cut(server, append)
 
     def offered(self, vote: Vote) -> None:
-        """Records where a candidate's log ends, unless the request is a late one of an election that is over."""
+        """Records where a candidate's log ends. Ignores a late request from an election that is over."""
         name = vote.message.source
         if self.whole and vote.offers_log and (self._servers[name].role, self._servers[name].term) == ("C", vote.term):
             self.whole[name].has_entries(vote.last_index, [vote.last_term], is_end=True)
 
     def may_compact(self, server: str, index: int) -> None:
-        """Records that `server` may discard its log up to `index`."""
         if index > self.compacted[server]:
             self.compacted[server] = index
 
     def _extends(self, name: str, append: Append, last: int) -> None:
-        """Puts `append` up to index `last` into a whole log, unless the server has gone on to a newer term."""
+        """Copies `append`, up to index `last`, into the `whole` log of server `name`, unless it is in a newer term."""
         if not self.whole or self._servers[name].said > append.term:
             return
         server, log, leader = self._servers[name], self.whole[name], append.message.source
@@ -367,9 +376,9 @@ class KnownLogs:
             self.committed = on_majority
 
     def _has_log(self, name: str, append: Append) -> None:
-        """Records that a server has the leader's log up to the end of `append`.
+        """Records that server `name` has the leader's log up to the end of `append`.
 
-        If a newer leader's message has reached it since, it may have cut that log before it sent its own message.
+        Records nothing if a newer leader's message has reached the server, which may already have truncated that log.
         """
         server = self._servers[name]
         if server.leaders_term <= append.term:
@@ -378,9 +387,10 @@ class KnownLogs:
                 self.ends[name] = LogEnd(*end)
 
     def _may_have_cut(self, server: str, append: Append) -> None:
-        """Forgets the entries that `server` may have cut off for `append`, if a newer leader than theirs sent it.
+        """Forgets the entries that `append` may have removed from the log of `server`, if it is from a newer leader.
 
-        Even a refused append may cut the log where it begins, if the entry there conflicts. A snapshot may replace all.
+        Even a refused append may truncate the log at its previous index, if the entry there conflicts. A snapshot may
+        replace the whole log.
         """
         end = self.ends[server]
         if append.term > end.leaders_term and end.last_index >= append.previous:

@@ -1,4 +1,4 @@
-"""Messages and values as short text, for timelines, pages and traces.
+"""Formats messages and values as short text, for timelines, pages and traces.
 
     AppendEntriesArgs(term=3, prev_log_index=4, entries=[...], ...)  -->  "append 5-7, term 3", kind append, fields
     Op(id=3976200514398127533, req=PutArgs(key='k', ...))            -->  "Op(id=3976…, req=PutArgs('k', '7', 3))"
@@ -26,10 +26,10 @@ __all__ = ["KINDS", "call_text", "fields_of", "kind_of", "label_of", "request_te
 KINDS = ("vote", "append", "heartbeat", "snapshot", "client", "other")
 
 _MOST_CHARACTERS = 160
-"""Longer texts of a value are shortened."""
+"""The default limit on the length of a formatted value."""
 
 _MOST_OF_A_CALL = 100
-"""Longer texts of a call, with its arguments, are shortened."""
+"""The default limit on the length of a formatted call, including its arguments."""
 
 _MOST_OF_A_LABEL = 48
 
@@ -37,13 +37,13 @@ _LONG_NUMBER = 10**12
 """Numbers this high, such as random ids, are cut to four digits when they are part of a value."""
 
 _LONG_ID = re.compile(r"(?=.*\d)[\da-fA-F-]{13,}")
-"""Such a string is shortened in the middle when it is part of a value."""
+"""Matches a long hexadecimal id. Such a string is shortened in the middle when it is part of a value."""
 
 _CONFIGURATION = re.compile(r"\[(\d+),\[((?:\d+,){11}\d+)\],\{[^{}]*\}\]")
-"""The text of a `labrpc.Configuration`. Only its number and the group of each shard are shown."""
+"""Matches a serialized `labrpc.Configuration`. Only its number and the group of each shard are shown."""
 
 _STORED = ("key", "value", "version")
-"""What requests to the store and its answers are about. Records of only these fields, and of `err`, need no names."""
+"""The main fields of the store's messages. A record with only these fields and `err` is shown without field names."""
 
 _MOST_ITEMS = 6
 """How many items of a list, tuple or dict, or log entries of a message, are shown."""
@@ -52,10 +52,10 @@ _RAFT_KINDS = {VOTE: "vote", APPEND: "append", INSTALL: "snapshot"}
 
 
 def kind_of(message: Message, request: Message | None) -> str:
-    """One of `KINDS`.
+    """Returns the kind of `message`, which is one of `KINDS`.
 
     Args:
-        request: what `message` replies to, if it is a reply.
+        request: the request that `message` replies to, if it is a reply.
     """
     asked = request or message
     if asked.method in _RAFT_KINDS:
@@ -65,7 +65,7 @@ def kind_of(message: Message, request: Message | None) -> str:
 
 
 def label_of(message: Message, kind: str) -> str:
-    """A label for `message`, which is of `kind`: short enough to stand on its arrow."""
+    """Returns a label for `message` that is short enough to stand on its arrow. `kind` comes from `kind_of`."""
     if not message.is_of_the_lab:
         return words(message.body, _MOST_OF_A_LABEL) if message.reply_to else _plain(message, _MOST_OF_A_LABEL)
     fields = message.body.fields if isinstance(message.body, Record) else {}
@@ -103,12 +103,12 @@ def _replied(fields: dict[str, Any], name: str, kind: str) -> str:
 
 
 def call_text(name: str, args: Sequence[Any], most: int = _MOST_OF_A_CALL) -> str:
-    """A call as Python would write it, such as `put('k', '7', 3)`."""
+    """Formats a call in Python syntax, such as `put('k', '7', 3)`, in at most `most` characters."""
     return _fitted(lambda longest: f"{name}({', '.join(_outer(each, longest) for each in args)})", most)
 
 
 def request_text(message: Message) -> str:
-    """What a request asks for: its method and its essential arguments, such as `put('k', '7', 3)`."""
+    """Formats a request as a call with its essential arguments, such as `put('k', '7', 3)`."""
     if not message.is_of_the_lab:
         return _plain(message, _MOST_OF_A_CALL)
     fields = message.body.fields if isinstance(message.body, Record) else {}
@@ -116,7 +116,7 @@ def request_text(message: Message) -> str:
 
 
 def _plain(request: Message, most: int) -> str:
-    """A request of which nothing is known, as a call."""
+    """Formats a request to a service that is not the lab's, as a call or as a socket's packet."""
     body = request.body
     if packet := packet_of(request.method, body):
         return packet_text(packet[0], *packet[2:], most)
@@ -132,7 +132,7 @@ def _request(name: str, fields: dict[str, Any], most: int) -> str:
 
 
 def result_text(fields: dict[str, Any], most: int = _MOST_OF_A_CALL) -> str:
-    """What a reply with these fields says: its error, or what was asked for, such as `'7', version 4`."""
+    """Formats a reply with these `fields`: its error, or else its result, such as `'7', version 4`."""
     if "err" in fields:
         text = member_name(fields["err"])
         if text != "OK" or "value" not in fields:
@@ -143,7 +143,7 @@ def result_text(fields: dict[str, Any], most: int = _MOST_OF_A_CALL) -> str:
 
 
 def fields_of(message: Message) -> tuple[str, tuple[str, ...], tuple[int | str, ...]]:
-    """(the message's type, the names of its fields, their values as int or text); empty if it was not decoded."""
+    """Returns the message's type name, field names and field values (int or text), all empty if unreadable."""
     body = message.body
     if body is None:
         return "", (), ()
@@ -171,7 +171,7 @@ def fields_of(message: Message) -> tuple[str, tuple[str, ...], tuple[int | str, 
 
 
 def _entries(entries: list[Any], previous: int) -> str:
-    """One line for each log entry, with its index."""
+    """Formats log entries, one per line, with their indices. `previous` is the index before the first entry."""
     if not entries:
         return "none"
     lines = []
@@ -186,14 +186,14 @@ def _entries(entries: list[Any], previous: int) -> str:
 
 
 def words(value: Any, most: int = _MOST_CHARACTERS) -> str:
-    """`value` as Python would write it, in at most `most` characters. Long strings are shortened in the middle."""
+    """Formats `value` in Python syntax, in at most `most` characters. Long strings are shortened in the middle."""
     if isinstance(value, str):
         return _fitted(lambda longest: _quoted(value, longest), most)
     return _fitted(lambda longest: _outer(value, longest), most)
 
 
 def _fitted(write: Callable[[int], str], most: int) -> str:
-    """Calls `write` with ever shorter strings until its text fits `most` characters, or else cuts the text."""
+    """Calls `write` with ever lower limits on strings until its text fits `most` characters, or else cuts it."""
     text = ""
     for longest in (most, most * 3 // 4, most // 2, most // 4, 16, 8):
         text = write(longest)
@@ -203,7 +203,7 @@ def _fitted(write: Callable[[int], str], most: int) -> str:
 
 
 def _outer(value: Any, longest: int) -> str:
-    """`value`, which is not a part of another. A number is shown in full."""
+    """Formats a top-level value. An int is shown in full here, unlike one nested in another value."""
     try:
         return repr(value) if type(value) is int else _words(value, longest)
     except RecursionError:  # a server's process may send a value nested more deeply than `encode` allows
@@ -211,7 +211,7 @@ def _outer(value: Any, longest: int) -> str:
 
 
 def _words(value: Any, longest: int) -> str:
-    """`value` with its strings in at most about `longest` characters each."""
+    """Formats `value` recursively, and shortens each string in it to about `longest` characters."""
     if isinstance(value, bytes):
         return repr(value) if len(value) <= 24 else f"{len(value)} bytes: {value[:16]!r}…"
     if isinstance(value, str):

@@ -1,4 +1,4 @@
-"""What sockets have sent, as text for timelines and pages: as text where it is text.
+"""Formats the packets that sockets have sent, for timelines and pages. Printable data is shown as text.
 
 In a journal such a message has the method `Socket.KIND`, and the payload (the connection's number, port, data).
 """
@@ -29,7 +29,7 @@ _SENTENCES = {
 
 
 def packet_of(method: str, body: Any) -> tuple[str, int, int, bytes] | None:
-    """(kind, connection, port, data) of a message; None if no socket has sent it."""
+    """Returns the (kind, connection, port, data) of a socket's message, or None for any other message."""
     service, _, kind = method.partition(".")
     match body:
         case (int(number), int(port), bytes(data)) if service == SOCKET and kind in _SENTENCES:
@@ -38,7 +38,7 @@ def packet_of(method: str, body: Any) -> tuple[str, int, int, bytes] | None:
 
 
 def packet_text(kind: str, port: int, data: bytes, most: int = 100) -> str:
-    """A short name for a packet, such as `connect to port 80` or `'GET / HTTP/1.1'`."""
+    """Returns a short label for a packet, such as `connect to port 80` or `'GET / HTTP/1.1'`."""
     if kind in ("data", "datagram"):
         return _shown(data, most)
     return (
@@ -51,12 +51,12 @@ def packet_text(kind: str, port: int, data: bytes, most: int = 100) -> str:
 
 
 def packet_sentence(kind: str, number: int, port: int, data: bytes) -> str:
-    """What its sender does, with `{targets}` for its target."""
+    """Returns a phrase such as "closes connection 3 to {targets}". The caller fills in the placeholder `{targets}`."""
     return _SENTENCES[kind].format(targets="{targets}", number=number, port=port, data=_shown(data, 100))
 
 
 def _shown(data: bytes, most: int) -> str:
-    """Text in quotes. Of other data the size, and the text in it, such as what follows a length."""
+    """Formats printable data as quoted text, and other data as its size plus its text if mostly readable."""
     head = data[:_MOST_READ]
     text = head.decode("utf-8", "replace")[: -1 if len(head) < len(data) else None]
     if "\ufffd" not in text and all(each.isprintable() or each in "\t\r\n" for each in text):

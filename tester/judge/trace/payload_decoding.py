@@ -13,13 +13,13 @@ __all__ = ["ApplyMsg", "apply_msg", "err_of", "member_name", "message_body", "va
 
 
 _LARGE = 4096
-"""Bytes of a payload from which on only a few are cached, so that the cache stays small."""
+"""Payloads of this many bytes or more go into a cache with few entries, to bound the memory used."""
 
 
 def message_body(payload: bytes) -> Record | None:
-    """A message's fields, which the caller must not change; None if `payload` is no message.
+    """Decodes `payload` as a message. Returns None if it is not one.
 
-    The results are cached, since heartbeats repeat.
+    The results are cached, since heartbeats repeat, so the caller must not change them.
     """
     return (_decoded if len(payload) < _LARGE else _decoded_large)(payload)
 
@@ -37,7 +37,7 @@ _decoded_large = lru_cache(maxsize=64)(_decode)
 
 
 def value_of(payload: bytes) -> Any:
-    """The value that `payload` encodes, with messages as `Record`s; None if it encodes none."""
+    """Decodes `payload` as any value, with messages as `Record`s. Returns None if it cannot be decoded."""
     try:
         return decode_record(payload)
     except CodecError:
@@ -45,12 +45,12 @@ def value_of(payload: bytes) -> Any:
 
 
 class ApplyMsg(Struct, gc=False):
-    """What a server has put into apply_ch.
+    """A value that a server has put into `apply_ch`.
 
     Attributes:
-        index: that of its command or snapshot; None if it has neither.
-        content: the command or the snapshot; without an index, the whole value.
-        is_void: whether it is a message, but says that neither its command nor its snapshot is valid.
+        index: the log index of its command or snapshot, or None if it has neither.
+        content: the command or the snapshot. If there is no index, the whole value.
+        is_void: whether it is a message in which neither `command_valid` nor `snapshot_valid` is set.
     """
 
     index: int | None
@@ -60,7 +60,7 @@ class ApplyMsg(Struct, gc=False):
 
 
 def apply_msg(payload: bytes) -> ApplyMsg:
-    """Reads the payload of an `Applied` event."""
+    """Decodes the payload of an `Applied` event."""
     message = message_body(payload) or value_of(payload)
     fields = message.fields if isinstance(message, Record) else {}
     has_snapshot, has_command = fields.get("snapshot_valid"), fields.get("command_valid")
@@ -72,10 +72,10 @@ def apply_msg(payload: bytes) -> ApplyMsg:
 
 
 def member_name(value: Any) -> str:
-    """The name of an enum's member; any other value as text."""
+    """Returns the name of an enum member, or `str(value)` for any other value."""
     return str(value.member if isinstance(value, EnumRecord) else value)
 
 
 def err_of(reply: Any) -> str:
-    """The name of the `err` in a store's reply; "" if it is no message."""
+    """Returns the name of the `err` in a store's reply, or "" if `reply` is not a message."""
     return member_name(reply.fields.get("err")) if isinstance(reply, Record) else ""

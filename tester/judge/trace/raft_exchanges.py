@@ -2,8 +2,8 @@
 
     Message --exchange_of--> Vote, Append or Snapshot --answered_by(reply)--> granted, accepted
 
-The names are those of the paper's Figures 2 and 13. Students may design their own messages. So a field of another type
-counts as 0, and `is_whole` says whether the request is as in the paper.
+The names are those of the paper's Figures 2 and 13. Students may design their own messages, so a field that is missing
+or has the wrong type counts as 0. `is_whole` says whether the request has the paper's fields.
 """
 
 from __future__ import annotations
@@ -46,7 +46,6 @@ class Exchange:
     reply_term = 0
 
     def answered_by(self, reply: Message) -> None:
-        """Makes `reply` its reply."""
         fields = reply.body.fields if isinstance(reply.body, Record) else {}
         term = fields.get("term")
         self.reply, self.reply_term = reply, term if type(term) is int and term > 0 else 0
@@ -72,7 +71,7 @@ class Vote(Exchange):
         self.knows_pre_votes = "pre_vote" in fields
         self.is_pre_vote = bool(fields.get("pre_vote"))
         self.says_more = any(map(fields.get, fields.keys() - _VOTE_FIELDS))
-        """Whether a field of the student's own has a value."""
+        """Whether a field that the student has added is set to a true value."""
 
     def _read_reply(self, fields: dict[str, Any]) -> None:
         self.granted, self.has_whole_reply = fields.get("vote_granted") is True, "vote_granted" in fields
@@ -84,7 +83,7 @@ class Append(Exchange):
     is_snapshot = False
     accepted = False
     size = -1
-    """The bytes of its snapshot; -1: it has none."""
+    """The size of its snapshot in bytes, or -1 if it has no snapshot."""
 
     def __init__(self, message: Message, term: int, fields: dict[str, Any]) -> None:
         self.message, self.term = message, term
@@ -99,30 +98,29 @@ class Append(Exchange):
 
     @property
     def last_term(self) -> int:
-        """The term of the entry at `last`."""
+        """The term of the entry at index `last`."""
         return _entry_term(self.entries[-1]) if self.entries else self.previous_term
 
     @property
     def terms(self) -> Iterator[tuple[int, int]]:
-        """(index, term) of each entry that the message names."""
+        """The (index, term) of the previous entry, and then of each entry in the message."""
         yield self.last - len(self.entries), self.previous_term
         yield from enumerate(map(_entry_term, self.entries), self.first)
 
     @property
     def commands(self) -> Iterator[tuple[int, Any]]:
-        """(index, command) of each entry."""
         entries = enumerate(self.entries, self.first)
         return ((index, entry.fields.get("command")) for index, entry in entries if isinstance(entry, Record))
 
     @property
     def own_from(self) -> int:
-        """The first index whose entry is of the leader's own term; 0: there is none."""
+        """The index of the first entry from the leader's own term, or 0 if the message has no such entry."""
         own = (index for index, entry in enumerate(self.entries, self.first) if _entry_term(entry) == self.term)
         return next(own, 0)
 
     @property
     def span(self) -> str:
-        """The indices of its entries, in words."""
+        """The range of its entries as text, such as "index 5 to 7"."""
         return f"index {self.first}" if self.first == self.last else f"index {self.first} to {self.last}"
 
     @property
@@ -131,9 +129,9 @@ class Append(Exchange):
         return not self.message.body.fields.keys() <= _APPEND_FIELDS
 
     def said_besides(self) -> list[Any]:
-        """What the reply says in fields of the student's own.
+        """Returns the values of the reply's fields that the student has added, if they carry information.
 
-        0, -1 and what is empty say nothing: they stand in fields that are for refusals. Neither does `last`.
+        0, -1 and empty values are left out: they are placeholders in fields meant for refusals. So is the index `last`.
         """
         fields = self.reply.body.fields if self.reply is not None else {}
         return [
@@ -165,7 +163,7 @@ _KINDS: dict[str, type[Vote | Append]] = {VOTE: Vote, APPEND: Append, INSTALL: S
 
 
 def exchange_of(request: Message | None, reply: Message | None = None) -> Vote | Append | None:
-    """The exchange that `request` begins; None if it is not one of the paper's requests, or has no term."""
+    """Parses `request` and its `reply`. Returns None if it is not one of the paper's requests, or has no term."""
     if request is None or request.reply_to or request.method not in _KINDS or (term := term_of(request)) < 0:
         return None
     exchange = _KINDS[request.method](request, term, request.body.fields)
@@ -175,20 +173,23 @@ def exchange_of(request: Message | None, reply: Message | None = None) -> Vote |
 
 
 def term_of(message: Message) -> int:
-    """The term in a message; -1 if it has none."""
+    """Returns the `term` field of `message`, or -1 if it has none."""
     term = message.body.fields.get("term") if isinstance(message.body, Record) else None
     return term if type(term) is int else -1
 
 
 def pre_vote_term(message: Message) -> int:
-    """The term for which `message` requests a pre-vote, by a flag or by the name of its RPC; 0 if it requests none."""
+    """Returns the term for which `message` requests a pre-vote, or 0 if it is not a pre-vote request.
+
+    A pre-vote is recognized by its `pre_vote` flag or by the name of its RPC.
+    """
     if message.reply_to or message.body is None or not (message.body.fields.get("pre_vote") or _is_pre_vote(message)):
         return 0
     return max((_int(value) for name, value in message.body.fields.items() if "term" in name), default=0)
 
 
 def senders_term(message: Message, term: int, exchange: Exchange | None) -> int:
-    """`term`, the term in `message`, if its sender has surely entered it; else -1.
+    """Returns `term`, the term in `message`, if the sender has surely entered that term. Otherwise returns -1.
 
     A pre-vote names a future term, and a reply that grants it may repeat that term. Any request that is not in the
     paper may be a pre-vote.

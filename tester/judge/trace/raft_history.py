@@ -9,14 +9,14 @@ __all__ = ["RaftHistory"]
 
 
 class RaftHistory(TraceListener):
-    """Adds the roles, progress and logs of one group to `reading`. The reader sets the ends of the roles."""
+    """Adds the roles, progress and logs of one group to `reading`. `Reader` sets the end times of the roles."""
 
     def __init__(self, reading: Reading, group: str) -> None:
         self._reading, self._prefix = reading, group and f"{group}."
         self.trace = RaftTrace(prefix=self._prefix)
         self.trace.listen([self])
         self._spans: dict[str, list[RoleSpan]] = {}
-        """server -> the last role that it has shown itself, and those that are presumed since."""
+        """server -> the span of the last role that it has shown itself, followed by the spans presumed since then."""
         self._indices: dict[str, tuple[int, int, int, int]] = {}
 
     def on_message(self, message: Message, term: int) -> None:

@@ -1,7 +1,7 @@
-"""A finished run as Raft sees it: requests with their answers, the incarnations of servers, and what they applied.
+"""Queries on the Raft traffic of a finished run: requests and replies, incarnations, and applied commands.
 
-It indexes a `Reading`, whose roles and logs come from `RaftTrace`. It leaves out pre-votes, and requests that lack
-the paper's fields.
+`RaftRun` indexes a `Reading`, whose roles and logs come from `RaftTrace`. It leaves out pre-votes, and requests that
+lack the paper's fields.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from tester.judge.trace.run_elements import Call, Message, Note, Reading, RoleSp
 __all__ = ["Incarnation", "MessageArrival", "RaftRun"]
 
 _STILL_LEADS_NS = 200_000_000
-"""How long after its last message a server surely leads, if no election starts: it need send only heartbeats."""
+"""A leader sends only heartbeats when idle, so it is assumed to lead for this long after its last message."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class MessageArrival(NamedTuple):
 
 
 class RaftRun:
-    """What clues are found in. Everything is in the order in which it happened."""
+    """A finished run, indexed for the search for clues. All lists are in chronological order."""
 
     def __init__(self, reading: Reading) -> None:
         self.reading = reading
@@ -54,21 +54,20 @@ class RaftRun:
 
     @cached_property
     def answers(self) -> list[tuple[Message, Message]]:
-        """(request, reply) of each reply whose request is among the events."""
+        """The (request, reply) pairs of the run. A reply whose request is not in the trace is left out."""
         messages = self.reading.messages
         return [(messages[each.reply_to], each) for each in messages.values() if each.reply_to in messages]
 
     @cached_property
     def _replies(self) -> dict[int, Message]:
-        """The number of a request -> its first reply."""
+        """Message number of a request -> its first reply."""
         return {request.number: reply for request, reply in reversed(self.answers)}
 
     def sent_by(self, server: str) -> list[Message]:
-        """The requests and replies of `server`."""
         return [each for each in self.reading.messages.values() if each.source == server]
 
     def arrivals_at(self, server: str) -> list[MessageArrival]:
-        """What reached `server`. A message that the network duplicated arrives twice."""
+        """Returns the arrivals of messages at `server`. A message that the network duplicated arrives twice."""
         arrivals = (
             MessageArrival(order, at, message)
             for message in self.reading.messages.values()
@@ -84,7 +83,7 @@ class RaftRun:
 
     @cached_property
     def starts(self) -> list[tuple[Call, int, int]]:
-        """The calls of `start` by which a leader took a command, with the index and the term that it returned."""
+        """(call, index, term) for each call of `start` in which a leader accepted the command."""
         found = []
         for call in self.reading.calls:
             match call.name, call.result:
@@ -99,24 +98,21 @@ class RaftRun:
 
     @cached_property
     def votes(self) -> list[Vote]:
-        """All RequestVote requests."""
         return [each for each in self._exchanges if isinstance(each, Vote)]
 
     def appends_to(self, server: str) -> list[Append]:
-        """Those of `appends` that were sent to `server`."""
         return [each for each in self.appends if each.message.target == server]
 
     def votes_asked_by(self, server: str) -> list[Vote]:
-        """Those of `votes` that `server` sent."""
         return [each for each in self.votes if each.message.source == server]
 
     def candidacy(self, server: str, term: int) -> Message | None:
-        """The first request for a vote that `server` sent in `term`."""
+        """Returns the first vote request that `server` sent in `term`, or None."""
         return next((vote.message for vote in self.votes_asked_by(server) if vote.term == term), None)
 
     @cached_property
     def appends_by_leader(self) -> dict[tuple[str, int], list[Append]]:
-        """(server, term) -> what it sent as the leader of that term."""
+        """(server, term) -> the appends and snapshots that it sent as the leader of that term."""
         found: dict[tuple[str, int], list[Append]] = defaultdict(list)
         for append in self.appends:
             found[append.message.source, append.term].append(append)
@@ -126,7 +122,7 @@ class RaftRun:
         return [span for span in self.reading.roles if span.lane == server]
 
     def time_in_term(self, server: str, term: int) -> int:
-        """When `server` left `term` or stopped, in ns; the run's end if it did not."""
+        """Returns the time, in ns, at which `server` left `term` or stopped, or else the end of the run."""
         return self._left.get((server, term), self.reading.end)
 
     @cached_property
@@ -135,7 +131,10 @@ class RaftRun:
         return {(old.lane, old.term): old.end for old, new in changes[::-1] if new.term != old.term or new.role == "-"}
 
     def who_led_instead(self, server: str, at: int) -> str:
-        """Who led at `at` ns, as a clause about `server`; "" if `server` did, or if that is not known."""
+        """Returns a clause such as "did not lead then (server 2 did)", if another server led at `at` ns.
+
+        Returns "" if `server` itself led, or if the leader is unknown.
+        """
         begun = [span for span in self.reading.roles if span.start <= at and group_of(span.lane) == group_of(server)]
         leaders = [span for span in begun if span.role == "L"]
         newest = max(leaders, key=lambda span: span.term or 0, default=None)
@@ -150,7 +149,7 @@ class RaftRun:
         return f"did not lead {'any more' if has_led else 'then'} (server {newest.lane} did)"
 
     def saves_before(self, incarnation: Incarnation) -> tuple[list[Note], set[int]]:
-        """The saves that the previous incarnation began, and the numbers of those that were durable."""
+        """Returns the saves that the previous incarnation began, and the numbers of those that became durable."""
         server, end = incarnation.server, incarnation.order
         start = max((note.order for note in self.notes(server, "boot") if note.order < end), default=0)
         saves = [note for note in self.notes(server, "save") if start < note.order < end]
@@ -165,12 +164,15 @@ class RaftRun:
         return dict(found)
 
     def grants(self) -> set[tuple[str, int]]:
-        """(server, term) if it gave its vote to somebody else in that term."""
+        """Returns (server, term) for each term in which a server granted its vote to another server."""
         votes = (exchange_of(request, reply) for request, reply in self.answers if request.sender_term >= 0)
         return {(vote.message.target, vote.term) for vote in votes if isinstance(vote, Vote) and vote.granted}
 
     def unanswered(self, server: str, peer: str, order: int) -> int | None:
-        """When `server` sent `peer` its latest request before event `order`, in ns, if that got no answer by then."""
+        """Returns the time, in ns, at which `server` last sent `peer` a request before event `order`.
+
+        Returns None if there is no such request, or if its reply had arrived before that event.
+        """
         requests = [
             each for each in self.sent_by(server) if each.target == peer and not each.reply_to and each.order < order
         ]
@@ -182,7 +184,6 @@ class RaftRun:
 
     @cached_property
     def incarnations(self) -> list[Incarnation]:
-        """The incarnations of all servers."""
         found: list[Incarnation] = []
         began: dict[str, Note] = {}
         for note in self.reading.notes:
@@ -197,7 +198,7 @@ class RaftRun:
 
     @cached_property
     def applied(self) -> dict[str, list[Note]]:
-        """server -> its notes of applied commands and snapshots whose `value` is an index."""
+        """server -> the notes of the commands and snapshots that it applied. Each note's `value` is a log index."""
         found: dict[str, list[Note]] = defaultdict(list)
         for note in self.reading.notes:
             if note.kind in ("apply", "snapshot") and type(note.value) is int:
@@ -215,14 +216,14 @@ class RaftRun:
         return {index: command for index, (_, command) in sorted(newest.items())}
 
     def shrunk_without_snapshot(self, server: str) -> Note | None:
-        """The first save of `server` whose Raft state is much shorter than the one before, and that has no snapshot."""
+        """Returns the first save of `server` that has no snapshot and shrinks its Raft state by over half."""
         for before, note in pairwise(self.notes(server, "save")):
             if note.state_size < before.state_size // 2 and note.snapshot_size < 0:
                 return note
         return None
 
     def replaced_by(self, append: Append) -> bool:
-        """Whether the receiver of `append` is known to have had another entry in the place of one of its entries."""
+        """Whether `append` conflicts with an entry that its receiver is known to have had when `append` was sent."""
         had, _ = self.reading.logs_at(append.message.sent).get(append.message.target, ([0], 0))
         return any(0 < index < len(had) and had[index] not in (0, term) for index, term in append.terms)
 
@@ -231,16 +232,15 @@ class RaftRun:
         return any(note.snapshot_size >= 0 and note.order < order for note in self.notes(server, "save"))
 
     def notes(self, server: str, *kinds: str) -> Iterator[Note]:
-        """What `server` did of these kinds."""
         return (note for note in self.reading.notes if note.host == server and note.kind in kinds)
 
     def incarnation_at(self, server: str, order: int) -> Incarnation | None:
-        """The incarnation of `server` at event `order`."""
+        """Returns the incarnation of `server` at event `order`, or None if the server was down."""
         own = (each for each in self.incarnations if each.server == server)
         return next((each for each in own if each.order <= order <= each.end_order), None)
 
     def highest_applied(self, server: str, order: int) -> int:
-        """The highest index that any incarnation of `server` had applied before event `order`."""
+        """Returns the highest index that any incarnation of `server` had applied before event `order`."""
         place = bisect_right(self.applied.get(server, ()), order, key=lambda note: note.order)
         return self._highest_applied[server][place] if place else 0
 
@@ -254,7 +254,7 @@ class RaftRun:
 
     @cached_property
     def _exchanges(self) -> list[Vote | Append]:
-        """Each with its first reply."""
+        """All vote requests and appends, each with its first reply."""
         found = (exchange_of(each, self._replies.get(each.number)) for each in self.reading.messages.values())
         return [each for each in found if each is not None and each.is_whole and not each.is_pre_vote]
 

@@ -1,7 +1,7 @@
-"""What a run consists of, as its timelines and pages show it: messages, roles, faults, calls and notes.
+"""The elements of a run that timelines and pages show: messages, roles, faults, calls and notes.
 
-`journal_reader.read` makes them from a journal. Times are ns since the run began. Several events can have the same
-time: `order`, an event's number in the journal, tells which came first.
+`journal_reader.read` builds them from a journal. Times are ns since the run began. Several events can have the same
+time, so elements also carry `order`: the event's number in the journal.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ __all__ = [
 ]
 
 RAFT, STORE = "Raft", "KV"
-"""The services of the lab. Timelines know what their messages mean."""
+"""The names of the lab's RPC services. Timelines can interpret their messages."""
 
 LEFT_OUT = "left-out"
-"""The kind of the report that stands in a shortened journal in place of its middle."""
+"""The `kind` of the `Reported` event that replaces the middle of a shortened journal."""
 
 
 @dataclass(slots=True)
@@ -44,18 +44,18 @@ class Message:
     sent: int
     size: int
     body: Any
-    """The decoded message, a `Record`, or any value if its service is not the lab's; None if it is unreadable."""
+    """The decoded message: a `Record` for the lab's services, any value for other services. None if unreadable."""
     arrivals: list[int] = field(default_factory=list)
     dropped: int | None = None
     reason: str = ""
-    """Why it was lost."""
+    """Why the message was dropped."""
     order: int = 0
     drop_order: int = 0
     arrival_orders: list[int] = field(default_factory=list)
     receiver_term: int = 0
     """The target's term when the message first arrived; 0 if it is unknown."""
     sender_term: int = -1
-    """The term that the message shows its sender to have entered; -1 if it shows none, as in a pre-vote."""
+    """The term that the sender must have entered, judging by this message; -1 if unknown, as for a pre-vote."""
 
     @property
     def service(self) -> str:
@@ -70,8 +70,8 @@ class Message:
 class RoleSpan:
     """From `start` to `end`, server `lane` had this `role` and `term`.
 
-    Roles are F follower, C candidate, L leader and - down. If no server ever sent a message of Raft, the role of a
-    running server is "".
+    The roles are "F" (follower), "C" (candidate), "L" (leader) and "-" (down). If no server ever sent a Raft message,
+    the role of a running server is "".
     """
 
     lane: str
@@ -79,7 +79,7 @@ class RoleSpan:
     end: int
     role: str
     term: int | None
-    """None: unknown, because a crash may have lost the server's last term."""
+    """None if the term is unknown, because a crash may have lost it."""
     order: int = 0
     last_append: int = 0
     """When the server last sent a message as a leader."""
@@ -91,9 +91,9 @@ class RoleSpan:
 
 @dataclass(slots=True)
 class Progress:
-    """The indices of the last log entry, the last committed and the last applied one on server `lane` from `at` on.
+    """The indices of the last log entry, last committed entry and last applied entry of server `lane`, from `at` on.
 
-    They are as high as the server's messages tell.
+    Each index is the highest that the server's messages have shown.
     """
 
     at: int
@@ -118,7 +118,7 @@ class LogEdit:
 
 @dataclass(slots=True)
 class Band:
-    """A fault that lasted from `start` to `end`. It is about `hosts`, or about the whole network if there are none."""
+    """A fault that lasted from `start` to `end`. It affects `hosts`, or the whole network if `hosts` is empty."""
 
     kind: str
     detail: str
@@ -127,7 +127,7 @@ class Band:
     hosts: tuple[str, ...] = ()
     order: int = 0
     end_order: int | None = None
-    """None: it lasted to the end of the run."""
+    """None if the fault lasted to the end of the run."""
 
 
 @dataclass(slots=True)
@@ -162,16 +162,16 @@ class Note:
     """The index that was applied, the number of a save, or the incarnation that started or stopped."""
     order: int = 0
     state_size: int = 0
-    """The bytes of Raft's state that were saved, or read at a start."""
+    """The size in bytes of the Raft state that was saved, or read at a start."""
     snapshot_size: int = -1
-    """The same of the snapshot; -1: a save left it as it was."""
+    """The size in bytes of the snapshot that was saved or read; -1 if the save left the snapshot unchanged."""
 
 
 @dataclass(slots=True)
 class Interval:
-    """An annotation of host `lane` that lasted. Annotations of one instant are `Note`s. Intervals may overlap.
+    """An annotation on host `lane` that has a duration. Intervals may overlap. An instant annotation is a `Note`.
 
-    `ended_by` is code, crash, shutdown, or run if it lasted to the end of the run.
+    `ended_by` is "code", "crash", "shutdown", or "run" if the annotation lasted to the end of the run.
     """
 
     lane: str
@@ -198,7 +198,7 @@ class Holding:
 
 @dataclass
 class Reading:
-    """All that timelines and pages show of a run."""
+    """The trace of a run: all the data that timelines and pages show."""
 
     servers: list[str] = field(default_factory=list)
     clerks: list[str] = field(default_factory=list)
@@ -209,7 +209,7 @@ class Reading:
     calls: list[Call] = field(default_factory=list)
     notes: list[Note] = field(default_factory=list)
     intervals: list[Interval] = field(default_factory=list)
-    """In the order in which they began."""
+    """Sorted by their beginning."""
     events: int = 0
     end: int = 0
     """The time of the last event."""
@@ -218,15 +218,14 @@ class Reading:
     begin: int = 0
     """The time of the first event that was not left out."""
     gap: Band | None = None
-    """The middle of the run, if the journal was shortened by it; its `detail` is a sentence."""
+    """The time span that was cut out of a shortened journal, if any. Its `detail` describes the cut in a sentence."""
     services: set[str] = field(default_factory=set)
-    """The services that were called."""
     holdings: list[Holding] = field(default_factory=list)
     log_edits: list[LogEdit] = field(default_factory=list)
-    """All of them, also those of events that are left out."""
+    """All changes to the servers' logs, including those made by events that are left out."""
 
     def logs_at(self, at: int) -> dict[str, tuple[list[int], int]]:
-        """server -> (the term at each index from 0, its snapshot's last index) at `at` ns."""
+        """Returns each server's log at `at` ns, as (the term at each index from 0, the snapshot's last index)."""
         logs: dict[str, tuple[list[int], int]] = {}
         for edit in self.log_edits:
             if edit.at <= at:
@@ -242,12 +241,11 @@ class Reading:
 
     @property
     def is_whole(self) -> bool:
-        """Whether no events are left out."""
         return not self.left_out and self.gap is None
 
     @property
     def what_is_left_out(self) -> str:
-        """A sentence for the reader that says which events are left out; "" if none are."""
+        """A sentence that says which events are left out, or "" if none are."""
         first = f"its first {self.left_out:,} events, up to {self.begin / 1e9:.3f} s, are left out"
         parts = [*([first] if self.left_out else []), *([self.gap.detail] if self.gap is not None else [])]
         return f"the run is long: {' and '.join(parts)}" if parts else ""

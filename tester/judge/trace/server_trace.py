@@ -1,10 +1,10 @@
-"""What the journal shows of one Raft server: its term, its role and its indices.
+"""The state of one Raft server as the journal shows it: its term, its role and its indices.
 
-    said    it has sent this term, so it has surely entered it
-    heard   this term has reached it, so it is presumed to follow it, until an answer shows otherwise
+    said    the server has sent this term, so it has surely entered it
+    heard   the server has received this term, and is presumed to have entered it until a reply shows otherwise
 
-Both belong to one incarnation, and pre-votes change neither. A crash may lose any term in which the server has not
-answered or led. Its term is then unknown until it shows one again.
+Both fields belong to one incarnation, and pre-votes change neither. A crash may lose any term in which the server has
+not answered or led. The term is then unknown until the server shows one again.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ __all__ = ["ServerTrace"]
 
 @dataclass(slots=True)
 class ServerTrace:
-    """`RaftTrace` keeps it up to date. Times are in ns."""
+    """The known state of one server, which `RaftTrace` keeps up to date. Times are in ns."""
 
     incarnation: int = 1
     """The incarnation that sent its latest message."""
     highest_term: int = 0
     """The highest term that any incarnation has sent or received, even in a pre-vote. The judge's exemptions use it."""
     leaders_term: int = 0
-    """The highest term of the appends and snapshots that have reached it. They may have cut its log."""
+    """The highest term of the appends and snapshots that have reached the server. They may have truncated its log."""
     promised_term: int = 0
     """The highest term in which any incarnation has voted, led, or acknowledged an entry of that term.
 
@@ -33,19 +33,19 @@ class ServerTrace:
     """(the last term that it led, when it last sent something as the leader)."""
     booted_at: int = 0
     resumed_at: int = 0
-    """When its last pause ended. Then it sends its pending messages, and finds its timer overdue."""
+    """When its last pause ended. At that moment the server sends its pending messages and finds its timer overdue."""
     is_up: bool = False
     said: int = -1
     heard: int = 0
     commit_index: int = 0
     applied_index: int = 0
     has_saved_since: bool = False
-    """Whether it has saved since it last showed its term. That save may have been for an election of its own."""
+    """Whether the server has saved since it last showed its term. It may then have saved a higher term."""
     _heard_at: int = 0
     _unread: int | None = None
-    """While it is paused, the highest term that has reached it."""
+    """The highest term that has reached the server during its current pause; None if it is not paused."""
     _roles: str = ""
-    """The roles that it has shown in term `said`, in order. It never returns to one, so a repeat is a late message."""
+    """The roles that the server has shown in term `said`, in order. A repeated role is a late message."""
     _saved: int = 0
     """The highest term in which it has answered or led, and which it must therefore have saved (Fig. 2)."""
     _before_crash: int = 0
@@ -53,7 +53,7 @@ class ServerTrace:
 
     @property
     def term(self) -> int | None:
-        """Its term; None if that is unknown."""
+        """The server's current term, or None if it is unknown."""
         if self.said >= 0:
             return max(self.said, self.heard)
         least = max(self.heard, self._saved)
@@ -61,7 +61,7 @@ class ServerTrace:
 
     @property
     def role(self) -> str:
-        """F follower, C candidate, L leader or - down."""
+        """The server's role: "F" (follower), "C" (candidate), "L" (leader) or "-" (down)."""
         return "-" if not self.is_up else self._roles[-1] if self._roles and self.heard <= self.said else "F"
 
     def boots(self, at: int, has_state: bool) -> None:
@@ -88,7 +88,7 @@ class ServerTrace:
             self.heard, self._heard_at = term, at
 
     def says(self, term: int, role: str = "", *, asked_at: int = -1, is_saved: bool = False) -> None:
-        """Records that it has been in `term`, with `role` if that is known, at some time since `asked_at`."""
+        """Records that the server was in `term`, with `role` if that is known, at some time since `asked_at`."""
         if term < self.said or term < 0:
             return
         if term > self.said:

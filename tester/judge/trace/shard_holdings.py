@@ -14,16 +14,16 @@ _IN_ORDER = INSTALL, FREEZE, DELETE
 
 
 class ShardHoldings:
-    """Adds holdings to a reading, while its journal is read."""
+    """Adds to a run's trace which group held each shard and when, while the journal is read."""
 
     def __init__(self, reading: Reading) -> None:
         self._reading = reading
         self._open: dict[tuple[str, int], Holding] = {}
         self._latest: dict[tuple[str, int], tuple[int, int]] = {}
-        """(group, shard) -> (number, step) of the latest move: one that is answered again changes nothing."""
+        """(group, shard) -> (configuration number, step) of the latest move. It is used to ignore repeated answers."""
 
     def sent(self, message: Message) -> None:
-        """A message of the store is sent."""
+        """Updates the holdings for a message to or from a store."""
         request = self._reading.messages.get(message.reply_to)
         move = None if request is None else move_of(request.method, request.target, request.body)
         if not self._reading.holdings and group_of(message.target) and "k0" in self._reading.clerks:

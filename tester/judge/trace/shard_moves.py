@@ -1,4 +1,4 @@
-"""Reads the requests of the sharded store: which shard one is about, and which step of a move it is."""
+"""Parses the requests of the sharded store: the shard that a request is about, and its step in a shard move."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Move(NamedTuple):
 
 
 def move_of(method: str, target: str, body: Any) -> Move | None:
-    """The step of a move that a request is; None if it is none."""
+    """Parses a freeze, install or delete request. Returns None for any other request."""
     if method not in _KINDS or not isinstance(body, Record):
         return None
     shard, number = body.fields.get("shard"), body.fields.get("number")
@@ -35,7 +35,7 @@ def move_of(method: str, target: str, body: Any) -> Move | None:
 
 
 def shard_in(body: Any) -> int | None:
-    """The shard that a request names, or that of its key; None if it has neither."""
+    """Returns the shard of a request's `key`, or else its `shard` field. Returns None if it has neither."""
     fields = body.fields if isinstance(body, Record) else {}
     key, shard = fields.get("key"), fields.get("shard")
     return shard_of(key) if type(key) is str else shard if type(shard) is int else None

@@ -1,4 +1,4 @@
-"""What the source says about a site, `file:line` of the code under test: its function, its text, and what it reads."""
+"""Looks up a site (`file:line`) in the code under test: its function, its text and the attributes that it reads."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ class Statement(NamedTuple):
     """A statement, without the blocks inside it.
 
     Attributes:
-        site: of its first line.
-        text: on one line.
+        site: the `file:line` of its first line.
+        text: its source, joined into one line.
         reads: the names of the attributes that it reads.
     """
 
@@ -28,7 +28,7 @@ class Statement(NamedTuple):
 
 
 class SourceLines:
-    """The statements of `sources`, short path -> text. A file is parsed when it is first asked for."""
+    """Looks up statements by site. `sources` maps short paths to file contents. A file is parsed on first use."""
 
     def __init__(self, sources: Mapping[str, str]) -> None:
         self._sources = sources
@@ -40,11 +40,11 @@ class SourceLines:
         return self._known[site]
 
     def function(self, site: str) -> str:
-        """The name of the function at `site`. It costs less than the whole statement."""
+        """Returns the name of the function at `site`. This is cheaper than looking up the whole statement."""
         return self._node(site)[1]
 
     def line_numbers(self, site: str) -> range:
-        """The lines of the statement at `site`; only its own line if no statement is known there."""
+        """Returns the line numbers of the statement at `site`, or just the site's line if no statement is found."""
         node = self._node(site)[0]
         return range(_line_of(site), _line_of(site) + 1) if node is None else _own_lines(node)
 
@@ -70,13 +70,13 @@ def _line_of(site: str) -> int:
 
 @functools.lru_cache(maxsize=32)
 def statements_by_line(source: str) -> dict[int, tuple[ast.stmt, str]]:
-    """Line -> the statement that it is part of, and the name of its function."""
+    """Maps each line number to the statement on that line and the name of the enclosing function."""
     return {line: (node, name) for node, name in _statements(parsed(source), "") for line in _own_lines(node)}
 
 
 @functools.lru_cache(maxsize=32)
 def parsed(source: str) -> ast.AST:
-    """The tree of `source`, which callers must not change; an empty one if it has errors."""
+    """Returns the syntax tree of `source`, or an empty tree if it has errors. The tree is cached: do not change it."""
     try:
         with warnings.catch_warnings(action="ignore"):
             return ast.parse(source.removeprefix("\ufeff"))
