@@ -1,4 +1,4 @@
-"""Reads a history in whichever notation it is, as its first lines tell.
+"""Reads a history in any supported format, which is detected from the file's first lines.
 
 bytes --gzip, UTF-16--> lines --+--> JSON --+--> history_file: operations
                                 +--> EDN ---+--> jepsen_events: events
@@ -32,11 +32,11 @@ _TELLING_LINES: Final = 3
 
 
 def read_any(file: IO[bytes], model_name: str | None = None, file_format: str = "auto") -> History | list[JepsenEvent]:
-    """The history in `file` if it is in the lab's own format, else its events.
+    """Reads `file`. Returns a `History` if it is in the lab's own format, and otherwise its Jepsen events.
 
     Raises:
-        UsageError: it holds neither.
-        OSError: it cannot be read.
+        UsageError: the file is in neither format.
+        OSError: the file cannot be read.
     """
     try:
         return _read(_text_lines(file), model_name, file_format)
@@ -59,7 +59,7 @@ def _text_lines(file: Any) -> Iterator[str]:
 def _read(lines: Iterator[str], model_name: str | None, file_format: str) -> History | list[JepsenEvent]:
     lines, ahead = itertools.tee(lines)
     beginning = "\n".join(itertools.islice(filter(None, map(str.strip, ahead)), _TELLING_LINES))
-    del ahead  # or it would keep every line
+    del ahead  # otherwise `tee` would buffer every line
     if not beginning:
         raise UsageError("it is empty")
     if file_format == "jsonl" or (file_format == "auto" and _JSON.match(beginning)):

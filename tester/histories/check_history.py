@@ -54,7 +54,7 @@ _HEADLINES = {
 
 @dataclass(frozen=True, slots=True)
 class _Evidence:
-    """Why a history is illegal; empty for any other, unless its page is wanted."""
+    """The evidence for a verdict. It is empty unless the history is illegal or an HTML page was requested."""
 
     info: LinearizationInfo
     contradiction: Contradiction | None
@@ -70,7 +70,7 @@ class _Evidence:
 
 
 def list_models(console: Console) -> None:
-    """Prints each model with operations that are legal one after the other, as Jepsen writes their completions."""
+    """Prints each model with an example: a legal sequence of operations, written as Jepsen's completions."""
     for name, known in KNOWN_MODELS.items():
         console.print(Text.assemble((f"{name:16}", "bold"), known.title), soft_wrap=True)
         example = NOTATIONS[name].example if name in NOTATIONS else "only in the lab's own format"
@@ -95,7 +95,7 @@ def check_history(
     Args:
         file: a path, or "-" for stdin.
         progress_console: shows a progress bar while the file is read, if it is a terminal.
-        timeout: seconds after which the check gives up; 0: it never does.
+        timeout: seconds after which the check gives up, or 0 for no limit.
         html: where to write the history as an HTML page.
         initial, reading: see `judge`.
 
@@ -161,7 +161,7 @@ def _write_page(verdict: CheckedHistory, evidence: _Evidence, path: Path) -> Non
 def _lines(
     verdict: CheckedHistory, evidence: _Evidence, timeout: float, html: Path | None
 ) -> Iterator[tuple[str, str]]:
-    """(text, style) of each line that is printed."""
+    """Yields (text, style) for each line of the report."""
     unknown = f"UNKNOWN: no verdict within {timeout:g} s; give it longer with --timeout, or 0 for no limit"
     if verdict.is_vacuous:
         unknown = "UNKNOWN: nothing was checked"
@@ -213,7 +213,7 @@ def _described(model: Model, operation: Operation) -> dict[str, Any]:
 
 
 def _counts(history: History) -> tuple[int, int, int]:
-    """(number of operations, of clients, of keys). Without keys, the store is a single object."""
+    """Returns the numbers of operations, clients and keys. A history of a single object has 0 keys."""
     operations = history.operations
     keys = {key for each in operations for key in getattr(each.input, "keys", [each.input.key])} - {None}
     return len(operations), len({operation.client_id for operation in operations}), len(keys)
@@ -224,7 +224,6 @@ def _count(number: int, thing: str) -> str:
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the command to `app`."""
     app.command(
         "check-history",
         epilog="Exit codes: 0 linearizable, 1 not linearizable, 2 no verdict or a usage error, 3 a harness error.",

@@ -1,10 +1,10 @@
-"""Parses EDN, Clojure's data notation, line by line, and what Clojure prints beyond it, such as regular expressions.
+"""Parses EDN, Clojure's data notation, line by line. It also accepts Clojure's extensions, such as regular expressions.
 
     {:process 0, :type :ok, :f :cas, :value [0 4]}  ->  {Keyword("process"): 0, ..., Keyword("value"): (0, 4)}
 
 The library edn_format reads a whole text at once, takes many times as long, and knows only EDN. This parser holds only
 the form that it is reading. Every form is hashable: vectors and lists become tuples, sets frozensets. `true` and
-`false` are symbols, since Python takes True for 1. The tag of a map, as in `#jepsen.history.Op{...}`, is dropped.
+`false` become symbols, since True equals 1 in Python. The tag of a map, as in `#jepsen.history.Op{...}`, is dropped.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ from tester.base.text import shortened
 __all__ = ["MOST_DIGITS", "EdnError", "Keyword", "Map", "Symbol", "Tagged", "integer", "read_forms", "text_of"]
 
 MOST_DIGITS: Final = 4300
-"""Of an integer. Python converts no longer ones."""
+"""The maximum number of digits in an integer. Python refuses to convert longer ones."""
 
 _DEEPEST: Final = 100
 _MOST_ATOMS: Final = 10_000
 
 
 class EdnError(UsageError):
-    """A text is not EDN. The message begins with the line."""
+    """A text is not valid EDN. The message begins with the line's number."""
 
 
 class Symbol:
-    """A word without a colon, or a character with its backslash. Equal ones are one object, so they compare fast."""
+    """An EDN symbol, or a character literal with its backslash. Instances are interned, so they compare fast."""
 
     _known: ClassVar[WeakValueDictionary[tuple[type, str], Any]] = WeakValueDictionary()
     name: str
@@ -52,14 +52,14 @@ class Symbol:
 
 
 class Keyword(Symbol):
-    """`:name`."""
+    """An EDN keyword, written as `:name`."""
 
     def __repr__(self) -> str:
         return f":{self.name}"
 
 
 class Map(dict[Any, Any]):
-    """A map, which must not be changed."""
+    """An EDN map. It is hashable, so it must not be changed."""
 
     __slots__ = ()
 
@@ -69,7 +69,7 @@ class Map(dict[Any, Any]):
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Tagged:
-    """`#inst "2020-01-01"`, and any other tag before a form that is no map."""
+    """A tagged EDN form other than a map, such as `#inst "2020-01-01"`."""
 
     tag: str
     value: Any
@@ -107,9 +107,9 @@ def read_forms(lines: Iterable[str], *, first_line: int = 1, unwrap: bool = True
     """
     atoms: dict[str, Any] = {}
     outer: list[tuple[str, int, list[Any] | None]] = []
-    """For each bracket that is open, and each tag that waits for its form: its text, its line, and `items` before."""
+    """The stack of open brackets and of tags that await their form, as (token, line, the enclosing `items`)."""
     items: list[Any] | None = None
-    """Of the innermost collection; None outside of all, and after a tag."""
+    """The items of the innermost open collection. None at the top level, and right after a tag."""
     for number, tokens in _tokens(lines, first_line):
         for token in tokens:
             value = atoms.get(token, _NOTHING)
@@ -146,12 +146,12 @@ def read_forms(lines: Iterable[str], *, first_line: int = 1, unwrap: bool = True
 
 
 def _tokens(lines: Iterable[str], first_line: int) -> Iterator[tuple[int, list[str]]]:
-    """The tokens of each line; some are empty. A string over several lines belongs to the last of them."""
+    """Yields (line number, tokens) for each line. Tokens may be empty. A multi-line string belongs to its last line."""
     numbered = enumerate(lines, first_line)
     for number, line in numbered:
         if not ('"' in line or "#" in line or ";" in line or "\\" in line or "(" in line or ")" in line):
             spaced = line.replace("{", " { ").replace("}", " } ").replace("[", " [ ").replace("]", " ] ")
-            yield number, spaced.replace(",", " ").split()  # in a third of the time of the regular expression
+            yield number, spaced.replace(",", " ").split()  # three times as fast as the regular expression
             continue
         tokens = _TOKEN.findall(line)
         while '"' in line and _is_open_string(tokens[-2]):
@@ -175,7 +175,7 @@ def _rest_of_string(beginning: str, first: int, numbered: Iterator[tuple[int, st
 
 
 def _closed(outer: list[Any], items: list[Any] | None, bracket: str, line: int) -> tuple[Any, list[Any] | None]:
-    """(the collection that `bracket` closes, the items of the one around it)."""
+    """Closes the innermost collection. Returns that collection, and the items of the enclosing one."""
     if not outer:
         raise EdnError(f"line {line}: a {bracket} closes what nothing opened")
     opened, first, around = outer.pop()
@@ -206,10 +206,10 @@ def _within(namespace: str, key: Any) -> Any:
 
 
 def integer(text: str) -> int:
-    """The integer with these digits.
+    """Parses a decimal integer.
 
     Raises:
-        ValueError: they are more than `MOST_DIGITS`.
+        ValueError: it has more than `MOST_DIGITS` digits.
     """
     if len(text) > MOST_DIGITS and (digits := len(text.lstrip("+-"))) > MOST_DIGITS:
         raise ValueError(f"an integer of {digits} digits; at most {MOST_DIGITS} are read")
@@ -253,7 +253,7 @@ def _unescaped(escape: re.Match[str]) -> str:
 
 
 def text_of(form: Any) -> str:
-    """A form written as EDN, for messages. A long one is cut."""
+    """Formats a form as EDN for a message, and shortens it if it is long."""
     if isinstance(form, tuple):
         text = f"[{' '.join(map(text_of, form[:30]))}]"
     elif isinstance(form, dict):

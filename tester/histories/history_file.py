@@ -1,4 +1,4 @@
-r"""Reads and writes recorded histories as JSON Lines: a header, then one line an operation.
+r"""Reads and writes recorded histories as JSON Lines: a header, then one line per operation.
 
     {"format": "raftlab-history", "version": 1, "model": "cas-register", "time_unit": "ns"}
     {"client": 0, "call": 100, "return": 250, "input": {"op": "write", "value": 3}, "output": {}}
@@ -15,9 +15,9 @@ This is version 1 of the format. The header has these fields:
 The operations may be in any order. Each has all of these fields:
 
     client      an integer or a string. A client has one operation at a time.
-    call        the time of the call, a finite number. All times are of one clock, which may start anywhere.
-    return      the time of the return; null: the operation never returned, so it may have taken effect at any time
-                since its call, or not at all
+    call        the time of the call, a finite number. All times come from one clock, which may start anywhere.
+    return      the time of the return, or null if the operation never returned. It may then have taken effect at any
+                time since its call, or not at all.
     input       the request, an object
     output      the result, an object. It is {} if there was no result, and null if `return` is null.
 
@@ -52,7 +52,7 @@ Output = TypeVar("Output")
 
 
 class Line(msgspec.Struct, Generic[Input, Output]):
-    """An operation as the file has it. A program with a long history of its own encodes and decodes it directly."""
+    """One operation in the file's format. Programs that record long histories encode and decode it directly."""
 
     client: int | str
     call: int | float
@@ -69,7 +69,7 @@ class History:
     """The contents of a history file.
 
     Attributes:
-        model_name: the model that defines its inputs and outputs; None: they are plain JSON values.
+        model_name: the model that defines the inputs and outputs, or None if they are plain JSON values.
         time_unit: the unit of the operations' times; "" if the file does not name one.
     """
 
@@ -79,7 +79,7 @@ class History:
 
 
 def header(model_name: str, time_unit: str) -> str:
-    """The first line of a file, with its end."""
+    """Returns the first line of a history file, including its newline."""
     return _dumped({"format": _FORMAT, "version": _VERSION, "model": model_name, "time_unit": time_unit})
 
 
@@ -103,7 +103,7 @@ def save_history(
 
 
 def load_history(path: str | os.PathLike[str], *, model_name: str | None = None) -> tuple[str | None, list[Operation]]:
-    """Reads a history file: (the model's name, the operations).
+    """Reads a history file, and returns the model's name and the operations.
 
     Args:
         model_name: the model of files that name none. Without it, their inputs and outputs are plain JSON values.
@@ -121,7 +121,7 @@ def load_history(path: str | os.PathLike[str], *, model_name: str | None = None)
 
 
 def read_history(lines: Iterable[str], *, model_name: str | None = None) -> History:
-    """Reads a history from a file's lines, and holds only one of them at a time.
+    """Parses a history from a file's lines, keeping only one line in memory at a time.
 
     Args:
         model_name: as for `load_history`.
@@ -133,7 +133,7 @@ def read_history(lines: Iterable[str], *, model_name: str | None = None) -> Hist
 
 
 def history_of(values: Iterator[tuple[int, Any]], model_name: str | None) -> History:
-    """As `read_history`, from the JSON values of the file, each with the number of its line."""
+    """Like `read_history`, but takes the file's parsed JSON values as (line number, value) pairs."""
     number, value = next(values, (1, {}))
     try:
         named, time_unit = _head(_object(value))
@@ -150,11 +150,11 @@ def history_of(values: Iterator[tuple[int, Any]], model_name: str | None) -> His
 
 
 def lines_of(file: IO[bytes], *, strict: bool = True) -> Iterator[str]:
-    """The lines of a file as text. It holds only one of them at a time.
+    """Yields the lines of a binary file as text, one at a time.
 
     Args:
-        strict: if False, bytes that are not UTF-8 are kept as surrogates, unless the file begins with one. Logs have
-            them in the errors of other programs.
+        strict: if False, bytes that are not UTF-8 are kept as surrogates, unless the file begins with one. Logs contain
+            such bytes in the error messages of other programs.
 
     Raises:
         UsageError: a line is not UTF-8, or too long for a history. The message begins with the line's number.
@@ -180,7 +180,7 @@ def _known(name: Any) -> KnownModel:
 
 
 def _head(head: dict[str, Any]) -> tuple[str | None, str]:
-    """The name of the model and the unit of time."""
+    """Validates the header, and returns the model's name and the time unit."""
     if head.get("format") != _FORMAT:
         raise ValueError(
             f'a history begins with a line such as {{"format": "{_FORMAT}", "version": {_VERSION}, "model": "kv"}}'

@@ -1,13 +1,12 @@
-"""Makes operations of Jepsen's events: it pairs each call with its completion.
+"""Converts Jepsen's events to operations, by pairing each call with its completion.
 
     :ok       The operation took effect, with this result.
-    :fail     It did not take effect, and is left out. That says nothing of why.
-    :info     The outcome is unknown: it may take effect at any later time. A read of which that is so is left out.
-    (none)    As :info.
+    :fail     It did not take effect, and is left out. The reason is unknown.
+    :info     The outcome is unknown: it may take effect at any later time. Such a read is left out.
+    (none)    The same as :info.
 
-What a file leaves open is in `JepsenOptions`. Each such choice is returned with the operations, so that a verdict can
-say
-what it rests on.
+`JepsenOptions` settles what a file leaves ambiguous. Each assumption is returned with the operations, so that the
+verdict can mention it.
 """
 
 from __future__ import annotations
@@ -34,13 +33,13 @@ _FALSE: Final = Symbol("false")
 
 @dataclass(frozen=True, slots=True)
 class JepsenOptions:
-    """What the user says of a history. None: its events decide.
+    """The user's options for interpreting a Jepsen history. An option that is None is inferred from the events.
 
     Attributes:
         keys: whether values are [key value].
-        by_time: whether `:time` orders the events, and not `:index` or the lines.
+        by_time: whether the events are ordered by `:time`, instead of by `:index` or by line.
         failed_cas_compared: whether a cas that fails without an `:error` found another value than it expected.
-        skip_nil_reads: whether a read of nil says nothing, as in Knossos.
+        skip_nil_reads: whether to ignore reads of nil, as Knossos does.
     """
 
     keys: bool | None = None
@@ -51,13 +50,13 @@ class JepsenOptions:
 
 @dataclass(slots=True)
 class Understood:
-    """A history as it was read.
+    """The operations of a Jepsen history, with the assumptions that were made to interpret its events.
 
     Attributes:
-        time_unit: "ns", or "" if the times are the numbers of the events.
-        notes: sentences about choices that any verdict rests on.
-        unused: a sentence about what was left out, and could make a legal history illegal; "" if nothing.
-        others: other readings that the file allows, each by its end of the sentence "It is linearizable if …".
+        time_unit: "ns", or "" if the times are floats or just the numbers of the events.
+        notes: sentences about the assumptions that any verdict depends on.
+        unused: a sentence about omitted events that could make a legal history illegal; "" if there are none.
+        others: other options that fit the file. Each key completes the sentence "It is linearizable if …".
     """
 
     operations: list[Operation] = field(default_factory=list)
@@ -78,7 +77,7 @@ class _Call(NamedTuple):
 
 
 def understand(events: Sequence[JepsenEvent], model_name: str, reading: JepsenOptions) -> Understood:
-    """The operations of `events`, in the order of their calls.
+    """Converts `events` to operations of the named model, in the order of their calls.
 
     Raises:
         UsageError: an event does not fit the others, or the model. The message begins with its line's number.
@@ -136,7 +135,10 @@ def understand(events: Sequence[JepsenEvent], model_name: str, reading: JepsenOp
 
 
 def _written(value: Any, result: Any) -> Any:
-    """What an operation wrote whose completion has another value than its call. A word such as "OK" says nothing."""
+    """Returns the value that was written, when the completion's `result` differs from the call's `value`.
+
+    An acknowledgement such as "OK" is ignored. Raises `ValueError` if the result contradicts the call.
+    """
     if value is None:
         return result
     if result is _FALSE or (type(result) is type(value) and str(result).lower() not in ("ok", ":ok")):
@@ -145,7 +147,7 @@ def _written(value: Any, result: Any) -> Any:
 
 
 def _drained(client: Any, values: Any) -> Iterator[tuple[str, Any]]:
-    """A drain counts as a dequeue of each of its values, all at once, so each has a client of its own."""
+    """Returns (client, value) for each value of a drain. They count as concurrent dequeues, so each needs a client."""
     if not isinstance(values, (tuple, frozenset)):
         raise ValueError(f"found {text_of(values)}; it needs a collection")
     return ((f"{client}.{number}", value) for number, value in enumerate(values, 1))
@@ -154,7 +156,7 @@ def _drained(client: Any, values: Any) -> Iterator[tuple[str, Any]]:
 def _in_order(
     events: Sequence[JepsenEvent], reading: JepsenOptions, found: Understood
 ) -> tuple[Sequence[JepsenEvent], Sequence[Any]]:
-    """The events in their order, and the time of each."""
+    """Returns the events in the order in which they happened, and the time of each."""
     has_indices = all(type(each.index) is int for each in events) and len({it.index for it in events}) == len(events)
     if has_indices:
         events = sorted(events, key=attrgetter("index"))
@@ -187,7 +189,10 @@ def _rise_in_each_process(events: Iterable[JepsenEvent]) -> bool:
 
 
 def _calls(events: Sequence[JepsenEvent]) -> list[_Call]:
-    """A process that calls again after :info is a new client, since its last operation may still be under way."""
+    """Pairs each call with its completion.
+
+    A process that calls again after :info counts as a new client, since its last operation may still be running.
+    """
     calls: dict[int, Any] = {}
     pending: dict[Any, tuple[JepsenEvent, int, Any]] = {}
     lives: dict[Any, int] = {}
@@ -207,7 +212,7 @@ def _calls(events: Sequence[JepsenEvent]) -> list[_Call]:
                 f"{client} ({lives[process]})" if process in lives else client,
             )
         elif before is None:
-            if event.type != "info":  # that is a remark, such as a fault's
+            if event.type != "info":  # an :info without a call is only a remark, for example about a fault
                 raise UsageError(f"line {event.line}: :{event.type} of process {process}, which has nothing pending")
         elif event.function != before[0].function:
             raise UsageError(
@@ -224,7 +229,7 @@ def _calls(events: Sequence[JepsenEvent]) -> list[_Call]:
 
 
 def _has_keys(calls: Sequence[_Call], model_name: str, reading: JepsenOptions, found: Understood) -> bool:
-    """Whether the values are [key value]. It is certain if a read asks for [key nil]: that is no value."""
+    """Whether the values are [key value] pairs. That is certain if a read is called with [key nil]."""
     if reading.keys is not None:
         return reading.keys
     notation = NOTATIONS[model_name]
@@ -246,7 +251,7 @@ def _has_keys(calls: Sequence[_Call], model_name: str, reading: JepsenOptions, f
 
 
 def _keyed(asked: JepsenEvent, answer: JepsenEvent) -> tuple[Any, Any, Any]:
-    """(key, the call's value, the completion's value)."""
+    """Splits off the key, and returns (key, the call's value, the completion's value)."""
     key, value = pair(answer.value if asked.value is None else asked.value, "key value")
     if not is_pair(answer.value):
         return key, value, answer.value
@@ -256,7 +261,7 @@ def _keyed(asked: JepsenEvent, answer: JepsenEvent) -> tuple[Any, Any, Any]:
 
 
 def fitting_models(events: Iterable[JepsenEvent]) -> list[str]:
-    """The names of the models that have all operations of `events`."""
+    """Returns the names of the models that support every operation in `events`."""
     functions = {event.function for event in events if event.type == "invoke"}
     return [name for name, notation in NOTATIONS.items() if functions <= notation.ops.keys()]
 

@@ -5,7 +5,7 @@
     0    :invoke  :cas    [0 4]                                                   history.txt
     INFO [2020-01-01 10:00:00,001] worker 0 - jepsen.util 0  :info  :cas  [0 4]  timed out      jepsen.log
 
-The nemesis is left out, and so is each line of a log that is no event.
+Events of the nemesis (Jepsen's fault injector) are skipped, and so are log lines that are not events.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _MOST_TEXTS: Final = 10_000
 
 
 class JepsenEvent(Struct, gc=False):
-    """A call (`type` invoke) or a completion. What the file does not say is None."""
+    """A call (its `type` is "invoke") or a completion. Fields that the file omits are None."""
 
     line: int
     process: Any
@@ -52,16 +52,16 @@ class JepsenEvent(Struct, gc=False):
 
 
 def edn_events(lines: Iterable[str]) -> Iterator[JepsenEvent]:
-    """The events of maps, of a vector or list of maps, or of a whole test's map with its `:history`.
+    """Yields the events of an EDN file: a sequence of maps, a vector or list of maps, or a test's map with `:history`.
 
     Raises:
-        UsageError: something is no event. The message begins with the line's number, as for the other notations.
+        UsageError: a form is not an event. The message begins with the line's number, as for the other formats.
     """
     return _events_of_maps(read_forms(lines))
 
 
 def json_events(values: Iterable[tuple[int, Any]]) -> Iterator[JepsenEvent]:
-    """The events of JSON objects with the same fields, each with the number of its line."""
+    """Yields the events for (line number, JSON object) pairs. The objects have the same fields as Jepsen's EDN maps."""
     return _events_of_maps((line, _fields_of(value, line)) for line, value in values)
 
 
@@ -98,7 +98,7 @@ def _fields_of(value: Any, line: int) -> Any:
         fields = {_JSON_FIELDS.get(_name(name)): each for name, each in value.items()}
         if type(fields.get(_HISTORY)) is list:
             return Map({_HISTORY: tuple(_fields_of(each, line) for each in fields[_HISTORY])})
-        if "process" in value:  # a "client" beside it is something else
+        if "process" in value:  # if there is a "client" too, it does not name the process
             fields[_FIELDS[0]] = value["process"]
         return Map({field: _as_edn(each) for field, each in fields.items() if field is not None})
     except RecursionError:
@@ -114,7 +114,7 @@ def _as_edn(value: Any) -> Any:
 
 
 def log_events(lines: Iterable[str]) -> Iterator[JepsenEvent]:
-    """The events of history.txt, or of a log. What follows the value is the error, and need not be EDN."""
+    """Yields the events of a history.txt or a log. Text after an event's value is its error, and need not be EDN."""
     known: dict[str, tuple[Any, Any]] = {}
     has_events = False
     for number, line in enumerate(lines, 1):
@@ -146,4 +146,4 @@ def _value_and_error(text: str, line: int) -> tuple[Any, Any]:
         error = next(forms, None)
     except EdnError:
         return value, text
-    return value, None if error is Keyword("hint") else error  # `:hint N` says when the operation took effect
+    return value, None if error is Keyword("hint") else error  # `:hint N` is when the operation took effect

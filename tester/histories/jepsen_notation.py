@@ -1,4 +1,4 @@
-"""How each model's operations are written in Jepsen's histories: from `:f` and `:value` to inputs and outputs."""
+"""Converts the `:f` and `:value` of Jepsen's events to the inputs and outputs of each model."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ __all__ = ["NOTATIONS", "Notation", "is_pair", "pair"]
 
 
 class Notation(NamedTuple):
-    """The notation of one model. Its functions raise ValueError for a value of another shape.
+    """How Jepsen writes the operations of one model. The functions raise ValueError for a value of the wrong shape.
 
     Attributes:
-        ops: `:f` -> the model's op.
-        input_of: (op, the call's value, key) -> the input.
-        output_of: (op, the value of `:ok`) -> the output.
-        refused: the output of a cas that found something else.
-        example: some `:f` with the values of their completions.
-        has_pairs: whether calls without a key may all be pairs that look like [key value].
+        ops: maps each `:f` to the model's op.
+        input_of: builds the model's input from (op, the call's value, key).
+        output_of: builds the model's output from (op, the value of the `:ok` event).
+        refused: the output of a cas that found another value than it expected.
+        example: sample operations, each as its `:f` and the value of its completion.
+        has_pairs: whether the values of calls are pairs even without a key, and so look like [key value].
     """
 
     ops: Mapping[str, str]
@@ -41,12 +41,11 @@ class Notation(NamedTuple):
 
 
 def is_pair(value: Any) -> bool:
-    """Whether `value` is a vector of two."""
     return type(value) is tuple and len(value) == 2
 
 
 def pair(value: Any, shape: str) -> tuple[Any, Any]:
-    """`value`, which must be a pair. `shape` names its parts, for the error."""
+    """Returns `value` if it is a pair. Otherwise raises a `ValueError`, in which `shape` names the expected parts."""
     if not is_pair(value):
         raise ValueError(f"of {text_of(value)}; it needs [{shape}]")
     return value[0], value[1]
@@ -160,4 +159,3 @@ NOTATIONS: Final[Mapping[str, Notation]] = {
         ":write 7  :read [15 7]  :cas [15 8]",
     ),
 }
-"""By the model's name."""

@@ -1,4 +1,4 @@
-"""Reads the values of a JSON file, however they are laid out: one a line, each over many lines, or all in an array."""
+"""Reads the values of a JSON file in any layout: one per line, spread over several lines, or all in one array."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _careful_decoder = json.JSONDecoder(parse_constant=_refuse_constant, parse_int=i
 
 
 def read_values(lines: Iterable[str]) -> Iterator[tuple[int, Any]]:
-    """Yields (number of the line on which a value begins, value). Of JSON Lines it holds one line at a time.
+    """Yields each JSON value as (number of its first line, value). JSON Lines are read one line at a time.
 
     Raises:
         UsageError: the text is not JSON. The message begins with the line's number.

@@ -68,18 +68,18 @@ _NAMES: Final[Mapping[tuple[type, ...], str]] = {
 }
 
 _Fields: TypeAlias = Mapping[str, tuple[type, ...]]
-"""Field name -> the types that its value may have. A field whose name ends in `?` may be missing."""
+"""Maps a field's name to its allowed types. A field whose name ends in `?` is optional."""
 
 
 @dataclass(frozen=True, slots=True)
 class KnownModel:
-    """A model with a name.
+    """A model that files and the command line can refer to by name, with the JSON format of its operations.
 
     Attributes:
-        title: what it is a model of.
-        make: creates the model. If it `begins` somewhere, it takes another beginning as its argument.
-        ops: op -> (the fields of its input besides `op`, the fields of its output).
-        begins: its usual beginning in EDN; "" if there can be no other.
+        title: a short description of the object that is modelled.
+        make: creates the model. If `begins` is set, it takes an initial value as an optional argument.
+        ops: for each op, (the fields of its input besides `op`, the fields of its output).
+        begins: the default initial value, in EDN; "" if the initial value cannot be changed.
     """
 
     name: str
@@ -122,7 +122,7 @@ class KnownModel:
         return {"op": input.op, **_written(f"input of {input.op}", input, self.ops[input.op][0])}
 
     def write_output(self, input: Any, output: Any) -> dict[str, Any]:
-        """Converts the output for `input` to a JSON object. None means no result. Raises what `write_input` raises."""
+        """Converts the output for `input` to a JSON object. None means no result. Raises like `write_input`."""
         if output is None and all(name.endswith("?") for name in self.ops[input.op][1]):
             return {}
         if type(output) is not self.output_type:
@@ -150,7 +150,7 @@ def _as_tuples(value: Any, levels: int = 2) -> Any:
 
 
 def _written(what: str, value: Any, allowed: _Fields) -> dict[str, Any]:
-    """The fields of a dataclass, without optional fields that have their default value."""
+    """Returns the `allowed` fields of a dataclass as a dict. Optional fields with their default value are omitted."""
     defaults = {field.name: field.default for field in fields(value) if field.default is not MISSING}
     values = {name.removesuffix("?"): getattr(value, name.removesuffix("?")) for name in allowed}
     optional = {name.removesuffix("?") for name in allowed if name.endswith("?")}
@@ -253,4 +253,3 @@ KNOWN_MODELS: Final[Mapping[str, KnownModel]] = {
         ),
     )
 }
-"""By name."""

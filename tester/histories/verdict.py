@@ -1,8 +1,8 @@
-"""The verdict on a recorded history, with all that it rests on which the file does not say.
+"""Checks a recorded history, and notes the assumptions that the verdict needs where the file is ambiguous.
 
-No file says where a register begins. Tests begin at nil or at 0, so a history that is legal from either is legal, and a
-note says if only 0 will do. Any other beginning could excuse a read of a value that nobody wrote. It is only mentioned,
-as are other readings of the file under which an illegal history would be legal.
+No file states a register's initial value. Tests start at nil or at 0, so a history that is legal from either value is
+legal, with a note if only 0 works. Any other initial value could excuse a read of a value that nobody wrote, so it is
+only suggested in a note. So is any other interpretation of the file that would make an illegal history legal.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from tester.porcupine.time_limit import TimeLimit
 __all__ = ["CheckedHistory", "judge"]
 
 _HINTS_S = 2.0
-"""The time for all checks that lead to a note only, unless the verdict itself took longer."""
+"""The time budget for all checks that only produce a note. They get twice the main check's time if that is more."""
 
 
 @dataclass(slots=True)
@@ -35,9 +35,9 @@ class CheckedHistory:
     """A history with the result of its check.
 
     Attributes:
-        check: has the evidence.
+        check: the finished check, which provides the evidence.
         seconds: how long the check took, without reading the file.
-        notes: sentences about what the result rests on.
+        notes: sentences for the user about the assumptions behind the result.
     """
 
     history: History
@@ -49,7 +49,7 @@ class CheckedHistory:
 
     @property
     def is_vacuous(self) -> bool:
-        """Whether no operation has returned. Any store could have such a history."""
+        """Whether no operation has returned. Such a history proves nothing, since any store could produce it."""
         return all(operation.return_time is None for operation in self.history.operations)
 
 
@@ -60,10 +60,10 @@ def judge(
     initial: str | None,
     limit: TimeLimit,
 ) -> CheckedHistory:
-    """Checks what `read_any` has read.
+    """Checks a history that `read_any` returned, and adds notes about the assumptions behind the verdict.
 
     Args:
-        initial: where registers or counters begin, in EDN; None if the user does not say.
+        initial: the initial value of registers or counters, in EDN; None if the user gave none.
 
     Raises:
         UsageError: there is no model, or the events or `initial` do not fit it.
@@ -80,7 +80,7 @@ def judge(
     verdict.seconds = time.perf_counter() - began
     verdict.notes += understood.notes
     if verdict.result is CheckResult.OK and verdict.is_vacuous:
-        # Earlier releases stored empty histories of their own format, and these keep their verdict.
+        # For compatibility with stored files, an empty history in the lab's own format stays OK.
         if not isinstance(recorded, History) or recorded.operations:
             verdict.result = CheckResult.UNKNOWN
         verdict.notes.append("No operation succeeded, so the history proves nothing.")
@@ -92,7 +92,7 @@ def judge(
             if not brief.is_over and _checked(history, known.make(value), brief).result is CheckResult.OK:
                 verdict.notes.append(f"It is linearizable if registers begin at {text_of(value)}: say so by --initial.")
         for condition, other in understood.others.items():
-            with contextlib.suppress(UsageError, HistoryError):  # the file cannot be read that way
+            with contextlib.suppress(UsageError, HistoryError):  # the file does not fit these options
                 read = History(known.name, "", _understood(recorded, model_name, other)[1].operations)
                 if _checked(read, verdict.model, brief).result is CheckResult.OK:
                     verdict.notes.append(f"It is linearizable if {condition}.")
@@ -123,7 +123,7 @@ def _beginning(known: KnownModel, text: str, *, is_json: bool) -> Any:
         [(_, value)] = read_forms([text], unwrap=False)
     except (UsageError, ValueError):
         raise UsageError(f'--initial {text} is not one value in EDN, such as 0, nil, :red or "a"') from None
-    if type(value) is Symbol and (is_json or value.name not in ("true", "false")):  # a shell takes the quotes away
+    if type(value) is Symbol and (is_json or value.name not in ("true", "false")):  # a shell strips the quotes
         value = {"true": True, "false": False, "null": None}.get(value.name, value.name)
     if known.begins == "0" and type(value) is not int:
         raise UsageError(f"--initial {text} is not an integer, which a counter needs")
@@ -136,7 +136,7 @@ def _checked(history: History, model: Model, limit: TimeLimit) -> CheckedHistory
 
 
 def _from_zero(from_nil: CheckedHistory, known: KnownModel, limit: TimeLimit) -> CheckedHistory:
-    """The verdict on a history that is illegal if registers begin at nil."""
+    """Retries a history that is illegal from nil with registers that start at 0. Returns the better of the verdicts."""
     if not any(0 in _compared(each) for each in from_nil.history.operations):
         return from_nil
     from_zero = _checked(from_nil.history, known.make(0), limit)
@@ -147,12 +147,12 @@ def _from_zero(from_nil: CheckedHistory, known: KnownModel, limit: TimeLimit) ->
 
 
 def _placed(verdict: CheckedHistory) -> int:
-    """How many operations have a place in the longest orders. A wrong beginning ends them early."""
+    """Counts the operations in each partition's longest order. A wrong initial value ends these orders early."""
     return sum(max(map(len, orders), default=0) for orders in verdict.check.info().partial_linearizations)
 
 
 def _compared(operation: Operation) -> Iterator[Any]:
-    """The values that an operation on registers found, or expected."""
+    """Yields the values that a register operation read or expected."""
     input, output = operation.input, operation.output
     if input.op == "cas":
         yield input.expected
@@ -163,6 +163,6 @@ def _compared(operation: Operation) -> Iterator[Any]:
 
 
 def _first_found(operations: Sequence[Operation]) -> list[Any]:
-    """The first few values that operations found: the beginning is among them, if it matters."""
+    """Returns the first three distinct values that were read or expected, as candidates for the initial value."""
     by_call = sorted(operations, key=lambda each: each.call_time)
     return list(dict.fromkeys(value for each in by_call for value in _compared(each) if value is not None))[:3]

@@ -1,12 +1,12 @@
 """Checks whether a history of concurrent operations is linearizable. The library does not depend on this project.
 
     history --> validate_history --> partitions --> the model's own decision: decide_versioned, decide_register, …
-     (Operations or Events)          (one a key)    |  if it has none, or cannot decide:
+     (Operations or Events)          (one per key)  |  if it has none, or cannot decide:
                                                     +-> wing_gong_search   the textbook search, with a small budget
-                                                    +-> unknown_outcomes   if operations never returned; in turns with
+                                                    +-> unknown_outcomes   if operations never returned; alternates with
                                                     +-> stage_search       the general search
-                                                          |  operation_timeline, open_operations: what is open when
-                                                          |  explored_configurations, lookahead: what to leave out
+                                                          |  operation_timeline, open_operations: the open operations
+                                                          |  explored_configurations, lookahead: pruning
                                                           |  build_linearization: the order that was found
                                                           v
      CheckResult, LinearizationInfo  <-- explain            ready_models: stores and registers
@@ -25,7 +25,7 @@ One client writes to a register, and another one then still reads the old value:
     >>> check_operations(register_model(), history)
     <CheckResult.ILLEGAL: 'illegal'>
 
-`check_operations_verbose` also says why. Without a timeout, the result is never UNKNOWN.
+`check_operations_verbose` also explains the verdict. Without a timeout, the result is never UNKNOWN.
 """
 
 from tester.porcupine.checker import check_events, check_events_verbose, check_operations, check_operations_verbose

@@ -1,8 +1,8 @@
 """Builds the linearization of all operations from the steps that a search took.
 
-The search records only the steps that changed the state. Of every other operation it knows that it had credit: it
-could have taken effect at some moment. This module follows the search's path once more, with the same rules, and places
-each of these operations where it first had credit.
+The search records only the steps that changed the state. Every other operation merely had credit (see `stage_search`):
+it could have taken effect unnoticed at some moment. This module replays the search's path with the same rules, and
+places each of these operations where it first had credit.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class _Search(Protocol):
 
 
 class Placement:
-    """Places the operations of a search that has run.
+    """Replays the path of a finished search, and inserts the operations that took effect without a step.
 
     Args:
         steps: (stage, operation) of each step on the search's longest path.
@@ -37,11 +37,11 @@ class Placement:
         self._steps = steps
         self._placed: list[int] = []
         self._open: dict[int, None] = {}
-        """Open operations that are not placed yet, without those that never return."""
+        """The open operations that are not placed yet, except those that never return."""
         self._state = search.stepper.unboxed(search.stepper.initial)
 
     def walk(self, stages: int) -> list[int]:
-        """The operations in order, up to the return at stage `stages`. The one that returns there may be missing."""
+        """Returns the operations in order, up to stage `stages`. The one that returns at that stage may be missing."""
         search = self._search
         timeline = search.timeline
         visible = {index for _, index in self._steps}
@@ -78,13 +78,13 @@ class Placement:
         return True
 
     def _place_total(self) -> None:
-        """Places all open operations that are possible in every state: the blind operation that follows hides them."""
+        """Places all open total operations. Called before a blind operation, which overwrites their effects."""
         traits = self._search.traits
         for index in [index for index in self._open if traits[index].total or traits[index].blind]:
             self._place(index)
 
     def _settle(self, stage: int, candidates: list[int]) -> None:
-        """Places those of `candidates` that do not change the state, or change it in a way that does not matter."""
+        """Places each of `candidates` that leaves the state unchanged, or changes it in a way that does not matter."""
         search = self._search
         stepper, traits = search.stepper, search.traits
         for index in candidates:

@@ -1,4 +1,4 @@
-"""Checks a history: it splits it into partitions and decides on each; see `partition_check`.
+"""Checks a history by splitting it into partitions, each of which `partition_check` decides.
 
 The searches of all partitions take turns, so that an illegal partition is found soon, and the check can end.
 """
@@ -25,7 +25,7 @@ from tester.porcupine.validate_history import operations_of_events, validate_his
 __all__ = ["HistoryCheck", "check_events", "check_events_verbose", "check_operations", "check_operations_verbose"]
 
 _REST_BUDGET = 20_000
-"""Configurations that are explored to explain an illegal partition, and for each partition that is still undecided."""
+"""The search budget, in configurations, for explaining an illegal partition and for each undecided partition."""
 
 _AnyModel: TypeAlias = Model | NondeterministicModel
 
@@ -37,13 +37,13 @@ def check_operations(
     timeout: float | None = None,
     clients: Collection[Hashable] | None = None,
 ) -> CheckResult:
-    """Whether `history`, in any order, is linearizable.
+    """Checks whether `history` is linearizable. Its operations may be listed in any order.
 
     Args:
-        timeout: seconds after which the check gives up and returns UNKNOWN; None: it never gives up. A step of the
-            model that is under way then is finished. Memory use is bounded in both cases, except that
+        timeout: seconds after which the check gives up and returns UNKNOWN, or None for no limit. A step of the model
+            that has begun is not interrupted. Memory use is bounded with or without a timeout, except that
             `transaction_model` keeps a clause for each dead end.
-        clients: the only client ids that are allowed; None: any.
+        clients: if given, the only client ids that are allowed.
 
     Raises:
         HistoryError: the history is impossible. The message names the operation.
@@ -60,7 +60,7 @@ def check_operations_verbose(
     timeout: float | None = None,
     clients: Collection[Hashable] | None = None,
 ) -> tuple[CheckResult, LinearizationInfo]:
-    """As `check_operations`, and the evidence for the verdict. That may take a tenth of `timeout` more."""
+    """Like `check_operations`, but also returns the evidence. Finding it may take another tenth of `timeout`."""
     check = HistoryCheck(model, history, timeout, clients)
     return check.verdict(), check.info()
 
@@ -72,7 +72,7 @@ def check_events(
     timeout: float | None = None,
     clients: Collection[Hashable] | None = None,
 ) -> CheckResult:
-    """As `check_operations`, for a history of which only the order of calls and returns is known."""
+    """Like `check_operations`, for a history in which only the order of calls and returns is known."""
     return _event_check(model, history, timeout, clients).verdict()
 
 
@@ -83,7 +83,7 @@ def check_events_verbose(
     timeout: float | None = None,
     clients: Collection[Hashable] | None = None,
 ) -> tuple[CheckResult, LinearizationInfo]:
-    """As `check_events`, and the evidence for the verdict. Its times are the events' positions in the history."""
+    """Like `check_events`, but also returns the evidence. Its times are the events' positions in the history."""
     check = _event_check(model, history, timeout, clients)
     return check.verdict(), check.info()
 
@@ -107,7 +107,7 @@ def _event_check(
 
 
 class HistoryCheck:
-    """One history on its way to a verdict, for a caller that may not need the evidence. See `check_operations`."""
+    """The check of one history, with separate methods for the verdict and the evidence. See `check_operations`."""
 
     def __init__(
         self,
@@ -140,7 +140,7 @@ class HistoryCheck:
             raise ModelError(f"the model's partition raised {error!r}") from error
 
     def verdict(self) -> CheckResult:
-        """Makes the check. It must be called once, before `info`."""
+        """Runs the check and returns its verdict. Call it exactly once, before `info`."""
         try:
             return self._verdict()
         except OutOfTime:
@@ -157,7 +157,7 @@ class HistoryCheck:
         return CheckResult.UNKNOWN if undecided else CheckResult.OK
 
     def _turns(self) -> Iterator[PartitionCheck]:
-        """Lets the partitions take turns, the shortest first, until all are decided. Yields each after its turn."""
+        """Advances the partitions in turn, shortest first, until all are decided. Yields each after its turn."""
         parts = sorted(self._parts, key=lambda part: len(part.operations))
         for part in parts:
             part.begin()
@@ -168,7 +168,7 @@ class HistoryCheck:
                 yield part
 
     def info(self) -> LinearizationInfo:
-        """The evidence for the verdict. Partitions that are still undecided are searched a little further."""
+        """Returns the evidence for the verdict. Partitions that are still undecided are searched a little further."""
         budget = 0 if self._limit.is_over else _REST_BUDGET
         self._limit.add_grace()
         orders: list[list[list[int]]] = [[] for _ in self._parts]

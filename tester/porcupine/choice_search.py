@@ -1,11 +1,10 @@
-"""Searches for options that settle all choices, and whose edges leave a `TimedGraph` with an order.
+"""Searches for options that satisfy all choices, and whose edges still allow an order of a `TimedGraph`.
 
 An *option* is a set of edges, and a *choice* needs at least one of its options. The method is conflict-driven clause
-learning. Each dead end yields a clause that rules out its cause, and the search jumps back to that cause. So choices
-that do not affect each other add to the time, and do not multiply it. The search is exact, and at worst exponential.
+learning. Each dead end yields a clause that rules out its cause, and the search jumps back to that cause. So the costs
+of independent choices add up instead of multiplying. The search is exact, and at worst exponential.
 
-Options are positive numbers. The *literal* `n` says that option `n` is taken, and `-n` that it is not. `KNOWN` is the
-option that is always taken. An option that is still unassigned at the end is not taken.
+Options are positive numbers. The *literal* `n` means that option `n` is taken, and `-n` that it is not. `KNOWN` is the
 """
 
 from __future__ import annotations
@@ -21,14 +20,14 @@ __all__ = ["ChoiceSearch"]
 
 
 class _Clause(NamedTuple):
-    """At least one of `literals` holds. The first two are watched. It follows from the nodes in `blamed`."""
+    """Requires one of `literals` to hold. The first two are watched. `blamed` has the nodes that imply the clause."""
 
     literals: list[int]
     blamed: Collection[int] = ()
 
 
 class ChoiceSearch:
-    """Add the options and the choices, then call `refute` once."""
+    """A SAT solver whose options add edges to a graph. Add the options and the choices, then call `refute` once."""
 
     def __init__(self, graph: TimedGraph) -> None:
         self._graph = graph
@@ -39,14 +38,17 @@ class ChoiceSearch:
         self._opened_by: dict[int, list[int]] = defaultdict(list)
         self._settled_by: dict[int, list[int]] = defaultdict(list)
         self._agenda: OrderedDict[int, None] = OrderedDict()
-        """Choices, the most urgent last. Invariant: after propagation it has each choice that still needs an option."""
+        """A queue of choices, the most urgent last. Invariant: after propagation it holds every unsatisfied choice."""
         self._watchers: dict[int, list[_Clause]] = defaultdict(list)
         self._levels: dict[int, int] = {}
-        """Each literal that holds -> the number of guesses in force when it was assigned."""
+        """For each true literal, its decision level: the number of guesses in force when it was assigned."""
         self._trail: list[tuple[int, _Clause]] = []
-        """The same literals in order, each with the clause that forced it. That of a guess is empty."""
+        """The true literals in order of assignment, each with the clause that forced it.
+
+        A guess has an empty clause.
+        """
         self._propagated = 0
-        """The consequences of so many literals of the trail have been drawn."""
+        """How many literals of the trail have been propagated."""
         self._guesses: list[tuple[int, tuple[int, int]]] = []
         """The length of the trail, and the graph's mark, before each guess."""
 
@@ -56,7 +58,7 @@ class ChoiceSearch:
         return option
 
     def add_choice(self, options: Sequence[int], blamed: Collection[int] = (), *, condition: int = KNOWN) -> None:
-        """If `condition` is taken, one of `options` must be, because of the nodes `blamed`. They are tried in order."""
+        """Requires one of `options` if `condition` is taken. They are tried in order. A conflict blames `blamed`."""
         self._opened_by[condition].append(len(self._choices))
         for option in options:
             self._settled_by[option].append(len(self._choices))
@@ -64,7 +66,7 @@ class ChoiceSearch:
         self._watch(_Clause([-condition, *(options or [-KNOWN])], blamed))
 
     def add_rivals(self, options: Sequence[int]) -> None:
-        """At most one of `options` may be taken."""
+        """Requires that at most one of `options` is taken."""
         for option in options:
             self._rivals[option].append(options)
 
@@ -72,7 +74,7 @@ class ChoiceSearch:
         return option in self._levels
 
     def refute(self) -> set[int] | None:
-        """The nodes that rule out every solution; or None if there is one, whose edges are then in the graph.
+        """Returns the nodes that rule out every solution, or None if there is a solution, which is then in the graph.
 
         Raises:
             OutOfTime: see `check_time`.
@@ -114,7 +116,7 @@ class ChoiceSearch:
         return None
 
     def _propagate(self) -> _Clause | None:
-        """Draws all consequences of the trail. Like the next two methods, it returns a violated clause, if any."""
+        """Propagates the new literals of the trail. Returns a violated clause, or None."""
         while self._propagated < len(self._trail):
             literal, _ = self._trail[self._propagated]
             self._propagated += 1
@@ -137,7 +139,10 @@ class ChoiceSearch:
         return None
 
     def _visit_watchers(self, false: int) -> _Clause | None:
-        """Each clause that watches `false` finds another literal to watch, or forces its last one."""
+        """Updates each clause that watches the literal `false`. Returns a violated clause, or None.
+
+        Each clause watches another literal instead. If it has only one possible literal left, that one is assigned.
+        """
         holds, watchers = self._levels, self._watchers[false]
         for place in reversed(range(len(watchers))):
             clause = watchers[place]
@@ -156,10 +161,10 @@ class ChoiceSearch:
         return None
 
     def _resolve(self, conflict: _Clause) -> tuple[_Clause, set[int]]:
-        """Replaces the causes of a conflict by their reasons, until only one depends on the last guess.
+        """Learns a clause from a conflict. Returns it, latest literal first, and all literals that were involved.
 
-        Without a guess it replaces all. Returns the clause that forbids the causes, the latest first, and all literals
-        that were involved.
+        The causes of the conflict are replaced by their reasons until only one depends on the last guess. If there is
+        no guess, all are replaced. The learned clause forbids the causes that remain.
         """
         level, blamed = len(self._guesses), set(conflict.blamed)
         causes = {KNOWN, *(-each for each in conflict.literals)}
@@ -176,7 +181,10 @@ class ChoiceSearch:
         return _Clause([-each for each in ordered], tuple(blamed)), involved
 
     def _jump_back(self, level: int, involved: set[int]) -> None:
-        """Keeps `level` guesses. Choices that were not involved go last, or each dead end would repeat them all."""
+        """Undoes all but the first `level` guesses, and queues the choices that are open again.
+
+        Choices that were not involved in the conflict get the lowest priority, or each dead end would repeat them all.
+        """
         self._propagated, mark = self._guesses[level]
         del self._guesses[level:]
         self._graph.undo(mark)

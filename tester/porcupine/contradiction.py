@@ -1,14 +1,15 @@
 """Finds a few answers in an illegal history that cannot all be right.
 
 To *forget* an answer is to treat its operation as one that never returned, or to leave it out if it changes nothing.
-That only allows more. So if a history is still illegal with some answers forgotten, the others contradict each other.
+Forgetting only allows more orders. So if the history stays illegal, the remaining answers contradict each other.
 
-    answers, by return    w(3)  w(1)  r(1)  w(2)  r(2)  r(1)  w(4)
-    the shortest illegal beginning ends with            r(1)
-    beside that, the shortest one ends with w(2)
-    beside both, with           w(1)                               and these three are illegal by themselves
+    answers, by return                              w(3)  w(1)  r(1)  w(2)  r(2)  r(1)  w(4)
+    the shortest illegal prefix ends with                                         r(1)
+    with that answer kept, the shortest ends with                     w(2)
+    with both kept, the shortest ends with                w(1)        and these three are illegal by themselves
 
-Only a proof makes the set smaller. A check that exceeds its budget leaves it larger than need be, but right.
+An answer is dropped only if the rest is proved illegal. If a check exceeds its budget, the result is larger than
+necessary, but still right.
 """
 
 from __future__ import annotations
@@ -26,16 +27,16 @@ from tester.porcupine.time_limit import OutOfTime, TimeLimit
 __all__ = ["Contradiction", "find_contradiction"]
 
 _FEW, _MOST = 3, 4
-"""So many answers are named, or one more if they then need no earlier ones."""
+"""A contradiction has at most `_FEW` answers, or `_MOST` if it then depends on no earlier answers."""
 
 _BUDGET, _BUDGET_FACTOR = 20_000, 10
-"""Configurations of each check: so many, and so many more for each operation."""
+"""Each check may explore `_BUDGET` configurations, plus `_BUDGET_FACTOR` per operation."""
 
 
 def find_contradiction(
     model: Model | NondeterministicModel, info: LinearizationInfo, *, timeout: float | None = 10.0
 ) -> Contradiction | None:
-    """The earliest contradiction in the illegal partition of `info`.
+    """Finds the earliest contradiction in the illegal partition of `info`.
 
     Returns None if there is no such partition, if no contradiction is found within `timeout` seconds, or if the model
     cannot take operations that never returned.
@@ -74,7 +75,10 @@ class _Answers:
         ]
 
     def illegal_beginning(self, culprit: int) -> int:
-        """The fewest answers from the first on that are illegal; 0 if that cannot be proved. `culprit` is near."""
+        """Returns the length of the shortest illegal prefix of the answers, or 0 if none can be proved illegal.
+
+        The search starts at the answer of `culprit`, which should be close to the end of that prefix.
+        """
         count = self._order.index(culprit) + 1 if culprit in self._ends else len(self._order)
         legal, stride = -1, 1
         while not self._are_illegal(count, ()):
@@ -84,9 +88,9 @@ class _Answers:
         return self.fewest((), count, legal)
 
     def fewest(self, places: Sequence[int], illegal: int, legal: int = -1) -> int:
-        """The fewest answers from the first on that are illegal beside those at `places`.
+        """Returns the length of the shortest prefix of the answers that is illegal together with those at `places`.
 
-        It lies between `legal` and `illegal`, and mostly close to the latter, where checks are also cheapest.
+        The length lies between `legal` and `illegal`. It is usually close to `illegal`, where checks are also cheapest.
         """
         stride = 1
         while illegal - legal > 1:

@@ -1,4 +1,4 @@
-"""The model of counters. A read outside of what the adds allow is refuted at once; other histories are searched."""
+"""The model of counters. A read outside the bounds that the adds allow is refuted at once, without a search."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ __all__ = ["counter_model"]
 
 
 def counter_model(initial: int = 0) -> Model:
-    """Counters that begin at `initial`: `Request("add", an int)`, and `Request("read")` with `Reply(the sum)`."""
+    """Returns the model of counters that start at `initial`.
+
+    The operations are `Request("add", amount)`, and `Request("read")`, which is answered by `Reply(total)`.
+    """
     return request_model(
         ("add", "read"),
         _fault,
@@ -70,7 +73,7 @@ def _refute(operations: Sequence[Operation], initial: int) -> Decision | None:
 
 
 def _sums(amounts: Iterable[tuple[Time, int]], find: Callable[[list[Time], Time], int]) -> Callable[[Time], int]:
-    """time -> the sum of the amounts before it. `find` decides about those at that very time."""
+    """Returns a function that sums the amounts before a time, or up to and including it if `find` is bisect_right."""
     ordered = sorted(amounts)
     times, sums = [time for time, _ in ordered], [0, *accumulate(amount for _, amount in ordered)]
     return lambda time: sums[find(times, time)]

@@ -13,8 +13,8 @@ Block X must come before block Y if X.first < Y.last: an operation in X returned
 of this relation contains two blocks that must each come before the other. So there is an order unless there is such a
 pair, and finding out takes O(n log n).
 
-A successful cas from one unique value to another joins two blocks to a chain, within which the order is known. An
-operation that certainly took effect outside a block must not lie strictly within it.
+A successful cas from one unique value to another joins two blocks into a *chain*, within which the order is known. An
+operation that certainly took effect outside a block must not lie strictly within that block's time span.
 
 If all writes are of unique values, and no cas failed or has an unknown outcome, these rules are complete.
 """
@@ -59,9 +59,9 @@ class _Chain:
 
 @dataclass(frozen=True, slots=True)
 class _Conflict:
-    """`stuck` cannot be placed, because the register keeps one value from `before` to `after`.
+    """The reason why operation `stuck` cannot be placed: the register keeps one value from `before` to `after`.
 
-    Without them, no operation can have written the value that `stuck` found.
+    If both are None, no operation can have written the value that `stuck` found.
     """
 
     stuck: int
@@ -76,11 +76,11 @@ class _Register:
         self.operations = operations
         self.initial = initial
         self.exact = True
-        """Whether the blocks decide: without a conflict, the history is linearizable."""
+        """Whether the blocks alone decide the history, so that it is linearizable if there is no conflict."""
         self.chains: list[_Chain] = []
         self.conflict: _Conflict | None = None
         self._sources: dict[Any, list[int]] = {}
-        """Value -> operations that may have written it."""
+        """For each value, the operations that may have written it."""
         for index, operation in enumerate(operations):
             input, output = operation.input, operation.output
             if input.op == "write" or (
@@ -127,7 +127,7 @@ class _Register:
         return done
 
     def _found(self, index: int) -> Any:
-        """The value that an operation certainly saw; `self` if there is none."""
+        """Returns the value that an operation certainly saw. Returns `self` as a sentinel if there is no such value."""
         operation = self.operations[index]
         if operation.input.op == "read" and operation.output is not None:
             return operation.output.value
@@ -149,7 +149,7 @@ class _Register:
         return None
 
     def _build(self) -> _Conflict | None:
-        """Builds the chains, and sorts all operations into them or outside of them."""
+        """Builds the chains, and assigns each operation to its chain or to `_outside`. Returns a conflict, if any."""
         operations, initial = self.operations, self.initial
         blocks: dict[Any, None] = {value: None for value in self._sources if self._unique(value)}
         if initial not in self._sources:
@@ -187,7 +187,7 @@ class _Register:
         return None
 
     def _put(self, index: int, operation: Operation, places: dict[Any, tuple[_Chain, int]]) -> None:
-        """Sorts one operation into its chain, or outside.
+        """Adds one operation to its chain, or to `_outside` if it belongs to none.
 
         Within a chain, a value is written at an even position and seen at the odd one after it.
         """
@@ -286,7 +286,7 @@ class _Register:
     def _around(
         spans: list[tuple[float, float, _Chain]], firsts: list[float], start: float, end: float
     ) -> _Chain | None:
-        """The chain in whose span [start, end] lies strictly; None if there is none."""
+        """Returns the chain whose span strictly contains [start, end], or None."""
         number = bisect_left(firsts, start) - 1
         return spans[number][2] if number >= 0 and end < spans[number][1] else None
 
@@ -296,9 +296,9 @@ class _Register:
     # -------------------------------------------------------------- a linearization
 
     def order(self) -> list[int]:
-        """A linearization, if the decision is exact: the chains in order.
+        """Returns a linearization by sorting the chains. It is valid only if `exact` is true.
 
-        A chain with a span stands at its start. All others stand at an instant that is in no span.
+        A chain with a span is sorted by the start of that span. Every other chain gets an instant outside all spans.
         """
         spans = sorted(
             ((chain.first, chain.last, chain) for chain in self.chains if chain.first < chain.last),
@@ -328,10 +328,7 @@ class _Register:
 
 
 def decide_register(operations: Sequence[Operation], initial: Hashable, describe: _Describe) -> Decision | None:
-    """Decides on the operations of one register, with `RegisterInput` and `RegisterOutput`.
-
-    None: the intervals alone do not decide.
-    """
+    """Decides whether one register's `RegisterInput` operations are linearizable. Returns None if it takes a search."""
     register = _Register(operations, initial)
     conflict = register.conflict
     if conflict is not None:

@@ -1,13 +1,13 @@
 """Decides whether a history of versioned transactions is strictly serializable, or names its anomaly.
 
-    history --> dependency_graph: what is known --> what is left open --> choice_search --> an order, or an anomaly
+    history --> dependency_graph: known edges --> open choices --> choice_search --> an order, or an anomaly
 
 The known graph leaves two kinds of choices:
 
-- A refusal comes before one of its versions is written, or after one is replaced. A put that ended in MAYBE has these
-  options too, and that of taking effect.
-- A version without a known writer is *open*. If anything needs it, exactly one operation with an unknown outcome wrote
-  it. That operation in turn needs the versions that it expected.
+- A refused operation comes either before one of its expected versions is written, or after one is replaced. A put that
+  ended in MAYBE has these options too, or it may have taken effect.
+- A version without a known writer is *open*. If any operation needs it, exactly one operation with an unknown outcome
+  wrote it. That writer in turn needs the versions that it expected.
 
 An open version has two nodes, so that its readers are ordered before its writer is chosen:
 
@@ -36,7 +36,7 @@ __all__ = ["analyse", "legal_beginning"]
 
 
 def analyse(operations: Sequence[Operation], late: float = 0) -> list[int] | Anomaly:
-    """A serial order of the operations, as indices; or why there is none.
+    """Returns a serial order of the operations, as indices, or the anomaly that rules out every order.
 
     Args:
         late: see `transaction_model`.
@@ -56,22 +56,25 @@ def _decide(operations: Sequence[Operation], late: float) -> list[int] | Anomaly
 
 
 def _shortened(anomaly: Anomaly, operations: Sequence[Operation], late: float) -> Anomaly:
-    """The search may blame later operations than it needs. The shortest illegal beginning has none of them."""
+    """Returns a smaller anomaly from a prefix of the history, if there is one, and otherwise `anomaly`.
+
+    The search may blame late operations that the anomaly does not need. The shortest illegal prefix excludes them.
+    """
     returns = {operations[index].return_time for index in anomaly.operations}
     found = _bisect(operations, late, (math.nextafter(end, math.inf) for end in returns if end is not None))
-    # A read may seem to have no writer only because the beginning lacks it.
+    # A read may seem to have no writer only because the writer is not in the prefix.
     others = [each for each in found if isinstance(each, Anomaly) and each.name not in ("garbage read", "dirty read")]
     return min([anomaly, *others], key=lambda each: len(each.operations))
 
 
 def legal_beginning(operations: Sequence[Operation], late: float = 0) -> list[int]:
-    """An order of an illegal history up to its first answer that fits none. It is shorter if the time runs out."""
+    """Returns a serial order of the longest legal prefix of an illegal history, or a shorter one if time runs out."""
     found = _bisect(operations, late, (each.return_time for each in operations if each.return_time is not None))
     return next((each for each in reversed(found) if not isinstance(each, Anomaly)), [])
 
 
 def _bisect(operations: Sequence[Operation], late: float, instants: Iterable[Time]) -> list[list[int] | Anomaly]:
-    """Looks for the first of `instants` before which the history is illegal. Returns the result of each check."""
+    """Bisects for the first of `instants` before which the history is illegal. Returns the result of each check."""
     results: list[list[int] | Anomaly] = []
 
     def is_illegal_before(instant: Time) -> bool:
@@ -90,7 +93,10 @@ def _bisect(operations: Sequence[Operation], late: float, instants: Iterable[Tim
 
 
 def _before(instant: Time, operation: Operation) -> Operation:
-    """The operation without an answer from `instant` on. If it wrote nothing, it can only cause a CONFLICT."""
+    """Returns the operation as it was known just before `instant`, so without an answer that came later.
+
+    If that answer shows that it wrote nothing, it becomes a commit without writes, which can only cause a CONFLICT.
+    """
     if operation.return_time is None or operation.return_time < instant:
         return operation
     asked = operation.input
@@ -100,28 +106,28 @@ def _before(instant: Time, operation: Operation) -> Operation:
 
 
 class _Place(NamedTuple):
-    """An option of a refusal."""
+    """One possible position of a refused operation: before an expected version is written, or after it is replaced."""
 
     is_impossible: bool
     narrowing: Time
-    """By how much it narrows the interval of the write; at most 0 if it constrains nothing."""
+    """How much this position narrows the interval of that write. At most 0 if it constrains nothing."""
     edges: list[tuple[int, int]]
     needs: list[Version]
 
 
 class _Choices:
-    """The choices that a dependency graph without cycles leaves. An operation's node is its index."""
+    """The choices that remain open in an acyclic dependency graph. An operation's node is its index."""
 
     def __init__(self, operations: Sequence[Operation], known: DependencyGraph) -> None:
         self._operations, self._known = operations, known
         self._graph = TimedGraph([each.call_time for each in operations], list(known.returns))
         self._search = ChoiceSearch(self._graph)
         self._entries, self._exits = dict(known.writers), dict(known.writers)
-        """A version that may be written -> the nodes around its write. A known writer is both."""
+        """For each version that may be written, the nodes before and after its write. A known writer is both."""
         self._written: dict[Version, int] = {}
-        """An open version -> the option that it is written."""
+        """For each open version, the search's option which means that the version is written."""
         self._effects: dict[int, int] = {}
-        """An operation whose outcome is open -> the option that it takes effect."""
+        """For each operation with an unknown outcome, the search's option which means that it takes effect."""
 
     def add_writers(self) -> Anomaly | None:
         """Adds the known edges, and the choice of a writer for each open version."""
@@ -144,7 +150,7 @@ class _Choices:
         return None
 
     def _edges_around(self, version: Version) -> Iterator[tuple[int, int]]:
-        """The edges of an open version that hold whoever writes it."""
+        """Yields the edges of an open version that hold no matter which operation writes it."""
         previous = version[0], version[1] - 1
         if previous in self._exits:
             yield self._exits[previous], self._entries[version]
@@ -153,7 +159,7 @@ class _Choices:
         yield from ((self._exits[version], reader) for reader in self._known.readers.get(version, ()))
 
     def _effect_of(self, index: int) -> int:
-        """The option that an operation with an unknown outcome takes effect."""
+        """Returns the option that an operation with an unknown outcome takes effect. The first call creates it."""
         if index not in self._effects:
             if obstacles := self._known.obstacles(index):
                 self._effects[index] = self._search.add_option()
@@ -175,7 +181,7 @@ class _Choices:
                 yield index, self._entries[key, number + 1]
 
     def _option(self, edges: list[tuple[int, int]], needs: Iterable[Version]) -> int:
-        """An option that can be taken only if the keys reach the versions `needs`."""
+        """Adds and returns an option with `edges` that can be taken only if all versions in `needs` are written."""
         option = self._search.add_option(edges)
         for version in needs:
             if version in self._written:
@@ -185,7 +191,7 @@ class _Choices:
         return option
 
     def add_refusals(self) -> Anomaly | None:
-        """Adds the choice of each operation that returned and is not known to have taken effect."""
+        """Adds a choice of position for each operation that returned but is not known to have taken effect."""
         known = self._known
         refusals = [index for index, end in enumerate(known.returns) if end < math.inf and index not in known.before]
         latest = self._graph.latest() if refusals else []
@@ -216,7 +222,7 @@ class _Choices:
                 yield _Place(earliest[node] > end, latest[node] - end, [(node, index)], [(key, number + 1)])
 
     def settle(self) -> list[int] | Anomaly:
-        """Searches the choices. The order omits the unanswered operations that it does not need."""
+        """Solves the choices, and returns an order or an anomaly. The order omits unneeded unanswered operations."""
         if (blamed := self._search.refute()) is not None:
             return self._anomaly(blamed)
         placed = {index for index, option in self._effects.items() if self._search.is_taken(option)}
@@ -224,7 +230,7 @@ class _Choices:
         return [node for node in self._graph.order() if node in placed]
 
     def _anomaly(self, nodes: Iterable[int]) -> Anomaly:
-        """Describes a refutation: its answers by the time of their return, then its unanswered operations."""
+        """Builds the anomaly that blames `nodes`. It lists the operations by return time, the unanswered ones last."""
         known, blamed = self._known, set(nodes)
         for version in self._written:
             if self._entries[version] in blamed or self._exits[version] in blamed:
@@ -254,7 +260,7 @@ def _listed(versions: Iterable[Version]) -> str:
 
 
 def _lone_conflict(operations: Sequence[Operation], late: float) -> Anomaly | None:
-    """The first commit that ended in CONFLICT, though no other operation on its keys was running."""
+    """Returns an anomaly for the first commit that ended in CONFLICT while no other operation ran on its keys."""
     spans: dict[str, list[tuple[Time, Time]]] = defaultdict(list)
     for each in operations:
         for key in each.input.keys:

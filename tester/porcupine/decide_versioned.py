@@ -46,7 +46,7 @@ class _Conflict:
 
     Attributes:
         low: the operation that cannot be placed, or the one that sets the lower bound.
-        high: the operation that contradicts it; None if there is no particular one.
+        high: the operation that contradicts `low`; None if there is no particular one.
         version: the version at which they conflict.
         kind: chooses the sentence that explains the conflict.
     """
@@ -61,7 +61,7 @@ class _Key:
     """The constraints of one key's operations, and their least solution."""
 
     def __init__(self, operations: Sequence[Operation], until: float = inf) -> None:
-        """Takes the history as it was at time `until`: later returns and later calls have not happened yet."""
+        """Solves the history as it was at time `until`, ignoring later calls and returns."""
         self.operations = operations
         self.until = until
         self.times: list[float] = []
@@ -157,7 +157,7 @@ class _Key:
         return self._choose()
 
     def _choose(self) -> _Conflict | None:
-        """Finds out which puts may have made which version, and how many versions there may be."""
+        """Finds the puts that may have created each version, and the highest possible version."""
         choices, value = self._choices, self._value
         required = self._required
         for version in range(required):
@@ -188,7 +188,7 @@ class _Key:
         return None
 
     def _unmade(self, version: int) -> _Conflict:
-        """No put can have made version+1. The conflict names the first operation that needs it or a later one."""
+        """Reports that no put can have created `version + 1`, and blames the earliest answer that depends on it."""
         needed_by = [
             index
             for later in range(version, self._required)
@@ -242,7 +242,7 @@ class _Key:
     # -------------------------------------------------------------- a linearization
 
     def order(self) -> list[int]:
-        """A linearization. It leaves out operations that never returned and did not take effect.
+        """Returns a linearization. It leaves out operations that never returned and did not take effect.
 
         Operations are sorted by their instant, then by the version that they find. At the same version, the put that
         replaces it comes last, and the others are sorted by their call.
@@ -273,7 +273,7 @@ class _Key:
         return [index for _, _, _, _, index in placed]
 
     def _refusal(self, own: int, present: bool, start: float) -> tuple[float, int]:
-        """When a refused put took effect, and which version it found.
+        """Returns the instant at which a refused put took effect, and the version that it found.
 
         Args:
             own: the version that the put expected.
@@ -289,9 +289,9 @@ class _Key:
 
 
 def _least(intervals: list[_Interval], time: float) -> tuple[float, int]:
-    """(the first instant from `time` on that lies in one of the sorted `intervals`, that interval's operation).
+    """Finds the first instant from `time` on that lies in one of the sorted `intervals`.
 
-    The instant is infinite if there is none.
+    Returns that instant and the interval's operation, or (inf, -1) if there is none.
     """
     best, by = inf, -1
     for start, end, index in intervals:
@@ -305,7 +305,7 @@ def _least(intervals: list[_Interval], time: float) -> tuple[float, int]:
 
 
 def decide_versioned(operations: Sequence[Operation], describe: _Describe) -> Decision:
-    """Decides on the operations of one key, with `KvInput` and `KvOutput`, in any order."""
+    """Decides whether one key's operations are linearizable. They use `KvInput` and `KvOutput`, and may be unsorted."""
     key = _Key(operations)
     if key.conflict is None:
         return Decision(True, lambda: Finding(key.order()))
@@ -355,7 +355,7 @@ def _refutation(operations: Sequence[Operation], explained: _Conflict, describe:
 
 
 def _ends(operations: Sequence[Operation], conflict: _Conflict) -> list[float]:
-    """The returns that a conflict is about, in order."""
+    """Returns the sorted return times of a conflict's operations, or the call time of `low` if none returned."""
     ends = [end_of(operations[index]) for index in (conflict.low, conflict.high) if index is not None]
     return sorted(end for end in ends if end < inf) or [operations[conflict.low].call_time]
 

@@ -2,13 +2,13 @@
 
 Each write makes the next version of its key, and each read names its version. So the order is known without a search:
 
-    the writer of version 3 --wr, ww--> who read version 3 --rw--> the writer of version 4
+    the writer of version 3 --wr, ww--> the readers of version 3 --rw--> the writer of version 4
 
-An operation takes effect no earlier than the latest call among those that must come before it. The history is illegal
-if the graph has a cycle. If that instant is after the operation's return, a real-time edge closes one.
+The history is illegal if the graph has a cycle. An operation takes effect no earlier than the latest call among its
+predecessors. If that instant is after the operation's return, a real-time edge closes a cycle.
 
-An operation with an unknown outcome has happened if it alone can have written a version that somebody saw. The other
-unknown outcomes, and the refusals, are the choices of `decide_transactions`.
+An operation with an unknown outcome took effect if it is the only possible writer of a version that was read. The other
+unknown outcomes, and the refusals, are left to `decide_transactions`.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ from tester.porcupine.transaction_effects import claim_of
 __all__ = ["Anomaly", "DependencyGraph", "Version"]
 
 _MOST_STARTS = 64
-"""The shortest cycle is looked for through this many operations, those that returned first."""
+"""The search for the shortest cycle starts from at most this many operations, the earliest to return."""
 
 Version = tuple[str, int]
 """A key, and one of its versions."""
 
 _Edges = dict[int, list[tuple[int, Version]]]
-"""An operation -> those that must come before it, each with the version that they both have to do with."""
+"""Maps an operation to its predecessors, each with the version that causes the dependency."""
 
 
 @dataclass(frozen=True)
@@ -38,10 +38,10 @@ class Anomaly:
     """Why a history is illegal.
 
     Attributes:
-        name: its usual name, such as "write skew".
+        name: the anomaly's usual name, such as "write skew".
         operations: indices into the history. In a cycle, each must come before the next, and the last before the first.
-        proofs: a clause about each of them.
-        edges: of a cycle, the kind of the edge from each operation to the next: "ww", "wr", "rw" or "real time".
+        proofs: for each operation, a phrase that describes its part in the anomaly.
+        edges: for a cycle, the kind of the edge from each operation to the next: "ww", "wr", "rw" or "real time".
     """
 
     name: str
@@ -51,32 +51,32 @@ class Anomaly:
 
 
 class DependencyGraph:
-    """The operations that have taken effect, and which must come before which."""
+    """The operations that certainly took effect, with an edge wherever one must come before another."""
 
     def __init__(self, operations: Sequence[Operation]) -> None:
         self._operations = operations
         self.claims = [claim_of(each.input, each.output) for each in operations]
         self.returns = [math.inf if each.return_time is None else each.return_time for each in operations]
         self.witnesses: dict[int, int] = {}
-        """An operation with an unknown outcome that has taken effect -> one that saw its write."""
+        """Maps an operation with an unknown outcome to an operation that saw its write, which proves its effect."""
         self.writers: dict[Version, int] = {}
         self.candidates: dict[Version, list[int]] = defaultdict(list)
-        """The operations with an unknown outcome that would write a version."""
+        """For each version, the operations with an unknown outcome that would write it."""
         self.readers: dict[Version, list[int]] = defaultdict(list)
         self.before: _Edges = {}
         self._earliest: dict[int, Time] = {}
-        """An operation -> the first instant at which it can take effect. The keys are in a topological order."""
+        """For each operation, the first instant at which it can take effect. The keys are in topological order."""
 
     def made_by(self, index: int) -> Iterator[Version]:
         claim = self.claims[index]
         return ((key, claim.versions[key] + 1) for key in claim.writes)
 
     def edges(self) -> Iterator[tuple[int, int]]:
-        """Each edge as (earlier, later), in a topological order. Call it after `find_cycle` has found none."""
+        """Yields each edge as (earlier, later), in topological order. Call it after `find_cycle` has found no cycle."""
         return ((earlier, index) for index in self._earliest for earlier, _ in self.before[index])
 
     def obstacles(self, index: int) -> list[int]:
-        """The operations that rule out the effect of this one: they wrote its version, or read another value."""
+        """Returns the operations that rule out `index`'s write: they wrote the same version, or read another value."""
         made = list(self.made_by(index))
         rivals = [self.writers[version] for version in made if version in self.writers]
         return rivals or [reader for version in made for reader in self._misreader(index, version)]
@@ -84,7 +84,7 @@ class DependencyGraph:
     # -------------------------------------------------------------- who wrote what
 
     def find_writers(self) -> Anomaly | None:
-        """Finds the writer of each version that was seen, and the edges."""
+        """Finds the writer of each version that was read, and adds the edges. Returns the first anomaly, if any."""
         certain = [index for index, it in enumerate(self.claims) if not (it.is_refused or it.may_be_refused)]
         for index in certain:
             if anomaly := self._add(index):
@@ -115,7 +115,10 @@ class DependencyGraph:
         return None
 
     def _find_candidates(self) -> None:
-        """Of unanswered operations that no answer distinguishes, only the first counts: it can replace the others."""
+        """Fills `candidates` with the operations whose outcome is unknown.
+
+        Among unanswered operations that no answer can distinguish, only the first is kept: it can replace the others.
+        """
         unknown = [index for index, claim in enumerate(self.claims) if claim.may_be_refused]
         unknown = [index for index in unknown if min(self.claims[index].versions.values(), default=0) >= 0]
         effects = set()
@@ -130,7 +133,7 @@ class DependencyGraph:
                 self.candidates[version].append(index)
 
     def _add(self, index: int) -> Anomaly | None:
-        """Adds an operation that has taken effect."""
+        """Adds an operation that took effect. Returns a lost update if another one wrote the same version."""
         self.before[index] = []
         for version in self.claims[index].versions.items():
             self.readers[version].append(index)
@@ -142,13 +145,13 @@ class DependencyGraph:
         return None
 
     def _misreader(self, writer: int, version: Version) -> list[int]:
-        """The readers of a version that found another value than `writer` wrote."""
+        """Returns the readers of `version` that found a different value than `writer` wrote."""
         key, value = version[0], self.claims[writer].writes[version[0]]
         readers = self.readers.get(version, ())
         return [index for index in readers if self.claims[index].values.get(key, value) != value]
 
     def _dirty_read(self, reader: int, version: Version) -> Anomaly:
-        """`reader` has seen what no operation that took effect has written."""
+        """Returns the anomaly for a read of a write that never took effect: a dirty read or a garbage read."""
         key, number = version
         reader = (
             next((index for index in self.readers[version] if self.claims[index].values), reader)
@@ -176,7 +179,7 @@ class DependencyGraph:
         starts = sorted(
             left or (it for it, at in self._earliest.items() if at > self.returns[it]), key=self.returns.__getitem__
         )
-        if left:  # some of them only come after a cycle. Going back from any of them ends on one
+        if left:  # some of these only come after a cycle, but walking backwards from any of them reaches a cycle
             seen, index = set(), starts[0]
             while index not in seen:
                 seen.add(index)
@@ -201,7 +204,10 @@ class DependencyGraph:
         return self.before.keys() - self._earliest.keys()
 
     def _cycle_through(self, last: int) -> Anomaly | None:
-        """Searches backwards for `last` itself, or for an operation that was called only after it had returned."""
+        """Returns the anomaly for a shortest cycle through `last`, or None if there is no such cycle.
+
+        It searches backwards until it reaches `last` again, or an operation that was called after `last` returned.
+        """
         following: dict[int, tuple[int, Version | None]] = {}
         reached = [last]
         for index in reached:

@@ -14,12 +14,12 @@ __all__ = ["explain_stuck", "explanation_in_seconds", "moment", "named_in", "ref
 
 
 def moment(time: Time) -> str:
-    """A time with nine digits, which are enough to tell nanoseconds apart in a run of one second."""
+    """Formats a time. A float gets nine digits, enough to distinguish nanoseconds in a run of one second."""
     return str(time) if isinstance(time, int) else f"{time:.9g}"
 
 
 class _Sentence(str):
-    """Text that knows which operations it names. Joining it with `+` keeps that."""
+    """A string that records the operations it mentions. Concatenation with `+` preserves that record."""
 
     named: tuple[Operation, ...] = ()
 
@@ -37,12 +37,12 @@ def _naming(text: str, *operations: Operation) -> str:
 
 
 def named_in(explanation: str) -> tuple[Operation, ...]:
-    """The operations that an explanation of the checker names, in its order."""
+    """Returns the operations that an explanation from the checker mentions, in order."""
     return explanation.named if isinstance(explanation, _Sentence) else ()
 
 
 def where(operation: Operation, describe: Callable[[Any, Any], str]) -> str:
-    """An operation with its client and its times, as a part of a sentence. Join it to the rest with `+`."""
+    """Describes an operation with its client and times. Concatenate the result with `+`, so that `named_in` works."""
     times = f"called at {moment(operation.call_time)}"
     if operation.return_time is not None:
         times += f", returned at {moment(operation.return_time)}"
@@ -53,14 +53,14 @@ def where(operation: Operation, describe: Callable[[Any, Any], str]) -> str:
 def refutation(
     operations: Sequence[Operation], culprit: int, why: str, describe: Callable[[Any, Any], str]
 ) -> Decision:
-    """The decision that `operations` are illegal, since `culprit` has no place."""
+    """Returns the decision that `operations` are illegal, because `culprit` cannot be placed for the reason `why`."""
     return Decision(
         False, lambda: Finding([], culprit, where(operations[culprit], describe) + f" cannot be placed: {why}")
     )
 
 
 def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:
-    """Why `culprit` has no place. `order` is the longest linearization of the operations that return before it."""
+    """Explains why `culprit` cannot be placed. `order` is the longest linearization found before its return."""
     operations, model = stepper.operations, stepper.model
     stuck = operations[culprit]
     state = stepper.unboxed(stepper.initial)
@@ -86,7 +86,7 @@ def explain_stuck(stepper: Stepper, culprit: int, order: Sequence[int]) -> str:
 
 
 def explanation_in_seconds(info: LinearizationInfo, origin: Time = 0) -> str:
-    """The explanation of a history in ns, with its times in seconds since `origin`; "" if there is none."""
+    """Returns the explanation with its times converted from ns to seconds since `origin`, or "" if there is none."""
     operations = [operation for partition in info.partitions for operation in partition]
     times = {str(time) for each in operations for time in (each.call_time, each.return_time)}
 

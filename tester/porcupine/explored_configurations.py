@@ -1,4 +1,4 @@
-"""Remembers which configurations a search has explored, so that it can skip those that they dominate."""
+"""Remembers the configurations that a search has explored, so that it can skip repeated and dominated ones."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class Memo:
         self._count = 0
 
     def admits(self, stage: int, state: Any, used: int, credited: int) -> bool:
-        """Whether a configuration must be explored. If so, it is remembered from now on."""
+        """Whether a configuration is new and not dominated, and so must be explored. If so, records it."""
         known = self._known.get((stage, state))
         if known is None:
             self._known[stage, state] = [(used, credited)]
@@ -43,7 +43,7 @@ class Memo:
         return True
 
     def forget(self) -> bool:
-        """Forgets everything; False if there was nothing to forget."""
+        """Empties the memo. Returns False if it was already empty."""
         if not self._count:
             return False
         self._known, self._count = {}, 0

@@ -1,4 +1,4 @@
-"""Requests to objects that have a key each: their types, and what all models of such objects do with them."""
+"""The request and reply types for objects that are addressed by key, and the helpers that their models share."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _MOST_ITEMS = 8
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """A request to a set, a queue, a counter or another object. Each model says which fields its operations use.
+    """A request to a set, a queue, a counter or another object. Each model documents the fields that it uses.
 
     Attributes:
         expected: what a compare-and-set compares with.
@@ -43,9 +43,9 @@ class Reply:
     """The answer to a `Request`.
 
     Attributes:
-        value: what was found.
+        value: the value that a read or a dequeue returned.
         ok: whether a compare-and-set succeeded.
-        version: the version that was found or made; None if the answer does not say it.
+        version: the version that was read or created; None if the answer does not include it.
     """
 
     value: Any = None
@@ -56,10 +56,10 @@ class Reply:
 def request_model(
     ops: Sequence[str], fault: Callable[[Request, Reply | None], str] | None = None, **parts: Any
 ) -> Model:
-    """A model with `Request` and `Reply`, and a partition for each key.
+    """Builds a model whose inputs are `Request`s and whose outputs are `Reply`s, with one partition per key.
 
     Args:
-        fault: says what is wrong with the values of an operation; "" if nothing.
+        fault: returns an error message if the values of an operation are invalid, and otherwise "".
         parts: the other attributes of `Model`.
     """
 
@@ -89,7 +89,6 @@ def _wrong_types(operation: Operation, ops: Sequence[str]) -> str:
 
 
 def describe_request(input: Request, output: Reply | None) -> str:
-    """An operation as text."""
     arguments = [short(each) for each in (input.key, input.expected, input.value) if each is not None]
     text = f"{input.op}({', '.join(arguments)})"
     if output is None or not output.ok:
@@ -100,7 +99,7 @@ def describe_request(input: Request, output: Reply | None) -> str:
 
 
 def short(value: Any) -> str:
-    """A value as text. A set is sorted, and a long collection loses its middle."""
+    """Formats a value for a message. A set is sorted, and the middle of a long collection is left out."""
     if not isinstance(value, (tuple, frozenset)):
         return repr(value)
     is_set = isinstance(value, frozenset)
@@ -113,7 +112,7 @@ def short(value: Any) -> str:
 
 
 def partition_by_key(history: Sequence[Operation]) -> list[list[Operation]]:
-    """A history for each `key` of the inputs."""
+    """Splits a history into one history for each `key` of the operations' inputs."""
     parts: dict[Any, list[Operation]] = {}
     for operation in history:
         key = operation.input.key
@@ -126,7 +125,6 @@ def partition_by_key(history: Sequence[Operation]) -> list[list[Operation]]:
 
 
 def partition_events_by_key(events: Sequence[Event]) -> list[list[Event]]:
-    """As `partition_by_key`, for events."""
     parts: dict[Any, list[Event]] = {}
     key_of: dict[int, Any] = {}
     for event in events:
@@ -137,7 +135,7 @@ def partition_events_by_key(events: Sequence[Event]) -> list[list[Event]]:
 
 
 def misfit(index: int, operation: Operation, wrong: str) -> HistoryError:
-    """The error for operation `index`, of which `wrong` says why the model cannot take it."""
+    """Returns the error for an operation that does not fit the model. `wrong` is the reason."""
     return HistoryError(
         f"operation {index} of client {operation.client_id}, called at {operation.call_time}, "
         f"does not fit the model: {wrong}"

@@ -3,8 +3,8 @@
     put(k, version 1)   attempt 1 ------------------ late ------------------> takes effect
                         attempt 2 --> refused     put(k, version 0) --> OK
 
-In a model each operation takes effect before it returns, also one that ends in MAYBE. So a history needs an operation
-of its own for such an attempt, which never returns.
+The checker assumes that each operation takes effect before it returns, even one that ends in MAYBE. So a late attempt
+must be added to the history as a separate operation that never returns.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ __all__ = ["with_late_puts"]
 
 
 def with_late_puts(history: Sequence[Operation], retried: Iterable[Operation] | None = None) -> list[Operation]:
-    """`history`, and then an operation without a return for each put that may take effect after its return.
+    """Returns `history` plus an operation that never returns for each put that may take effect after its return.
 
-    A put gets none if its key was known to have reached its version before: the refusal then shows that the key is
-    past it for good. Nor does it get one if the history is too short to reach that version.
+    A put is skipped if its key was known to have reached the expected version before the call, because the refusal then
+    shows that the key is past that version for good. It is also skipped if the history is too short to reach it.
 
     Args:
-        history: of `kv_model` or `transaction_model`.
-        retried: its puts that were refused after a retry; by default those that ended in MAYBE.
+        history: operations of `kv_model` or `transaction_model`.
+        retried: the puts that were refused after a retry. The default is the puts that ended in MAYBE.
     """
     reached: dict[str, list[tuple[float, int]]] = defaultdict(list)
     for each in history:

@@ -1,4 +1,4 @@
-"""The evidence for a verdict: linearizations that anybody can verify, and the operation that has no place."""
+"""The evidence for a verdict: linearizations that anybody can verify, and the operation that cannot be placed."""
 
 from __future__ import annotations
 
@@ -36,8 +36,8 @@ def verify_linearization(
 ) -> bool:
     """Whether `order` is a linearization of `partition`.
 
-    It must contain every operation that returned exactly once, and every other one at most once. The model must allow
-    each operation in its turn. No operation may come after one that was called only after its own return.
+    The order must contain each operation that returned exactly once, and each other operation at most once. The model
+    must allow every step. If operation A returned before B was called, A must come before B.
 
     Args:
         partial: an operation may be missing if nothing in `order` was called after it returned.
@@ -49,7 +49,7 @@ def verify_linearization(
 
 
 def is_in_time(partition: Sequence[Operation], order: Sequence[int], *, partial: bool = False) -> bool:
-    """Checks the part of `verify_linearization` that does not need the model: the operations' times."""
+    """Whether `order` respects the operations' times. This is `verify_linearization` without the model."""
     present = set(order)
     if len(present) != len(order) or not all(0 <= index < len(partition) for index in order):
         return False

@@ -1,4 +1,4 @@
-"""Looks ahead in a history, so that a search can leave out states that lead nowhere.
+"""Looks ahead in a history, so that a search can merge states and skip dead ends.
 
 The classes implement `tester.porcupine.model.Foresight`.
 """
@@ -26,7 +26,7 @@ _NOWHERE: Final = _Nowhere()
 
 
 class RegisterForesight:
-    """For registers: an operation compares the state with at most one value, and writes at most one value.
+    """Lookahead for registers, where an operation compares the state with at most one value and writes at most one.
 
     If no later operation compares the state with a value, that value does not matter: all such values count as one
     state.
@@ -40,11 +40,11 @@ class RegisterForesight:
     def __init__(self, timeline: Timeline) -> None:
         self._rank, self._bit, self._call_stage = timeline.rank, timeline.bit, timeline.call_stage
         self._compared: dict[Any, int] = {}
-        """Value -> the last stage at which an operation returns that compares the state with it."""
+        """For each value, the last stage at which an operation returns that compares the state with the value."""
         self._needed: dict[Any, int] = {}
-        """Value -> the last stage at which an operation is called that is possible only in this state."""
+        """For each value, the last stage at which an operation is called that is possible only with that value."""
         self._makers: dict[Any, list[int]] = {}
-        """Value -> operations that can write it, from the last to return to the first."""
+        """For each value, the operations that can write it, from the last to return to the first."""
         for index, operation in enumerate(timeline.operations):
             input, output = operation.input, operation.output
             rank = timeline.rank[index]
@@ -80,13 +80,13 @@ class RegisterForesight:
 
 
 class RisingForesight:
-    """For states with a number that never falls, such as a version.
+    """Lookahead for states that contain a number which never falls, such as a version.
 
-    A step is hopeless if it raises the number above what an operation that has not been called yet finds.
+    A step is hopeless if it raises the number above the value that a later operation (one not yet called) observes.
 
     Args:
-        level: state -> its number.
-        found: operation -> the highest number at which it is possible; None if there is no such bound.
+        level: returns the number of a state.
+        found: returns the highest number at which an operation is possible, or None if there is no such bound.
     """
 
     nowhere: Any = _NOWHERE
@@ -100,7 +100,7 @@ class RisingForesight:
             if operation.return_time is not None and (number := found(operation)) is not None:
                 lowest[stage] = min(lowest[stage], number)
         self._ceiling = list(accumulate(reversed(lowest), min))[::-1]
-        """Stage -> the lowest number that an operation finds that is called then or later."""
+        """For each stage, the lowest number observed by an operation that is called at that stage or later."""
 
     def matters(self, stage: int, state: Any) -> bool:
         return True
@@ -110,13 +110,12 @@ class RisingForesight:
 
 
 class StringForesight:
-    """For strings that grow by appends.
+    """Lookahead for strings that grow by appends.
 
-    A string matters only if a later get returns a string that begins with it. All others count as one state.
+    A string matters only if it is a prefix of the result of a later get. All other strings count as one state.
 
-    A string becomes shorter only by a put. So a step is hopeless if a get that has not been called yet returns a string
-    that does not begin with the step's result, unless a put can still take effect before the get returns whose value
-    the get's result begins with.
+    Only a put can shorten a string. So a step is hopeless if its result is not a prefix of what the next get to be
+    called returns. The exception is a put that can still take effect before that get returns, and writes such a prefix.
     """
 
     def __init__(self, timeline: Timeline) -> None:
@@ -128,13 +127,13 @@ class StringForesight:
             found[operations[index].output.value] = timeline.rank[index]
         self._puts = [index for index, operation in enumerate(operations) if operation.input.op == "put"]
         self._starts: dict[int, list[int]] = {}
-        """Get -> the puts whose value the get's result begins with."""
+        """For each get, the puts whose value is a prefix of the get's result."""
         self._gets.sort(key=timeline.call_stage.__getitem__)
         self._get_calls = [timeline.call_stage[index] for index in self._gets]
         self._texts = sorted(found)
         self._last = [found[text] for text in self._texts]
         self._last_of: dict[str, int] = {}
-        """String -> the last stage at which a get returns a string that begins with it."""
+        """Caches for each string the last stage at which a get returns a result with that prefix."""
         longest = max(map(len, self._texts), default=0)
         self.nowhere: Any = "\0" * (longest + 1)
 
@@ -181,4 +180,4 @@ class StringForesight:
 
 
 _KNOWN = 10_000
-"""How many strings `StringForesight` remembers."""
+"""The size limit of `StringForesight`'s cache of strings."""

@@ -34,7 +34,7 @@ __all__ = [
 
 
 class CheckResult(enum.Enum):
-    """A verdict."""
+    """The verdict of a linearizability check."""
 
     OK = "ok"
     ILLEGAL = "illegal"
@@ -43,7 +43,7 @@ class CheckResult(enum.Enum):
 
 
 class EventKind(enum.Enum):
-    """Which end of an operation an `Event` is."""
+    """Whether an `Event` is the call or the return of its operation."""
 
     CALL = "call"
     RETURN = "return"
@@ -56,8 +56,8 @@ class Event:
     Attributes:
         kind: whether it is the call or the return.
         value: the operation's input, or its output.
-        id: identifies the operation: its call and its return have the same. If there is no return, the operation never
-            returned.
+        id: identifies the operation. Its call and its return have the same id. An operation without a return event
+            never returned.
         client_id: the client that called.
     """
 
@@ -73,7 +73,7 @@ class _AnyState:
 
 
 ANY_STATE: Final = _AnyState()
-"""In `Traits`: there is no such single state."""
+"""The default of `Traits.only_in` and `Traits.changes_in`: the operation is not tied to a single state."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,13 +84,13 @@ class Traits:
 
     Attributes:
         observer: the operation never changes the state. Examples are a read, and a put that was refused. (A write of 1
-            is no observer: it leaves state 1 as it is, but changes other states.)
-        total: it is possible in every state.
-        blind: it is total, and the state after it does not depend on the state before. An example is a write.
-        only_in: the only state in which it is possible. If there is no such state, leave this at its default.
-        restless: it changes every state in which it is possible. An example is an append.
-        changes_in: the only `Model.aspect` (by default the only state) in which it changes the state. Elsewhere it is
-            impossible, or, if it is total, it leaves the state as it is.
+            is not an observer: it leaves state 1 as it is, but changes other states.)
+        total: the operation is possible in every state.
+        blind: the operation is total, and its next state does not depend on the previous one. An example is a write.
+        only_in: the only state in which the operation is possible. If there is no such state, leave the default.
+        restless: the operation changes every state in which it is possible. An example is an append.
+        changes_in: the only state (or `Model.aspect`, if the model has one) in which the operation changes the state.
+            In all others it is impossible or, if it is total, has no effect.
     """
 
     observer: bool = False
@@ -106,16 +106,16 @@ class Foresight(Protocol):
 
     @property
     def nowhere(self) -> Any:
-        """The state that stands for all states that do not matter."""
+        """The placeholder that replaces every state for which `matters` is false."""
 
     def matters(self, stage: int, state: Any) -> bool:
-        """Whether an operation that returns at `stage` or later, or never, can tell `state` from `nowhere`."""
+        """Whether some operation that has not returned before `stage` can distinguish `state` from `nowhere`."""
 
     def hopeless(self, stage: int, state: Any, next_state: Any, used: int) -> bool:
         """Whether a step from `state` to `next_state` is a dead end.
 
         Args:
-            used: the slots of the operations that have taken effect, including this step's.
+            used: a bit mask of the `Timeline` slots of the operations that have taken effect, including this step's.
         """
 
 
@@ -136,11 +136,11 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """An exact verdict on one partition, by a method of the model's own.
+    """An exact verdict on one partition, which `Model.decide` reaches without the general search.
 
     Attributes:
         legal: whether the partition is linearizable.
-        finding: computes the evidence. If it returns None, a search can find some.
+        finding: computes the evidence on demand. If it returns None, the checker searches for evidence instead.
     """
 
     legal: bool
@@ -149,15 +149,15 @@ class Decision:
 
 @dataclass(frozen=True, slots=True)
 class Contradiction:
-    """Answers that cannot all be right.
+    """A few operations of a history whose answers cannot all be right.
 
     Attributes:
-        partition: the number of their partition.
-        operations: their indices there, in the order of their returns.
-        proofs: what each of them proves about some instant between its call and its return.
-        earlier: how many answers that returned before them are taken to be right; 0 if none is needed.
-        title: the model's own name for it, which replaces the usual `headline`.
-        edges: if the operations form a cycle, and so are in its order, the name of the edge from each to the next.
+        partition: the index of their partition.
+        operations: their indices in that partition, in the order of their returns, or of their cycle if they form one.
+        proofs: for each operation, what its answer proves about some instant between its call and its return.
+        earlier: how many of the earlier answers are assumed to be right; 0 if the contradiction needs none of them.
+        title: the model's own name for the contradiction, which replaces the usual `headline`.
+        edges: if the operations form a cycle, the name of the edge from each to the next.
     """
 
     partition: int
@@ -169,7 +169,7 @@ class Contradiction:
 
     @property
     def headline(self) -> str:
-        """A sentence that leads to the list of the answers."""
+        """The sentence that introduces the list of the answers."""
         if self.title:
             return self.title
         count = len(self.operations)
@@ -191,27 +191,27 @@ class Model:
 
     Attributes:
         init: returns the initial state.
-        step: (state, input, output) -> (whether the output is right in this state, the next state). For an operation
-            that never returned, the output is None, and the step says whether the operation can take effect at all.
-        partition: splits a history into independent histories, for example one a key (P-compositionality); None: the
-            history is checked as a whole.
-        partition_events: the same for events.
-        equal: whether two states are equal; None: the states' own `==`.
-        hash: a state's hash, which must be equal for equal states; None: the states' own `hash`, if they have one.
-        describe_operation: (input, output) -> text, for explanations and drawings.
-        describe_state: state -> text.
-        describe_proof: (input, output) -> what this answer proves, as in "the register held 3"; for contradictions.
-        contradiction: an illegal partition -> the answers to show, if the model knows them better than a search.
-        property: what a legal history is called.
+        step: takes (state, input, output) and returns (whether the output is right in this state, the next state). If
+            the operation never returned, the output is None, and the result is whether it can take effect at all.
+        partition: splits a history into independent histories, for example one per key (P-compositionality). Without
+            it, the history is checked as a whole.
+        partition_events: like `partition`, for a history of events.
+        equal: compares two states. The default is `==`.
+        hash: hashes a state. Equal states must have equal hashes. The default is the built-in `hash`, where it works.
+        describe_operation: formats (input, output) as text, for explanations and drawings.
+        describe_state: formats a state as text.
+        describe_proof: returns what (input, output) proves, as in "the register held 3". Contradictions show this.
+        contradiction: returns the answers to show for an illegal partition, or None to leave that to a search.
+        property: the adjective that reports use for a legal history.
 
     The other attributes make checks faster. They do not change a verdict, as long as they are right:
 
     Attributes:
         validate: raises `HistoryError` if a history's inputs or outputs are not this model's.
-        decide: decides exactly on one partition, or returns None to leave it to a search.
-        traits: (input, output) -> properties of the operation that hold in every state.
-        aspect: state -> the part of it that `Traits.changes_in` refers to; None: the whole state.
-        foresight: a partition's timeline -> knowledge about the operations that are still to come.
+        decide: returns an exact verdict on one partition, or None to leave the partition to a search.
+        traits: takes (input, output) and returns the properties of the operation that hold in every state.
+        aspect: returns the part of a state that `Traits.changes_in` refers to. The default is the whole state.
+        foresight: takes a partition's timeline and returns knowledge about the operations that are still to come.
     """
 
     init: Callable[[], Any]
@@ -240,7 +240,7 @@ class NondeterministicModel:
 
     Attributes:
         init: returns all possible initial states.
-        step: (state, input, output) -> all states that may follow; none if the output is wrong in this state.
+        step: takes (state, input, output) and returns all possible next states, or none if the output is wrong.
 
     The other attributes are as in `Model`; `equal` and `hash` are for a single state.
     """
@@ -255,7 +255,7 @@ class NondeterministicModel:
     describe_state: Callable[[Any], str] = repr
 
     def to_model(self) -> Model:
-        """The deterministic model whose state is the set of all possible states (the subset construction)."""
+        """Returns the deterministic model whose state is the set of all possible states (the subset construction)."""
         plain = self.equal is None and self.hash is None
 
         def same(left: Any, right: Any) -> bool:

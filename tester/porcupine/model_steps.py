@@ -1,4 +1,4 @@
-"""Steps a model for a search: it checks the model's answers, and makes states usable as dictionary keys.
+"""Calls a model's `step` for a search, validates the results, and makes states usable as dictionary keys.
 
 States that are hashable and compared by `==` are used as they are. Other states are *boxed*: equal states share one
 box, which is the key. With `Model.hash`, finding a state's box is fast. Without it, each new state is compared with all
@@ -26,7 +26,7 @@ IMPOSSIBLE: Final = _Impossible()
 """The result of a step that the model does not allow."""
 
 _SAMPLE = 16
-"""This many steps are taken twice, to detect models that give different answers or change states in place."""
+"""The first steps, up to this number, run twice to detect models that are nondeterministic or mutate their state."""
 _BOXES = 256
 """`Stepper.forget` drops boxes only if there are more than this."""
 
@@ -39,7 +39,7 @@ class _Box:
 
 
 class Stepper:
-    """Steps `model` with the operations of one partition.
+    """Applies the operations of one partition to states of `model`. Operations are given by their index.
 
     Args:
         boxed: whether states turned out not to be hashable.
@@ -65,10 +65,10 @@ class Stepper:
         self.boxed = boxed or model.equal is not None or model.hash is not None or not _is_hashable(initial)
         self.initial = self._box(initial) if self.boxed else initial
         self.apply: Callable[[Any, int], Any] = self._step_boxed if self.boxed else self.step
-        """(state, which is a box if `boxed`, operation) -> the next state, or IMPOSSIBLE."""
+        """Like `step`, but takes and returns boxes if `boxed` is true."""
 
     def step(self, state: Any, operation: int) -> Any:
-        """The model's state after `operation`, or IMPOSSIBLE. Here states are not boxed."""
+        """Returns the state after `operation`, or IMPOSSIBLE. Both states are unboxed."""
         if self._sample:
             self._sample -= 1
             self._try_twice(state, operation)
@@ -92,7 +92,7 @@ class Stepper:
         try:
             before = copy.deepcopy(state)
             comparable = self.same(before, state)
-        except AssertionError:  # how a test's time limit interrupts a check
+        except AssertionError:  # a test's time limit interrupts a check with this exception
             raise
         except Exception:  # the state cannot be copied, so only the answers are compared
             before, comparable = state, False
@@ -114,7 +114,7 @@ class Stepper:
             )
 
     def same(self, left: Any, right: Any) -> bool:
-        """Whether two states of the model, not boxed, are equal."""
+        """Whether two unboxed states are equal."""
         equal = self.model.equal
         return left is right or bool(left == right if equal is None else equal(left, right))
 
@@ -143,7 +143,6 @@ class Stepper:
                 self._boxes += 1
 
     def unboxed(self, state: Any) -> Any:
-        """The model's state without its box."""
         return state.state if self.boxed else state
 
     def describe(self, operation: int) -> str:
@@ -156,7 +155,7 @@ class Stepper:
 
 
 def replay(stepper: Stepper, order: Iterable[int]) -> int | None:
-    """Steps through `order`: the first operation that is impossible in its turn; None if all are possible."""
+    """Applies the operations in `order`. Returns the first one that is impossible, or None if all are possible."""
     state = stepper.unboxed(stepper.initial)
     for operation in order:
         state = stepper.step(state, operation)

@@ -9,7 +9,7 @@ __all__ = ["mutex_model"]
 
 
 def mutex_model() -> Model:
-    """Locks that are free at first: `Request("acquire")` takes a free one, `Request("release")` frees a held one."""
+    """Returns the model of locks that start free. The operations are `Request("acquire")` and `Request("release")`."""
     return request_model(
         ("acquire", "release"),
         init=bool,

@@ -1,4 +1,4 @@
-"""The operations that are open at the search's current stage, in groups that the search needs, as bit masks.
+"""Tracks the operations that are open at the search's current stage, as bit masks grouped by their traits.
 
 The stage moves forward as the search makes progress, and back when it backtracks. A move costs time only for the
 operations that arrive or leave, not for all that are open. (Lists of the open operations at every stage would need
@@ -16,12 +16,12 @@ from tester.porcupine.operation_timeline import Timeline
 __all__ = ["BLIND", "CHANGING", "LOOKING", "PROBING", "WAITING", "OpenOperations"]
 
 WAITING, LOOKING, BLIND, CHANGING, PROBING = range(5)
-"""Kinds of operations, in this order: an observer that is possible in one state only; any other observer; a blind
-operation; one that changes the state in one aspect only; one without traits that would help."""
+"""The kinds of operations. WAITING: an observer that is possible in only one state. LOOKING: any other observer. BLIND:
+a blind operation. CHANGING: it changes the state in only one aspect. PROBING: it has no useful traits."""
 
 
 class OpenOperations:
-    """Masks over the slots of `timeline`. At first, no operation is open.
+    """The open operations, as bit masks over the slots of `timeline`. At first, no operation is open.
 
     Args:
         traits: the traits of each operation.
@@ -48,9 +48,9 @@ class OpenOperations:
         self._total = [each.total or each.blind for each in traits]
         self._restless = [each.restless for each in traits]
         self.operation_in = [0] * timeline.slots
-        """Slot -> the last operation in it."""
+        """For each slot, the operation that occupied it last."""
         self.waiting: dict[Any, int] = {}
-        """State -> observers that are possible only in this state."""
+        """Maps a state to the observers that are possible only in that state."""
         self.probing = 0
         """Operations that must be tried to find out whether they leave the state as it is."""
         self.blind = 0
@@ -58,13 +58,13 @@ class OpenOperations:
         self.restless = 0
         """Operations that always change the state."""
         self.idle: dict[Hashable, int] = {}
-        """Aspect -> total operations that change the state only in this aspect."""
+        """Maps an aspect to the total operations that change the state only in that aspect."""
         self.all_idle = 0
         """All operations in `idle`."""
         self.total = 0
         """Operations that are possible in every state."""
         self.effective: dict[Any, dict[int, int]] = {}
-        """Aspect, or ANY_STATE -> number in `identical` -> operations that may change the state there."""
+        """The operations that may change the state, by aspect (or ANY_STATE) and then by number in `identical`."""
 
     def arrive(self, stage: int) -> None:
         """Opens the operations that were called since the previous stage."""
@@ -89,7 +89,7 @@ class OpenOperations:
             self._toggle(index)
 
     def _toggle(self, index: int) -> None:
-        """Opens a closed operation, closes an open one."""
+        """Opens operation `index` if it is closed, and closes it if it is open."""
         bit = self._timeline.bit[index]
         kind = self.kind[index]
         if self._total[index]:

@@ -21,7 +21,7 @@ from typing import Any, TypeAlias
 __all__ = ["Operation", "Time", "Timeline", "end_of"]
 
 Time: TypeAlias = int | float
-"""A time of any clock, in any unit. All times of a history are of the same clock, and none is NaN."""
+"""A timestamp in any unit. All times of a history must come from the same clock, and none may be NaN."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,8 +33,8 @@ class Operation:
         input: the request, as the model defines it.
         call_time: when the client called.
         output: the result; None if there was none.
-        return_time: when the call returned. None: never, so the operation may have taken effect at any time since the
-            call, or not at all.
+        return_time: when the call returned. If it is None, the call never returned, so the operation may have taken
+            effect at any time since the call, or not at all.
     """
 
     client_id: Hashable
@@ -45,17 +45,17 @@ class Operation:
 
 
 def end_of(operation: Operation) -> Time:
-    """When `operation` returned; infinity if it never did."""
+    """Returns the operation's return time, or infinity if it never returned."""
     return inf if operation.return_time is None else operation.return_time
 
 
 class Timeline:
-    """Which operations are open at which stage.
+    """Divides a partition into stages, one just before each return, and records which operations are open at each.
 
     Args:
-        operations: a partition.
+        operations: the operations of the partition.
         unneeded: indices of operations to leave out: they never returned, and no linearization needs them.
-        most_pending: if given, an operation that never returned is closed when so many later ones have been called.
+        most_pending: if given, an operation that never returned is closed once this many more like it have been called.
     """
 
     def __init__(
@@ -79,15 +79,15 @@ class Timeline:
         self.order.sort(key=returns.__getitem__)
         self.stages = len(self.order)
         self.rank = [self.stages + 1] * count
-        """Operation -> the stage at which it returns; for one that never returns, a number above all stages."""
+        """For each operation, the stage at which it returns, or a number above all stages if it never returns."""
         for stage, index in enumerate(self.order):
             self.rank[index] = stage
         self.bit = [0] * count
-        """Operation -> the mask of its slot. When an operation has returned, another one gets its slot."""
+        """For each operation, the bit of its slot. A slot is reused after its operation has returned."""
         self.call_stage = [self.stages] * count
-        """Operation -> the first stage at which it is open."""
+        """For each operation, the first stage at which it is open."""
         self.arrivals: list[list[int]] = []
-        """Stage -> the operations that are open there for the first time, sorted by call."""
+        """For each stage, the operations that are open there for the first time, sorted by call."""
         if unneeded:
             by_call = [index for index in by_call if index not in unneeded]
         free: list[int] = []
@@ -108,4 +108,3 @@ class Timeline:
             self.arrivals.append(arrived)
             free.append(self.bit[returning])
         self.slots = slots
-        """How many slots there are."""

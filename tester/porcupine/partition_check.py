@@ -1,12 +1,12 @@
-"""Decides on one partition with the fastest method that works, and finds the evidence for the verdict.
+"""Checks one partition with the fastest method that works, and finds the evidence for the verdict.
 
-First comes the model's own decision. If there is none and the partition is small, the textbook search gets a small
-budget: a history of many keys is checked two to three times as fast if most of them need no more. After that comes the
-general search.
+The model's own `decide` is tried first. If it gives no verdict and the partition is small, the textbook search gets a
+small budget. A history of many keys is checked two to three times as fast if that budget is enough for most keys. The
+general search comes last.
 
-An operation that never returned may take effect at any later time, so each of them slows all the rest of the general
-search. Where there are many, a first search considers only the latest ones. If it finds no order, the full one follows.
-For a model without traits, the searches of `unknown_outcomes` take turns with it.
+An operation that never returned may take effect at any later time, so it slows the general search from its call on.
+If there are many, a first search considers only the latest ones. If that finds no order, the full search follows. For a
+model without traits, the searches of `unknown_outcomes` take turns with the general search.
 """
 
 from __future__ import annotations
@@ -27,19 +27,19 @@ __all__ = ["PartitionCheck"]
 _SMALL = 400
 """The textbook search is tried only on partitions with at most this many operations: its memory grows with them."""
 _FEW = 20
-"""It is tried only if there are at most this many clients: with more, there are too many orders to try."""
+"""The textbook search is tried only if there are at most this many clients: with more, there are too many orders."""
 _BUDGET_FACTOR, _BUDGET = 6, 50
-"""It may take `_BUDGET_FACTOR` steps of the model for each operation, and `_BUDGET` more."""
+"""The textbook search may take `_BUDGET_FACTOR` steps of the model per operation, plus `_BUDGET` steps."""
 _PREFIX_OPERATIONS, _PREFIX_BUDGET = 2_000, 5_000
-"""For an illegal partition with at most this many operations, so many steps are spent on finding for each operation the
-longest partial linearization that contains it."""
+"""If an illegal partition has at most `_PREFIX_OPERATIONS` operations, `_PREFIX_BUDGET` steps are spent on finding, for
+each operation, the longest partial linearization that contains it."""
 _MOST_PENDING, _PATIENCE = 40, 50_000
-"""The first search considers so many operations that never returned. It ends after so many configurations without
-progress."""
+"""The first search considers only the latest `_MOST_PENDING` operations that never returned. It gives up after
+`_PATIENCE` configurations without progress."""
 
 
 class PartitionCheck:
-    """One partition on its way to a verdict."""
+    """The check of one partition. It runs in slices, so that several partitions can take turns."""
 
     def __init__(self, model: Model, operations: list[Operation]) -> None:
         self.model = model
@@ -68,11 +68,11 @@ class PartitionCheck:
             self._hashing(self._start)
 
     def advance(self) -> None:
-        """Continues the general search for a while."""
+        """Runs the next slice of the search."""
         self._hashing(self._slice)
 
     def _hashing(self, work: Callable[[], None]) -> None:
-        """Does `work`. If states turn out not to be hashable, it starts over with boxed states."""
+        """Calls `work`. If states turn out to be unhashable, retries with boxed states (see `model_steps`)."""
         try:
             work()
         except TypeError:
@@ -128,7 +128,7 @@ class PartitionCheck:
         self.verdict = search.verdict
 
     def _accept(self, stepper: Stepper, order: list[int]) -> None:
-        """Accepts a linearization after the model has allowed it once more, in one go."""
+        """Stores `order` as the linearization, after replaying it on the model. Raises `ModelError` if that fails."""
         wrong = replay(stepper, order)
         if wrong is not None or not is_in_time(self.operations, order):
             where = "" if wrong is None else f" at {stepper.describe(wrong)}"
@@ -141,7 +141,7 @@ class PartitionCheck:
     # -------------------------------------------------------------- evidence for the verdict
 
     def linearization(self) -> list[int]:
-        """The linearization of a legal partition."""
+        """Returns the linearization of a legal partition. If none is known yet, it searches for one."""
         if self._order is None:
             finding = None if self.decision is None else self.decision.finding()
             if finding is None:
@@ -154,7 +154,7 @@ class PartitionCheck:
         return self._order
 
     def look_on(self, budget: int) -> None:
-        """Continues the search up to `budget` configurations."""
+        """Starts or continues the check, until there is a verdict or `budget` configurations have been explored."""
         if self.search is None:
             self.begin()
         while self.search is not None and self.verdict is CheckResult.UNKNOWN:
@@ -163,7 +163,7 @@ class PartitionCheck:
                 break
 
     def prefixes(self, budget: int) -> tuple[list[list[int]], int | None, str | None]:
-        """For an illegal or undecided partition: (partial linearizations, the culprit, the explanation)."""
+        """Returns (partial linearizations, culprit, explanation) for an illegal or undecided partition."""
         found = Prefixes(len(self.operations))
         finding = None if self.decision is None else self.decision.finding()
         if finding is not None and finding.order:
@@ -192,7 +192,7 @@ class PartitionCheck:
         return found.distinct(), stuck, explain_stuck(stepper, stuck, order)
 
     def known_evidence(self) -> tuple[list[list[int]], int | None, str | None]:
-        """As `prefixes`, for any partition, when there is no time for another step of the model."""
+        """Like `prefixes`, for any partition, but uses only what is known, since there is no time left to search."""
         finding = None if self.decision is None else self.decision.finding()
         if finding is not None:
             return [finding.order] if finding.order else [], finding.culprit, finding.explanation

@@ -1,10 +1,10 @@
-"""The model of first-in, first-out queues, which decides without a search if no value is enqueued twice.
+"""The model of first-in, first-out queues. If no value is enqueued twice, a history is decided without a search.
 
-Each value has a *stay*: its enqueue and its dequeue. Dequeues that never returned take the values that nobody got, the
-earliest call the oldest value. The history is linearizable if
+Each value has a *stay*: its enqueue and its dequeue. Values that no dequeue returned are assigned to the dequeues that
+never returned, the oldest value to the earliest call. The history is linearizable if
 
-- the stays have an order in which neither an enqueue nor a dequeue follows one that was called after its return, and
-- each dequeue that found nothing has an instant at which no value is certainly in the queue.
+- the stays can be ordered so that both their enqueues and their dequeues respect real time, and
+- each dequeue that found nothing has an instant at which the queue may have been empty.
 """
 
 from __future__ import annotations
@@ -24,7 +24,11 @@ __all__ = ["queue_model"]
 
 
 def queue_model() -> Model:
-    """Queues: `Request("enqueue", value)`, and `Request("dequeue")` with `Reply(the oldest value)`, None if empty."""
+    """Returns the model of first-in, first-out queues.
+
+    The operations are `Request("enqueue", value)` and `Request("dequeue")`. A dequeue is answered by `Reply(oldest)`,
+    or by `Reply(None)` if the queue is empty.
+    """
     return request_model(
         ("enqueue", "dequeue"),
         lambda input, _: "it enqueues nothing" if input.op == "enqueue" and input.value is None else "",
@@ -50,7 +54,7 @@ def _proof(input: Request, output: Reply) -> str:
 
 
 class _Stay(NamedTuple):
-    """A value enters between `in_from` and `in_by`, and leaves between `out_from` and `out_by`; inf: never."""
+    """A value's time in the queue. It enters in [in_from, in_by] and leaves in [out_from, out_by]; inf means never."""
 
     out_from: float
     out_by: float
@@ -61,7 +65,7 @@ class _Stay(NamedTuple):
 
 
 class _NoPlace(Exception):
-    """Its arguments are an operation, and why it has no place."""
+    """Raised with (index, reason) for an operation that cannot be placed."""
 
 
 def _decide(operations: Sequence[Operation]) -> Decision | None:
@@ -77,7 +81,7 @@ def _decide(operations: Sequence[Operation]) -> Decision | None:
 
 
 def _stays(operations: Sequence[Operation], enqueues: dict[Any, int]) -> list[_Stay]:
-    """Pairs enqueues with dequeues. It takes the dequeued values out of `enqueues`."""
+    """Pairs enqueues with dequeues, and removes the dequeued values from `enqueues`."""
     calls = [each.call_time for each in operations]
     ends = [inf if each.return_time is None else each.return_time for each in operations]
     pairs: list[tuple[int, int | None]] = []
@@ -100,7 +104,7 @@ def _stays(operations: Sequence[Operation], enqueues: dict[Any, int]) -> list[_S
 
 
 def _in_order(stays: list[_Stay]) -> list[_Stay]:
-    """Of the values that may enter next, it takes the one that can leave first."""
+    """Returns the stays in queue order. Among the values that may enter next, it picks the first that can leave."""
     waiting = sorted(stays, key=lambda stay: stay.in_from, reverse=True)
     ready: list[_Stay] = []
     order: dict[_Stay, None] = {}
@@ -118,7 +122,7 @@ def _in_order(stays: list[_Stay]) -> list[_Stay]:
 
 
 def _empty_instants(operations: Sequence[Operation], stays: list[_Stay]) -> list[tuple[float, int]]:
-    """(instant, operation) of each dequeue that found nothing, sorted."""
+    """Returns a sorted list of (instant, operation) for the dequeues that found the queue empty."""
     starts, ends = [-inf], [-inf]  # of the open intervals in which the queue is certainly not empty
     for start, end in sorted((stay.in_by, stay.out_from) for stay in stays if stay.in_by < stay.out_from):
         if start < ends[-1]:
@@ -137,7 +141,10 @@ def _empty_instants(operations: Sequence[Operation], stays: list[_Stay]) -> list
 
 
 def _linearization(stays: list[_Stay], empty: list[tuple[float, int]]) -> list[int]:
-    """A value enters only after the last instant without values before which it cannot leave."""
+    """Merges the stays and the dequeues that found the queue empty into one order.
+
+    A value that cannot leave by the instant of such a dequeue enters only after it.
+    """
     placed: list[tuple[float, int]] = []
     entered = left = -inf
     passed = 0

@@ -1,8 +1,8 @@
 """Ready-made models: a versioned key/value store, registers, and a store of strings.
 
-kv_model()             get, put at a version          decides on each key exactly, in O(n log n)
-register_model()       read, write                    decides on many registers at once, and searches the others
-cas_register_model()   read, write, compare-and-set   the same
+kv_model()             get, put at a version          decides each key without a search, in O(n log n)
+register_model()       read, write                    decides many histories without a search, and searches the rest
+cas_register_model()   read, write, compare-and-set   like register_model
 string_kv_model()      get, put, append               searches each key
 """
 
@@ -48,7 +48,7 @@ class KvInput:
     Attributes:
         op: "get" or "put".
         value: the value to put.
-        version: put only if the key is at this version; 0: only if the key does not exist.
+        version: the version that a put expects the key to have; 0 if the key must not exist.
     """
 
     op: str
@@ -74,7 +74,7 @@ class KvOutput:
 
 
 def kv_model() -> Model:
-    """A store whose keys have versions: a put names the version that it replaces, and the key's version rises by one.
+    """Returns the model of a store with versioned keys. A put names the version that it expects, and raises it by 1.
 
     A get of a missing key returns NO_KEY. A put is refused if the key is at another version: with NO_KEY if the key is
     missing, else with VERSION. Both are final. For a MAYBE that may take effect after its return, see `with_late_puts`.
@@ -212,12 +212,12 @@ class RegisterOutput:
 
 
 def register_model(initial: Any = None) -> Model:
-    """Registers that hold `initial` at first, with reads and writes."""
+    """Returns the model of registers with reads and writes. Each register starts with the value `initial`."""
     return _register_model(initial, ("read", "write"))
 
 
 def cas_register_model(initial: Any = None) -> Model:
-    """Registers that hold `initial` at first, with reads, writes and compare-and-set."""
+    """Returns the model of registers with reads, writes and compare-and-set. Each starts with the value `initial`."""
     return _register_model(initial, ("read", "write", "cas"))
 
 
@@ -331,7 +331,7 @@ class StringKvOutput:
 
 
 def string_kv_model() -> Model:
-    """A store of strings with get, put and append. Each string is "" at first."""
+    """Returns the model of a store of strings with get, put and append. Each string starts empty."""
     return Model(
         init=str,
         step=_step_string,

@@ -1,9 +1,9 @@
-"""The model of sets that only grow, which decides without a search.
+"""The model of sets that only grow. Its histories are decided without a search.
 
-What reads find must form a chain, each set within the next. That fixes the order, and each operation takes the earliest
-instant that is left for it:
+The sets that the reads return must form a chain, each a subset of the next. That fixes the order below, in which each
+operation gets the earliest possible instant:
 
-    adds of the first set | its reads | adds of what the second has more | its reads | … | adds that no read saw
+    adds of the first set | its reads | adds of the second set's new elements | its reads | … | adds that no read saw
 """
 
 from __future__ import annotations
@@ -20,8 +20,11 @@ __all__ = ["set_model"]
 
 
 def set_model() -> Model:
-    """Sets that are empty at first: `Request("add", element)`, and `Request("read")` with `Reply(all elements)`."""
-    numbers: dict[Any, int] = {}  # a state has a bit for each element: to copy a set at each add would take too long
+    """Returns the model of sets that start empty and only grow.
+
+    The operations are `Request("add", element)`, and `Request("read")`, which is answered by `Reply(all_elements)`.
+    """
+    numbers: dict[Any, int] = {}  # a state is a bit mask of elements, since copying a set at each add is too slow
 
     def step(state: int, input: Request, output: Reply | None) -> tuple[bool, int]:
         if input.op == "add":

@@ -7,36 +7,35 @@ operation can have one of two marks:
 
 - *Used*: it has been linearized by a step that changed the state.
 - *Credited*: since its call there was a moment at which it could have taken effect unnoticed. Either it would have left
-  the state as it was, or it is total and a blind operation came right after it and hid its effect. Credit is enough for
-  the operation to return. Until then, a step may still use it. An observer cannot be used, so credit settles it. An
-  operation that never returned has credit from the start, since it may not have taken effect at all.
+  the state as it was, or it is total and a blind operation came right after it and hid its effect. A credited operation
+  may return, and until then a step may still use it. An observer is never used, so it only needs credit. An operation
+  that never returned has credit from the start, since it may not have taken effect at all.
 
-At each stage, one operation is about to return. If it is used or credited, the search goes on to the next stage. If
-not, it takes steps until the operation is.
+At each stage, one operation is about to return. If it is used or credited, the search goes on to the next stage.
+Otherwise the search takes steps until that operation has a mark. `Traits` defines *observer*, *total* and *blind*.
 
 The search is complete. In any linearization, assign to each operation the earliest stage at which it, or any operation
 after it in the order, returns. By then all these operations are open, and within a stage the search tries every order
 of steps. Credit is complete because it is given whenever a state is reached and whenever an operation is called.
 
-The search leaves out:
+The search skips:
 
 1. Configurations that were explored before, or are *dominated* by an earlier one: that one has the same stage and
    state, and each open operation has the same mark there or is credited there. With credit, an operation can do
    everything that it can do when it is used or has no mark.
-2. Of identical operations (same input, same output) without credit, all but the one that returns first: in any
-   completion that uses a later one, the two can change places. An operation with credit is left out too if an identical
-   one without credit returns earlier. The reverse does not hold: using the one with credit would still leave the other
-   one without.
-3. A blind operation, if no open operation gains from the state that it leads to, no open operation could change that
-   state, and its own return is not due. The next step after it would either be blind too and hide it, and then it has
-   credit because it is total. Or the stage would end, and then it can be taken at the next stage with the same result.
+2. All but the first to return among identical operations (same input, same output) without credit. In any completion
+   that uses a later one, the two can change places. A credited operation is skipped too if an identical one without
+   credit returns earlier. The reverse does not hold: after using the credited one, the other would still lack credit.
+3. A blind operation whose return is not due, if no open operation gains from its resulting state or could change that
+   state. Either the next step would be blind too, which hides the operation and so gives it credit. Or the stage would
+   end, and the operation can be taken at the next stage with the same result.
 4. Using a credited blind operation at its return, if no later operation looks for its state and no later operation is
    *choosy* (neither total nor possible in only one state). Staying in the current state then allows everything that
    the step would allow.
 5. Steps that `Foresight` calls hopeless. States that do not matter any more count as one state.
 
 The memo of explored configurations helps only while there are alternatives on the stack, so it is emptied when there
-are none. Configurations are immutable and stand on an explicit stack, so there is no recursion.
+are none. Configurations are immutable and are kept on an explicit stack, so there is no recursion.
 """
 
 from __future__ import annotations
@@ -54,13 +53,13 @@ from tester.porcupine.operation_timeline import Timeline
 __all__ = ["StageSearch", "identical", "traits_of"]
 
 _Path: TypeAlias = "tuple[_Path, int, int] | None"
-"""The steps that changed the state, last first: (the steps before, stage, operation)."""
+"""A linked list of the steps that changed the state, newest first: (the earlier steps, stage, operation)."""
 
 _Configuration: TypeAlias = "tuple[int, int, Any]"
 """(used, credited, state). The stage is known from the context."""
 
 _LET_GO = -1
-"""Stands for a choice that is no step: let the operation return by its credit."""
+"""A special candidate that takes no step: the operation simply returns, since it has credit."""
 _PAUSE = 500
 """The search pauses after this many configurations."""
 
@@ -68,7 +67,7 @@ _NO_TRAITS = Traits()
 
 
 def traits_of(stepper: Stepper) -> list[Traits]:
-    """The model's traits of each operation; empty traits if the model has none."""
+    """Returns the traits of each operation. They are empty if the model defines no traits."""
     traits, operations = stepper.model.traits, stepper.operations
     if traits is None:
         return [_NO_TRAITS] * len(operations)
@@ -76,18 +75,18 @@ def traits_of(stepper: Stepper) -> list[Traits]:
 
 
 class StageSearch:
-    """A search of one partition. After `run`, `order` and `stuck` are known.
+    """The general search of one partition. Exhaust `run`, then read `verdict`, `order` and `stuck`.
 
     Args:
-        look_ahead: skip steps that `Foresight` calls hopeless. Without it, the search explores more, and `stuck` is
-            exact.
-        most_pending: see `Timeline`. With it, only the verdict OK is certain.
+        look_ahead: whether to skip steps that `Foresight` calls hopeless. If False, the search explores more, but
+            `stuck` is exact.
+        most_pending: see `Timeline`. If it is given, only the verdict OK is reliable.
 
     Attributes:
         verdict: UNKNOWN until the search has ended.
         stuck: the operation at whose return the longest order ended; None if the partition is legal.
-        configurations: how many have been explored.
-        last_progress: how many had been explored when the search last came further than before.
+        configurations: how many configurations have been explored.
+        last_progress: the value of `configurations` when the search last reached a new stage.
     """
 
     def __init__(
@@ -112,7 +111,7 @@ class StageSearch:
         self.timeline = Timeline(operations, unneeded, most_pending=most_pending)
         self.traits = traits
         self.foresight = None if model.foresight is None or stepper.boxed else model.foresight(self.timeline)
-        # Traits name states without boxes. A state's box may be dropped and made anew, so they cannot be compared.
+        # Traits refer to unboxed states, and a state's box may be dropped and recreated, so the two cannot be compared.
         self._trusted = not stepper.boxed
         self._aspect = None if stepper.boxed else model.aspect
         self._look_ahead = look_ahead
@@ -121,7 +120,7 @@ class StageSearch:
         self._constant: dict[int, Any] = {}
 
     def run(self) -> Iterator[None]:
-        """Runs the search. It pauses from time to time, and ends when there is a verdict."""
+        """Runs the search as a generator, which yields from time to time and ends when there is a verdict."""
         timeline, stepper = self.timeline, self.stepper
         if not timeline.stages:
             self.verdict = CheckResult.OK
@@ -188,7 +187,7 @@ class StageSearch:
                 stepper.forget([state, stepper.initial, *self._constant.values()])
             if not stack or memo.admits(stage, state, used, credited):
                 candidates = self._candidates(stage, used, credited, state)
-                if undecided:  # its credit is enough to return, but using it is a choice too
+                if undecided:  # the operation may return on its credit, but a step could also use it
                     candidates.append(_LET_GO)
                 if candidates:
                     stack.append((stage, used, credited, state, path, candidates))
@@ -218,7 +217,7 @@ class StageSearch:
             used, credited, state = after
 
     def _enter(self, stage: int, used: int, credited: int, state: Any) -> tuple[int, Any]:
-        """(credited, state) after moving on to `stage`, where the state may not matter any more and calls arrive."""
+        """Moves on to `stage` and returns the new (credited, state). The state is merged if it no longer matters."""
         foresight = self.foresight
         self._opened.advance(stage - 1)
         if foresight is not None and state is not foresight.nowhere and not foresight.matters(stage, state):
@@ -227,7 +226,7 @@ class StageSearch:
         return self._greet(stage, state, credited) if self.timeline.arrivals[stage] else credited, state
 
     def _candidates(self, stage: int, used: int, credited: int, state: Any) -> list[int]:
-        """The operations that may take the next step. The one that returns first comes last, so it is tried first."""
+        """Returns the operations that may take the next step. The earliest to return is last, to be popped first."""
         opened, rank = self._opened, self.timeline.rank
         operation_in = opened.operation_in
         aspect = state if self._aspect is None else self._aspect(state)
@@ -251,7 +250,7 @@ class StageSearch:
         return candidates
 
     def _step(self, stage: int, used: int, credited: int, state: Any, index: int) -> _Configuration | None:
-        """The configuration after a step of `index`; None if the step is impossible or need not be explored."""
+        """Returns the configuration after operation `index`, or None if that step is impossible or can be skipped."""
         opened, foresight = self._opened, self.foresight
         bit = self.timeline.bit[index]
         used |= bit
@@ -279,7 +278,7 @@ class StageSearch:
         return used, credited, after
 
     def _first(self, mask: int) -> int:
-        """The operation of the set `mask` that returns first; -1 if the set is empty."""
+        """Returns the operation in `mask` with the earliest return, or -1 if the mask is empty."""
         rank, operation_in = self.timeline.rank, self._opened.operation_in
         best = -1
         while mask:
@@ -291,12 +290,12 @@ class StageSearch:
         return best
 
     def merged(self, stage: int, state: Any) -> Any:
-        """`state`, or the one state that stands for all that do not matter any more."""
+        """Returns `state`, or the placeholder `Foresight.nowhere` if the state no longer matters at `stage`."""
         foresight = self.foresight
         return state if foresight is None or foresight.matters(stage, state) else foresight.nowhere
 
     def _settle(self, stage: int, state: Any, used: int, credited: int) -> int:
-        """`credited`, with credit added for open operations that leave the state just reached as it is."""
+        """Returns `credited` plus the open operations that would leave the newly reached `state` unchanged."""
         opened = self._opened
         if opened.waiting:
             credited |= opened.waiting.get(state, 0)
@@ -314,7 +313,7 @@ class StageSearch:
         return credited
 
     def _greet(self, stage: int, state: Any, credited: int) -> int:
-        """`credited`, with credit added for newly called operations that leave `state` as it is."""
+        """Returns `credited` plus the newly called operations that would leave `state` unchanged, or never return."""
         timeline, opened = self.timeline, self._opened
         for index in timeline.arrivals[stage]:
             bit = timeline.bit[index]
@@ -345,7 +344,7 @@ class StageSearch:
         )
 
     def _gains(self, state: Any, used: int, credited: int) -> bool:
-        """Whether an open operation gains from `state`, or could change it."""
+        """Whether reaching `state` could give credit to an open operation, or one of them could change that state."""
         opened = self._opened
         if opened.waiting.get(state, 0) & ~credited:
             return True
@@ -373,7 +372,7 @@ class StageSearch:
         self._deepest, self._deepest_path = self.timeline.stages, path
 
     def order(self) -> list[int]:
-        """The linearization, or the longest part that was found. Operations that never returned may be missing."""
+        """Returns the linearization, or the longest prefix found. Operations that never returned may be missing."""
         steps: list[tuple[int, int]] = []
         path = self._deepest_path
         while path is not None:
@@ -384,12 +383,11 @@ class StageSearch:
 
 
 def _without_states(traits: Traits) -> Traits:
-    """`traits` without those that name a state."""
     return Traits(observer=traits.observer, total=traits.total, blind=traits.blind, restless=traits.restless)
 
 
 def identical(stepper: Stepper, traits: list[Traits], constant: dict[int, Any]) -> list[int]:
-    """A number for each operation. Two operations with the same number differ only in their times."""
+    """Returns a group number for each operation. Operations with the same number differ only in their times."""
     numbers: dict[Any, int] = {}
     found = []
     for index, operation in enumerate(stepper.operations):

@@ -1,4 +1,4 @@
-"""Ends a check in time, whatever a step of its model costs: the clock is read before each one."""
+"""Enforces a check's timeout. The clock is read before each step of the model, since a step may be slow."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ _GRACE_SHARE, _LEAST_GRACE_S = 0.1, 0.05
 
 _Result = TypeVar("_Result")
 _DEADLINE: ContextVar[float] = ContextVar("deadline", default=inf)
-"""The deadline of the model's own decision that is running."""
+"""The deadline for the running call of `Model.decide` or `Model.contradiction`."""
 
 
 class OutOfTime(BaseException):
-    """Raised in place of a step. It is no `Exception`, which would be taken for a fault of the model."""
+    """Raised when a check's deadline has passed. It is not an `Exception`, which would be blamed on the model."""
 
 
 def check_time() -> None:
-    """Raises `OutOfTime` if the check's time is over. A model's own search calls it, since it takes no steps."""
+    """Raises `OutOfTime` if the deadline has passed. A model's own search must call it, since it bypasses `step`."""
     if monotonic() >= _DEADLINE.get():
         raise OutOfTime
 
 
 class TimeLimit:
-    """A limit of `seconds` from now; None: no limit."""
+    """A deadline that is `seconds` from now. With None there is no deadline."""
 
     def __init__(self, seconds: float | None) -> None:
         self._seconds = inf if seconds is None else seconds
@@ -43,19 +43,19 @@ class TimeLimit:
 
     @property
     def left(self) -> float | None:
-        """The seconds that are left; None without a limit."""
+        """The seconds until the deadline, or None if there is no deadline."""
         return None if self._deadline == inf else max(0.0, self._deadline - monotonic())
 
     def at_most(self, seconds: float) -> float:
-        """`seconds`, or what is left if that is less."""
+        """Returns `seconds`, capped at the time that remains until the deadline."""
         return max(0.0, min(seconds, self._deadline - monotonic()))
 
     def add_grace(self) -> None:
-        """Leaves at least a little time from now on, to say what was found."""
+        """Extends the deadline if necessary, so that a little time remains to collect the evidence."""
         self._deadline = max(self._deadline, monotonic() + max(self._seconds * _GRACE_SHARE, _LEAST_GRACE_S))
 
     def watched(self, model: Model | NondeterministicModel) -> Model:
-        """`model`, whose steps, comparisons and calls of `check_time` raise `OutOfTime` once the time is over."""
+        """Wraps `model` so that its steps, comparisons and calls of `check_time` raise `OutOfTime` at the deadline."""
         if self._deadline < inf:
             model = replace(model, step=self._step(model.step), equal=model.equal and self._equal(model.equal))
             if isinstance(model, Model):

@@ -1,7 +1,7 @@
-"""A graph of events that grows edge by edge, and rejects an edge that leaves no order.
+"""A graph of events that grows edge by edge, and rejects an edge that would make every order impossible.
 
-Each node has an interval. It happens no earlier than the latest start among the nodes that lead to it. There is an
-order as long as the graph has no cycle, and that instant is within each node's interval.
+Each node has an interval, and happens no earlier than the latest start among the nodes that lead to it. An order exists
+as long as the graph has no cycle, and that earliest instant lies within each node's interval.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ Step = tuple[int, int]
 
 
 class TimedGraph:
-    """Nodes are numbered from 0. Each edge has a label, by which the caller knows why it is there."""
+    """A graph whose nodes have time intervals and are numbered from 0. An edge's label records why it was added."""
 
     def __init__(self, starts: list[Time], ends: list[Time]) -> None:
         self.earliest = starts
@@ -28,11 +28,11 @@ class TimedGraph:
         self._ends = ends
         self._after: list[list[Step]] = [[] for _ in starts]
         self._causes: dict[int, Step | None] = {}
-        """A node that is later than its start -> the predecessor that delays it."""
+        """For each node that cannot happen at its own start, the predecessor that delays it."""
         self._added: list[int] = []
-        """The first node of each edge, in the order in which they were added."""
+        """The source node of each edge, in the order in which the edges were added."""
         self._delays: list[tuple[int, Time, Step | None]] = []
-        """Each delayed node, with its instant and its cause before the delay."""
+        """The undo log of delays: each delayed node, with its previous instant and its previous cause."""
 
     def add_node(self, start: Time, end: Time) -> int:
         self.earliest.append(start)
@@ -41,7 +41,7 @@ class TimedGraph:
         return len(self._after) - 1
 
     def add_edge(self, first: int, second: int, label: int = KNOWN) -> list[Step]:
-        """Adds an edge and returns []. If that leaves no order, it changes nothing and returns the path to blame."""
+        """Adds an edge and returns []. If the edge would allow no order, rejects it and returns the path to blame."""
         earliest, instant = self.earliest, self.earliest[first]
         if earliest[second] <= instant:
             parents, reached = {second: (first, label)}, [second]
@@ -61,7 +61,7 @@ class TimedGraph:
         return []
 
     def _path(self, last: int, first: int, parents: dict[int, Step]) -> Iterator[Step]:
-        """Goes back from `last` to `first`. Unless that is a cycle, it goes on to the node that starts too late."""
+        """Yields the path back from `last` to `first`. Unless that is a cycle, continues to the cause of the delay."""
         yield last, KNOWN
         yield (step := parents[last])
         while step[0] != first:
@@ -70,7 +70,7 @@ class TimedGraph:
             yield (step := cause)
 
     def mark(self) -> tuple[int, int]:
-        """The present state, for `undo`."""
+        """Returns a checkpoint for `undo`."""
         return len(self._added), len(self._delays)
 
     def undo(self, mark: tuple[int, int]) -> None:
@@ -82,7 +82,7 @@ class TimedGraph:
             self.earliest[node], self._causes[node] = instant, cause
 
     def latest(self) -> list[Time]:
-        """The last instant at which each node can happen."""
+        """Returns, for each node, the last instant at which it can happen."""
         latest = list(self._ends)
         for node in reversed(self.order()):
             for later, _ in self._after[node]:
@@ -90,7 +90,7 @@ class TimedGraph:
         return latest
 
     def order(self) -> list[int]:
-        """All nodes, in an order that agrees with the edges and the intervals."""
+        """Returns all nodes in an order that respects the edges and the intervals."""
         waits = [0] * len(self._after)
         for steps in self._after:
             for later, _ in steps:

@@ -1,4 +1,4 @@
-"""The requests to a store with transactions, and what each answer claims about versions."""
+"""The requests to a store with transactions, and the claims that their answers make about the keys' versions."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ ENDINGS = {
     "put": ("OK", "NO_KEY", "VERSION", "MAYBE"),
     "commit": ("COMMITTED", "STALE", "CONFLICT"),
 }
-"""op -> what `KvOutput.err` may be."""
+"""The possible values of `KvOutput.err` for each op."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,11 +23,11 @@ class TxnInput:
 
     Attributes:
         op: "get", "put" or "commit".
-        key: of a get or a put.
-        value: of a put.
-        version: of a put, as in `KvInput`.
-        expected: of a commit, (key, version) for each of its keys.
-        writes: of a commit, (key, value) for some of these keys.
+        key: the key of a get or a put.
+        value: the value that a put writes.
+        version: the version that a put expects, as in `KvInput`.
+        expected: a commit's (key, version) pairs, one for each of its keys.
+        writes: a commit's (key, value) pairs, for some of the keys in `expected`.
     """
 
     op: str
@@ -44,14 +44,14 @@ class TxnInput:
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """What an operation says about the instant at which it took effect.
+    """The state of the keys at the instant when an operation took effect, according to its request and its answer.
 
     Attributes:
-        versions: key -> the version that it had then.
-        values: key -> the value that it had then, where that was read.
-        writes: key -> its next value.
-        is_refused: the claim is the opposite: some key had another version than `versions` says.
-        may_be_refused: nobody knows whether it is.
+        versions: the version of each key at that instant.
+        values: the value of each key at that instant, if the operation read it.
+        writes: the new value of each key that the operation writes.
+        is_refused: the operation was refused, so the claim is negated: some key did not have its version in `versions`.
+        may_be_refused: it is unknown whether the operation was refused.
     """
 
     versions: Mapping[str, int] = field(default_factory=dict)
@@ -62,7 +62,7 @@ class Claim:
 
 
 def claim_of(input: TxnInput, output: KvOutput | None) -> Claim:
-    """The claim of an operation; `output` is None if it never returned."""
+    """Returns the claim of an operation. `output` is None if the operation never returned."""
     err, key = None if output is None else output.err, input.key or ""
     if err == "CONFLICT":
         return Claim()

@@ -11,7 +11,7 @@ __all__ = ["multi_register_model"]
 
 
 def multi_register_model(initial: Any = None) -> Model:
-    """Registers that hold `initial` at first.
+    """Returns the model of registers that transactions read and write. Each starts with the value `initial`.
 
     A transaction is `Request("txn", (("write", "x", 1), ("read", "y", None)))`. Its `Reply` has the same steps, with
     the values that were read.

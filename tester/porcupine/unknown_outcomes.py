@@ -1,4 +1,4 @@
-"""Searches a partition in which many operations never returned, for a model of which only the step is known.
+"""Searches a partition in which many operations never returned, for a model that has no traits to guide the search.
 
 Such an *unknown* operation may take effect at any time after its call, or never. A depth-first search therefore tries
 all subsets of them, in all orders. The two searches here try short sequences before long ones, and skip the rest:
@@ -8,9 +8,9 @@ all subsets of them, in all orders. The two searches here try short sequences be
 2. Of identical unknown operations, only the earliest that is still unused is tried. None of them has to return, so
    they can change places in any linearization.
 
-    Dive     goes ahead on the operations that returned. Where it is stuck, it tries the simplest explanations first:
-             few unknown operations, recent ones, not far back. It finds a linearization soon.
-    Sweep    finishes each stage (see `operation_timeline`) before the next. It refutes with the least work.
+    Dive     advances with the operations that returned. Where it is stuck, it tries the simplest explanations first:
+             few unknown operations, recent ones, and little backtracking. It is fast at finding a linearization.
+    Sweep    finishes each stage (see `operation_timeline`) before the next. It is fast at proving that there is none.
 
 Both are exact. If unknown operations overwrite each other, like writes, a refutation takes a number of steps that is
 quadratic in the history's length. If each order of them leads to another state, as with appends, it is exponential.
@@ -38,13 +38,13 @@ _MOST_STEPS, _MOST_CONFIGURATIONS = 2_000_000, 300_000
 
 
 class StateGraph:
-    """The states of one partition by number, and the steps between them. The model takes each step only once.
+    """Numbers the states of one partition and caches the steps between them, so the model takes each step only once.
 
     Attributes:
-        timeline: of the operations that returned.
-        open: stage -> those of them that are open there. The one that returns first comes last.
-        groups: the unknown operations, identical ones together. The groups and their members are sorted by call.
-        called: stage -> how many groups have a member that was called by then.
+        timeline: the timeline of the operations that returned.
+        open: for each stage, the open operations of `timeline`. The one that returns first comes last.
+        groups: the unknown operations, in groups of identical ones. The groups and their members are sorted by call.
+        called: for each stage, how many groups have a member that was called by then.
         steps: how many steps the model has taken.
     """
 
@@ -74,7 +74,7 @@ class StateGraph:
         self._rows: defaultdict[int, list[int]] = defaultdict(list)
 
     def after(self, state: int, operation: int) -> int:
-        """The state after `operation`; `_NO_STATE` if it is impossible."""
+        """Returns the number of the state after `operation`, or `_NO_STATE` if the operation is impossible."""
         following, kind = self._following[state], self._kind[operation]
         number = following.get(kind)
         if number is None:
@@ -86,13 +86,13 @@ class StateGraph:
         return number
 
     def row(self, state: int, stage: int) -> list[int]:
-        """For each group that was called by `stage`, the state after one of its members."""
+        """Returns the state that follows `state` for each group of unknown operations that was called by `stage`."""
         row, called = self._rows[state], self.called[stage]
         row += [self.after(state, group[0][0]) for group in self.groups[len(row) : called]]
         return row[:called]
 
     def unused(self, group: int, stage: int, used: int) -> tuple[int, int] | None:
-        """(operation, bit) of the first member of `group` that is not in `used`, if it was called by `stage`."""
+        """Returns (operation, bit) for the first unused member of `group`, or None if none was called by `stage`."""
         for index, bit in self.groups[group]:
             if not used & bit:
                 return (index, bit) if self._calls[index] <= self._ends[stage] else None
@@ -104,8 +104,8 @@ class _Configuration(NamedTuple):
 
     Attributes:
         stage: all operations that return before it are linearized, and the one that returns at it is not.
-        done: the slots of the open operations that are linearized.
-        used: the bits of the unknown operations that are.
+        done: a bit mask of the slots of the open operations that are linearized.
+        used: a bit mask of the unknown operations that are linearized.
         operation, before: the last operation, and the configuration before it.
     """
 
@@ -118,17 +118,17 @@ class _Configuration(NamedTuple):
 
 
 class _Search:
-    """What both searches share: the steps from a configuration, and dominance.
+    """The base class of `Dive` and `Sweep`. It takes the steps from a configuration, and skips dominated results.
 
     Attributes:
-        verdict: UNKNOWN until the search has ended, and if it has given up.
+        verdict: UNKNOWN until the search has ended. It stays UNKNOWN if the search gives up.
         deepest: the first configuration that reached the latest stage.
     """
 
     most_states: int
-    """It gives up when the graph has more."""
+    """The search gives up when the graph has more states than this."""
     turn: int
-    """It pauses after so many configurations and steps of the model."""
+    """The search pauses after this much work, counted as configurations plus steps of the model."""
 
     def __init__(self, graph: StateGraph) -> None:
         self.graph = graph
@@ -142,11 +142,10 @@ class _Search:
         self._run = self._turns()
 
     def advance(self) -> None:
-        """Continues the search for a while."""
         next(self._run, None)
 
     def order(self) -> list[int]:
-        """The linearization, or the longest part that was found."""
+        """Returns the linearization, or the longest prefix that was found."""
         order, at = [], self.deepest
         while at.before is not None:
             order.append(at.operation)
@@ -172,18 +171,17 @@ class _Search:
         self._least.clear()
 
     def _add(self, at: _Configuration) -> None:
-        """Queues a configuration."""
         raise NotImplementedError
 
     def _explore(self, *entry: Any) -> None:
-        """Takes the steps that an entry of the queue stands for."""
+        """Takes the steps for one entry of the queue."""
         raise NotImplementedError
 
     def _is_dominated(self, at: _Configuration) -> bool:
         return at.used not in self._least[at.stage][at.done, at.state]
 
     def _step_known(self, at: _Configuration) -> None:
-        """Tries each open operation that returns."""
+        """Tries a step from `at` with each open operation that has a known outcome."""
         graph, timeline = self.graph, self.graph.timeline
         bits, order = timeline.bit, timeline.order
         for index in graph.open[at.stage]:
@@ -217,20 +215,24 @@ class _Search:
 class Dive(_Search):
     """Explores the configuration with the lowest cost first.
 
-    The cost is about the logarithm of the number of explanations that are as simple. It grows with the distance from
-    the deepest stage, and with each unknown operation and its age. A configuration that gets further than all others
-    has explained what held them up, so its cost is 0 again.
+    The cost is roughly the logarithm of the number of equally simple explanations. It grows with the distance from the
+    deepest stage, and with each unknown operation and its age. A configuration that gets further than all others has
+    explained what blocked them, so its cost is reset to 0.
     """
 
     most_states, turn = 100_000, 1_000
     _spent = 0
-    """The cost of the unknown operations that lead to the configurations which are added now."""
+    """The cost of the unknown operations on the path to the configuration that is being explored."""
 
     def _add(self, at: _Configuration) -> None:
         self._push(at, 0 if at is self.deepest else self._spent, None)
 
     def _push(self, at: _Configuration, spent: int, tried: int | None) -> None:
-        """Queues the steps of the known operations, or else of the groups that are next after the latest `tried`."""
+        """Queues the next steps from `at`.
+
+        If `tried` is None, these are the steps of the known operations. Otherwise the `tried` newest groups of unknown
+        operations have been tried, and older groups are next.
+        """
         heappush(self._queue, (self._cost(at, spent), -at.stage, next(self._sequence), at, spent, tried))
 
     def _cost(self, at: _Configuration, spent: int) -> int:
@@ -273,7 +275,7 @@ class Sweep(_Search):
             return
         self._step_known(at)
         row, before = self.graph.row(at.state, stage), at.before
-        # A step that has the same result without the unknown operation before it leads to a dominated configuration.
+        # Skip a step that has the same result without the previous unknown operation: its configuration is dominated.
         without = None if before is None or before.used == at.used else self.graph.row(before.state, stage)
         if row != without:
             for group, state in enumerate(row):

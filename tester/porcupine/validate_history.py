@@ -1,4 +1,4 @@
-"""Checks that a history is possible before it is judged: times, clients, and the model's own conditions."""
+"""Checks that a history is well-formed before it is judged: its times, its clients and the model's own conditions."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ def validate_history(
     """Checks the times and clients of `history`, and calls the model's `validate`.
 
     Args:
-        clients: the only client ids that are allowed; None: any.
-        anonymous: whether the history does not tell its clients apart, so that their ids mean nothing.
+        clients: if given, the only client ids that are allowed.
+        anonymous: whether the client ids mean nothing, so that the operations of one id may overlap.
 
     Raises:
         HistoryError: names the first wrong operation by its number in `history` and its description.
@@ -40,9 +40,9 @@ def validate_history(
 
 
 def _looks_right(history: Sequence[Operation], anonymous: bool) -> bool:
-    """A quick check: True means that the history is right, False that `_find_fault` must look closely.
+    """Returns True if the times and clients are certainly valid, and False if `_find_fault` must look closely.
 
-    It makes a single pass, since a long history does not fit into a processor's caches. Comparisons with NaN are False.
+    It makes a single pass, since a long history does not fit into the CPU's caches. A NaN fails every comparison.
     """
     before: Any = -inf
     busy_until: dict[Any, Any] = {}
@@ -124,7 +124,7 @@ def _fault(model: Model, history: Sequence[Operation], index: int, wrong: str) -
 
 
 def operations_of_events(events: Iterable[Event]) -> list[Operation]:
-    """The operations of a history of events, in the order of their calls. Their times are the events' positions.
+    """Pairs calls with returns, and returns the operations in call order. Their times are the events' positions.
 
     Raises:
         HistoryError: an operation was called twice, or returned twice, without a call, or to another client.

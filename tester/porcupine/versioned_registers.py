@@ -1,4 +1,4 @@
-"""The models of keys with versions as etcd and Consul have them. A key that does not exist is None at version 0."""
+"""Models of the versioned keys of etcd and Consul. A key that does not exist has the value None and version 0."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ __all__ = ["consul_model", "etcd_model"]
 
 
 def etcd_model() -> Model:
-    """Keys whose version rises by one with each change, as etcd's `version` does.
+    """Returns the model of keys whose version rises by one with each change, like etcd's `version`.
 
-    The ops are "read", "write", and "cas", which writes if the key has the value `expected`. A `Reply` may say the
-    version that was read or made.
+    The ops are "read", "write", and "cas", which writes if the key has the value `expected`. A `Reply` may include the
+    version that was read or created.
     """
     return _model(
         _made_or_found,
@@ -29,10 +29,10 @@ def etcd_model() -> Model:
 
 
 def consul_model() -> Model:
-    """Keys whose version rises by any amount with each change, as Consul's `ModifyIndex` and etcd's `mod_revision` do.
+    """Returns the model of keys whose version rises by any amount with each change.
 
-    The ops are "read", "write", and "cas", which writes if the key has the version `expected`. A `Reply` may say the
-    version that was read or made.
+    Consul's `ModifyIndex` and etcd's `mod_revision` are such versions. The ops are "read", "write", and "cas", which
+    writes if the key has the version `expected`. A `Reply` may include the version that was read or created.
     """
     return _model(
         lambda each: each.input.expected if each.input.op == "cas" and each.output.ok else _made_or_found(each),
@@ -55,7 +55,7 @@ def _model(found: Callable[[Operation], int | None], *, expects_versions: bool =
     def traits(input: Request, output: Reply | None) -> Traits:
         if input.op == "read" and output is None:
             return Traits(observer=True, total=True)
-        # Where versions have gaps, looking at a key changes what the state knows of it.
+        # If versions can have gaps, even a read changes the state: it narrows down the key's version.
         return Traits(observer=not expects_versions and (input.op == "read" or not (output is None or output.ok)))
 
     return request_model(
@@ -68,7 +68,7 @@ def _model(found: Callable[[Operation], int | None], *, expects_versions: bool =
 
 
 def _made_or_found(operation: Operation) -> int | None:
-    """The highest version that the key can have had before `operation`, by its answer."""
+    """Returns the highest version that the key can have had before `operation`, or None if the answer has no hint."""
     version: int | None = operation.output.version if operation.output.ok else None
     return version if version is None or operation.input.op == "read" else version - 1
 
@@ -85,7 +85,7 @@ def _step_etcd(state: tuple[int, Any], input: Request, output: Reply | None) -> 
 
 
 class _Key(NamedTuple):
-    """A key. Until an answer tells its version, that is `version` or a later one, and none of `excluded`."""
+    """The state of a key. Unless `is_known`, its real version is `version` or higher, and not in `excluded`."""
 
     version: int
     value: Any
@@ -98,7 +98,7 @@ class _Key(NamedTuple):
         )
 
     def without(self, version: int) -> _Key:
-        """The key, now that its version is not `version`."""
+        """Returns the state after learning that the key's version is not `version`."""
         if self.is_known or version < self.version:
             return self
         least, excluded = self.version, self.excluded | {version}

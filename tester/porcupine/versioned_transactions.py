@@ -17,26 +17,26 @@ from tester.porcupine.transaction_effects import ENDINGS, TxnInput, claim_of
 __all__ = ["TxnInput", "transaction_model"]
 
 _SHORT = 500
-"""For an illegal history of up to so many operations, the general search finds the orders to draw: it finds several."""
+"""An illegal history of at most this many operations is left to the general search, which finds more orders to draw."""
 
 _State = frozenset[tuple[str, tuple[str, int]]]
-"""The items of key -> (value, version)."""
+"""The store as a set of (key, (value, version)) pairs."""
 
 
 def transaction_model(*, late: float = 0) -> Model:
-    """Versioned keys with gets, puts and commits. Inputs are `TxnInput`, and outputs `KvOutput`.
+    """Returns the model of versioned keys with gets, puts and commits. Inputs are `TxnInput`, and outputs `KvOutput`.
 
     A commit may end in CONFLICT only if another operation on one of its keys ran at the same time, or never returned.
-    No sequential step can say that, so only `decide` checks it.
+    A sequential `step` cannot express that rule, so only `decide` checks it.
 
     Args:
-        late: for how long after its return an operation still counts as running: its requests may be under way.
+        late: how long an operation still counts as running after its return, since its requests may be in flight.
     """
 
     def decide(operations: Sequence[Operation]) -> Decision:
         found = analyse(operations, late)
         if isinstance(found, Anomaly):
-            context = copy_context()  # it has the check's deadline
+            context = copy_context()  # carries the check's deadline
             return Decision(False, lambda: context.run(_finding, operations, found, late))
         return Decision(True, lambda: Finding(found))
 

@@ -1,10 +1,10 @@
 """Shows a history and its linearization as one HTML page, which needs no network and no server.
 
-    LinearizationInfo -> JSON (columns, texts once, orders as differences) -> page/page.html, .css, .js -> one file
+    LinearizationInfo -> JSON (columns, each text once, orders as differences) -> page/page.html, .css, .js -> one file
 
 The page shows one partition at a time, for example one key. Each client has a lane, and each operation is a bar with a
 dot where it takes effect. A line joins the dots in their order. If there is no order of all operations, the page shows
-a contradiction, the longest ones that exist, and which operations could not come next. All texts are computed here,
+a contradiction, the longest partial orders, and which operations could not come next. All texts are computed here,
 with the model; the page only draws them.
 """
 
@@ -23,11 +23,10 @@ from tester.porcupine.model import Model, NondeterministicModel, Operation, Time
 __all__ = ["visualize", "visualize_html"]
 
 _MOST_PARTIALS = 200
-"""For each partition, the page has only this many of the longest partial linearizations: each may be as long as the
-history."""
+"""The page keeps only this many of a partition's longest partial linearizations, since each may be very long."""
 
 _MOST_CHARACTERS = 600
-"""Longer descriptions of an operation or a state lose their middle."""
+"""A description of an operation or a state that is longer than this is shortened in the middle."""
 
 _EXACT_IN_JAVASCRIPT = 2**53
 """JavaScript numbers are exact integers only below this. If times are larger, the page counts from the first call."""
@@ -41,7 +40,7 @@ def visualize(
     time_unit: str = "",
     contradiction: Contradiction | Literal["find"] | None = "find",
 ) -> None:
-    """Writes the page to a path, in UTF-8, or to an open text file. The arguments are those of `visualize_html`."""
+    """Writes the page of `visualize_html` to a path, in UTF-8, or to an open text file."""
     page = visualize_html(model, info, time_unit=time_unit, contradiction=contradiction)
     if isinstance(path_or_file, str | os.PathLike):
         with open(path_or_file, "w", encoding="utf-8", newline="\n") as file:
@@ -57,18 +56,18 @@ def visualize_html(
     time_unit: str = "",
     contradiction: Contradiction | Literal["find"] | None = "find",
 ) -> str:
-    """The whole page as text, with its styles, script and data.
+    """Returns an HTML page that draws a checked history. The page includes its styles, script and data.
 
     Args:
         model: the model that was checked. It describes the operations, and the states along each linearization.
-        info: as `check_operations_verbose` returned it.
-        time_unit: of the history's times. With "ns", the page writes 1.2 ms; any other unit just follows the numbers.
-        contradiction: what to show first; by default what `find_contradiction` finds.
+        info: the evidence that `check_operations_verbose` returned.
+        time_unit: the unit of the history's times. "ns" is scaled, as in 1.2 ms. Any other unit is just appended.
+        contradiction: the contradiction to show at the top. By default `find_contradiction` looks for one.
 
     Raises:
         ValueError: a time is infinite, or `info` has an index without an operation.
     """
-    from tester.base.pages.document import (  # only here, so that the checker itself needs nothing else
+    from tester.base.pages.document import (  # imported here, so that the checker itself does not depend on it
         chart_page,
         source,
     )
@@ -181,14 +180,14 @@ def _is_complete(operations: Sequence[Operation], partials: Sequence[Sequence[in
 
 
 def _worth_showing(partials: list[list[int]]) -> list[list[int]]:
-    """The longest orders, sorted so that neighbours begin alike."""
+    """Returns the longest orders, sorted so that neighbours share a long prefix."""
     return sorted(sorted(partials, key=len, reverse=True)[:_MOST_PARTIALS])
 
 
 def _encoded(
     model: Model, operations: Sequence[Operation], partials: Sequence[Sequence[int]], texts: _Texts
 ) -> list[dict[str, Any]]:
-    """Stores each order as the length that it shares with the one before it, and the rest; likewise its states."""
+    """Encodes each order and its states as the length of the prefix shared with the previous order, plus the rest."""
     encoded: list[dict[str, Any]] = []
     before: Sequence[int] = ()
     states = [model.init()]  # after each operation of `before`
@@ -211,7 +210,7 @@ def _encoded(
 
 
 def _refused(model: Model, operations: Sequence[Operation], partial: Sequence[int], state: Any) -> list[int]:
-    """The operations that could come next after `partial` in time, but whose result the model does not allow."""
+    """Returns the operations whose times allow them to follow `partial`, but whose result the model rejects."""
     placed = set(partial)
     left = [index for index in range(len(operations)) if index not in placed]
     returns = [time for index in left if (time := operations[index].return_time) is not None]

@@ -1,4 +1,4 @@
-"""The textbook search of Wing and Gong, with Lowe's memo, for small partitions and small budgets.
+"""The textbook search of Wing and Gong, with Lowe's memoization, for small partitions and small budgets.
 
 Calls and returns form one linked list in the order of time. The search walks through it. If it meets a call before any
 return, the operation may be linearized next: its call and return are taken out of the list, and the walk starts over.
@@ -26,7 +26,7 @@ class Prefixes:
         self._longest: list[list[int] | None] = [None] * count
 
     def offer(self, order: Sequence[int]) -> None:
-        """Adds a partial linearization."""
+        """Records `order` for each of its operations that has no equally long or longer order yet."""
         copy: list[int] | None = None
         length = len(order)
         for operation in order:
@@ -37,7 +37,7 @@ class Prefixes:
                 self._longest[operation] = copy
 
     def distinct(self) -> list[list[int]]:
-        """All of them without duplicates, the longest first."""
+        """Returns the recorded orders without duplicates, the longest first."""
         found = {id(order): order for order in self._longest if order is not None}
         return sorted(found.values(), key=len, reverse=True)
 

@@ -2,16 +2,16 @@
 
 const LETTERS = "ABCDEFGH";
 
-/** How the list calls the operation at `place`. The proofs of a named contradiction refer to each other by number. */
+/** Returns the label of the operation at `place`: a letter, or a number if the proofs refer to each other by number. */
 const markOf = (place) => (data.contradiction.is_named ? `(${place + 1})` : LETTERS[place]);
 
-/** The letter that an operation has in the list, with a blank; "" if it is not there. */
+/** Returns an operation's label in the list, followed by a space, or "" if the operation is not listed. */
 function letterOf(operation) {
   const place = data.contradiction ? state.part.accused.indexOf(operation) : -1;
   return place < 0 ? "" : `${markOf(place)} `;
 }
 
-/** The part of the axis on which a partition opens: its contradiction, or all of it. */
+/** Returns the range of the axis to show at first: the partition's contradiction, or else the whole history. */
 function firstView(part) {
   if (!data.contradiction || !part.accused.length) return view.span;
   const from = Math.min(...part.accused.map((operation) => part.begin[operation]));

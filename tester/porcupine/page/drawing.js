@@ -24,13 +24,13 @@ function drawHistory(c, visible) {
   });
 }
 
-/** The first of a lane's operations that is not wholly left of the view: they begin and end in order. */
+/** Finds the first of a lane's operations that is not wholly left of the view. They begin and end in order. */
 const firstShown = (all) => firstWhere(all.length, (nth) => state.part.shownEnd[all[nth]] >= view.from);
 
 function drawLane(c, lane, shown) {
   const { part } = state;
   const all = part.lanes[lane.number];
-  let drawnTo = -1; // px: of several bars in one pixel column, one is drawn
+  let drawnTo = -1; // px; only one bar is drawn per pixel column
   for (let nth = firstShown(all); nth < all.length && part.begin[all[nth]] <= view.to; nth++) {
     const operation = all[nth];
     const [left, right] = barEnds(part.begin[operation], part.shownEnd[operation]);
@@ -62,7 +62,7 @@ function drawOrder(c) {
   // The dots in view, and one more on either side, so that the line reaches the edges.
   const first = Math.max(0, lowerBound(points, view.from) - 1);
   const last = Math.min(placed.length, lastUpTo(points, view.to) + 2);
-  const density = (last - first) / width; // dots a pixel
+  const density = (last - first) / width; // dots per pixel
   const dense = density > 0.12;
 
   c.lineJoin = "round";
@@ -95,7 +95,7 @@ function drawOrder(c) {
   }
 }
 
-/** From the last dot to each operation that could come next in time, but not by its result. */
+/** Draws a line from the last dot to each operation that could come next in time, but whose result would be wrong. */
 function drawRefused(c, fromX, fromY) {
   const { part, order } = state;
   for (const operation of order.refused) {
@@ -109,7 +109,7 @@ function drawRefused(c, fromX, fromY) {
   }
 }
 
-/** The whole history as a strip: how busy it is, and where the culprit and the end of the order are. */
+/** Draws the overview strip: the number of running operations over time, the culprit, and the end of the order. */
 function drawWholeHistory(c, high) {
   const { part, order } = state;
   const columns = new Uint16Array(Math.ceil(width) + 1);

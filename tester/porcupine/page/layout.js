@@ -3,11 +3,11 @@
 
 const data = await pageData();
 
-const LANE_LEAST = 46; // px, a client's lane; higher while there is room
+const LANE_LEAST = 46; // px, the height of a client's lane; it grows if there is room
 const LANE_MOST = 66;
-const LANES_IN_VIEW = 5; // on any screen
-const BAR = 24; // px, an operation in it
-const GUTTER_MOST = 120; // px, the clients' names on the left
+const LANES_IN_VIEW = 5; // at least this many lanes fit on any screen
+const BAR = 24; // px, the height of an operation's bar
+const GUTTER_MOST = 120; // px, the width of the clients' names on the left
 const VERDICTS = { ok: "✓", illegal: "✗", unknown: "?" };
 
 const state = {
@@ -19,7 +19,7 @@ const state = {
   keptOrder: -1, // the order that the user chose, from the list or by a click
 };
 
-/** Unpacks the orders. Each is stored as the length that it shares with the one before it, and the rest. */
+/** Unpacks the orders. Each is stored as the length of the prefix shared with the previous one, plus the rest. */
 function orders(partition) {
   const all = [];
   let placed = [];
@@ -108,7 +108,7 @@ const laneOf = (operation) => lanes[state.part.lane[operation]];
 const barTop = (lane) => laneTop(lane) + (lane.height - BAR) / 2 - 4;
 const dotY = (operation) => barTop(laneOf(operation)) + BAR;
 
-/** A time as text, with digits for steps of `step`; 0: all digits. */
+/** Formats a time with enough digits for steps of size `step`, or with all digits if `step` is 0. */
 function timeText(time, step) {
   if (time === undefined) return "";
   if (data.time_unit !== "ns") return `${tidy(time.toFixed(digitsFor(step)))} ${data.time_unit}`.trim();

@@ -23,8 +23,8 @@ function showPartition(number) {
 }
 
 /**
- * The order to draw: of the operation under the pointer, else what was chosen, else the longest at whose end the culprit
- * is in the way, else the longest.
+ * Chooses the order to draw. In order of preference: one that contains the operation under the pointer, the user's
+ * choice, the longest one that gets stuck at the culprit, the longest one.
  */
 function chooseOrder() {
   const { part } = state;
@@ -97,7 +97,7 @@ function tipParts(operation) {
 const describe = (operation, px, py) =>
   showTip(`${operation} in ${state.part.orders.indexOf(state.order)}`, () => tipParts(operation), px, py);
 
-/** Chooses an operation from the keyboard or a button, and says what it is. */
+/** Selects an operation, scrolls to it and shows its tooltip. Keys and buttons call this. */
 function goTo(operation) {
   if (operation === null || operation < 0) return;
   state.hovered = -1;
