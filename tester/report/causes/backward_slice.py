@@ -1,7 +1,8 @@
-"""Follows the dependence graph back from the starting points, and measures how near each step is to them.
+"""Follows the dependence graph back from the starting points, and scores each step by how near it is to them.
 
-All kinds of edges and of starting points count the same. Nearness falls with the length of the shortest chain, and
-adds up over the kinds of starting points.
+A step is one execution of a statement. Its score, the nearness, falls with the length of the shortest path from a
+starting point, and is summed over the kinds of starting points. All kinds of edges and of starting points weigh the
+same.
 """
 
 from __future__ import annotations
@@ -19,17 +20,20 @@ __all__ = ["backward_slice"]
 
 _DECAY = 0.75
 _TO_ANOTHER_THREAD = 3
-"""The length of an edge that leaves its thread; others have 1. So a handler is followed to its end before others."""
+"""The length of an edge to another thread. Other edges have length 1, so a handler is followed to its end first."""
 _MOST_STEPS = 150
-"""From one kind of starting point."""
+"""The most steps that are visited from one kind of starting point."""
 _MOST_VISITS = 3
-"""Of one statement."""
+"""The most visits to one statement."""
 
 
 def backward_slice(
     graph: Dependencies, starts: Iterable[Sequence[Step]], is_suspect: Callable[[Step], bool]
 ) -> dict[Step, float]:
-    """Returns the nearness of each step that is reached, the nearest first. `starts` has a list for each kind."""
+    """Returns the nearness of each step that is reached, the nearest first.
+
+    `starts` has one list of steps for each kind of starting point. Steps that `is_suspect` rejects are skipped.
+    """
     nearness: dict[Step, float] = {}
     for steps in starts:
         lengths: dict[Step, int] = {}
@@ -43,7 +47,10 @@ def backward_slice(
 def _shortest_chains(
     graph: Dependencies, starts: Sequence[Step], is_suspect: Callable[[Step], bool]
 ) -> Iterator[tuple[int, Step]]:
-    """Dijkstra's algorithm. A chain ends at a field that still has its value from the constructor."""
+    """Yields (distance from `starts`, step), the nearest first, by Dijkstra's algorithm.
+
+    A path ends at a field that still has its value from the constructor.
+    """
     seen, visits, numbers = set[Question](), Counter[Code](), count()
     waiting = [(0, next(numbers), Question(step)) for step in starts]
     while waiting:

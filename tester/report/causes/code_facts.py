@@ -1,4 +1,4 @@
-"""What the source alone says about a statement: the names that it reads and assigns, and what its branches would do."""
+"""Static analysis of statements: the names that each reads and assigns, and the attributes that a branch may change."""
 
 from __future__ import annotations
 
@@ -20,7 +20,12 @@ _COMPUTING = ast.Compare, ast.BinOp, ast.BoolOp, ast.IfExp, ast.Slice, ast.compr
 
 
 class Uses(NamedTuple):
-    """What expressions read: each variable with the attribute that is taken of it, or ""; and all names in them."""
+    """The names that some expressions read.
+
+    Attributes:
+        variables: (variable, attribute) pairs, such as ("args", "term"). The attribute is "" for a bare variable.
+        names: all of the variables' and attributes' names.
+    """
 
     variables: tuple[tuple[str, str], ...]
     names: frozenset[str]
@@ -36,14 +41,14 @@ def uses_of(*expressions: ast.expr) -> Uses:
 
 @dataclass(eq=False)
 class Code:
-    """A statement. `definition` is that of its function; None outside functions."""
+    """A statement of the source. `definition` is the function that contains it, or None outside functions."""
 
     site: str
     function: str
     node: ast.stmt
     definition: ast.FunctionDef | ast.AsyncFunctionDef | None
     loops: tuple[Code, ...] = ()
-    """The loops of its function that it is part of. A `while` with a condition is part of itself."""
+    """The loops around the statement, within its function. A `while` with a condition includes itself."""
 
     @cached_property
     def is_definition(self) -> bool:
@@ -55,7 +60,7 @@ class Code:
 
     @cached_property
     def tests_each_turn(self) -> bool:
-        """Whether it is a loop that has a step for each turn. Other loops have one step for all turns."""
+        """Whether this loop is recorded as one step for each iteration. Other loops are one step in all."""
         return isinstance(self.node, ast.While) and self.decides
 
     @cached_property
@@ -64,12 +69,12 @@ class Code:
 
     @cached_property
     def nodes(self) -> list[ast.AST]:
-        """Those of its expressions, without its blocks."""
+        """The syntax nodes of the statement's own expressions, without those of nested blocks."""
         return [it for each in expressions_of(self.node) for it in ast.walk(each)]
 
     @cached_property
     def inputs(self) -> tuple[ast.expr, ...]:
-        """Its expressions, without the variables that it only assigns."""
+        """The statement's expressions, without the variables that it only assigns."""
         own = expressions_of(self.node)
         stored = (each for each in own if isinstance(each, ast.Name | ast.Tuple) and isinstance(each.ctx, ast.Store))
         left_out = () if isinstance(self.node, ast.AugAssign) else (*stored, getattr(self.node, "annotation", None))
@@ -77,12 +82,12 @@ class Code:
 
     @cached_property
     def assigns(self) -> frozenset[str]:
-        """The local variables that it assigns."""
+        """The names of the local variables that the statement assigns."""
         return frozenset(it.id for it in self.nodes if isinstance(it, ast.Name) and isinstance(it.ctx, ast.Store))
 
     @cached_property
     def changes(self) -> frozenset[str]:
-        """The attributes that it assigns or changes."""
+        """The attributes that the statement assigns or mutates."""
         return frozenset(_changed(self.nodes))
 
     @cached_property
@@ -96,12 +101,12 @@ class Code:
 
     @cached_property
     def computes(self) -> bool:
-        """Whether it does more than pass values on."""
+        """Whether the statement computes something, rather than only passing values on."""
         return any(isinstance(it, _COMPUTING) for it in self.nodes)
 
     @cached_property
     def may_leave(self) -> bool:
-        """Whether one of its blocks may skip what follows it."""
+        """Whether the statement may skip the code after it: it is a `while`, or contains a jump such as `return`."""
         return isinstance(self.node, ast.While) or any(isinstance(it, _EXITS) for it in ast.walk(self.node))
 
     def contains(self, other: Code) -> bool:
@@ -113,7 +118,7 @@ class Code:
         return self.contains(other) and other.node.lineno <= (body[-1].end_lineno or 0)
 
     def value_of(self, variable: str) -> ast.expr | None:
-        """The one of several values that it assigns to `variable`; None if all its inputs may matter."""
+        """Returns the part of a tuple assignment that goes to `variable`, or None if all inputs may matter."""
         match self.node:
             case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)):
                 return next(
@@ -122,7 +127,7 @@ class Code:
         return None
 
     def argument(self, function: str, parameters: list[str], parameter: str) -> ast.expr | None:
-        """What it passes for `parameter` in its call of `function`."""
+        """Returns the expression that this statement passes for `parameter` when it calls `function`."""
         for call in self.calls.get(function, ()):
             given = dict(zip(parameters, call.args, strict=False)) | {it.arg or "": it.value for it in call.keywords}
             return given.get(parameter, call.func)
@@ -137,18 +142,18 @@ class Code:
 
     @cached_property
     def parameters(self) -> list[str]:
-        """Those of its function."""
+        """The parameter names of the enclosing function, without `self` and `cls`."""
         arguments = ast.iter_child_nodes(self.definition.args) if self.definition else ()
         return [it.arg for it in arguments if isinstance(it, ast.arg) and it.arg not in ("self", "cls")]
 
 
 class CodeFacts:
-    """The statements of `sources`, short path -> text."""
+    """An index of all statements in `sources`, which maps each file's short path to its text."""
 
     def __init__(self, sources: Mapping[str, str]) -> None:
         self.lines = SourceLines(sources)
         self.at: dict[str, Code] = {}
-        """The site of any of a statement's lines -> the statement."""
+        """The statement at each site (`file:line`). A statement of several lines is listed under each of them."""
         self.constants: dict[str, list[Code]] = {}
         self._fields: dict[str, list[str]] = {}
         self._functions: dict[str, list[Code]] = {}
@@ -180,16 +185,15 @@ class CodeFacts:
             self.at[f"{file}:{line}"] = known[node]
 
     def body_around(self, code: Code) -> list[Code]:
-        """The statements of the function that has `code`."""
         return self._bodies.get(code.definition, [])
 
     def field_value(self, code: Code, field: str) -> ast.expr | None:
-        """What `code` passes for `field`, if it makes a dataclass that has one."""
+        """Returns the expression that `code` passes for `field`, if it constructs a dataclass with that field."""
         classes = (name for name in code.calls if field in self._fields.get(name, ()))
         return next((code.argument(name, self._fields[name], field) for name in classes), None)
 
     def governs(self, decision: Code) -> frozenset[str]:
-        """The attributes that may change or stay, depending on `decision`."""
+        """Returns the attributes whose change depends on which branch `decision` takes."""
         if decision not in self._governed:
             later = (it for it in self.body_around(decision) if it.node.lineno > decision.node.lineno)
             self._governed[decision] = self._changed_by(
@@ -203,7 +207,7 @@ class CodeFacts:
             found |= code.changes
             for name in code.calls:
                 if name not in self._may_change:
-                    self._may_change[name] = frozenset()  # against recursion
+                    self._may_change[name] = frozenset()  # a placeholder, which stops recursion
                     self._may_change[name] = self._changed_by(self._functions.get(name, ()))
                 found |= self._may_change[name]
         return frozenset(found)

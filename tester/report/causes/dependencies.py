@@ -1,4 +1,4 @@
-"""The edges of a run's dynamic dependence graph: from a value or a step to the steps that have determined it."""
+"""A run's dynamic dependence graph. Edges lead from a step, or a value in it, to the steps that determined it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ __all__ = ["NO_VALUE", "Dependencies", "Edge", "Question"]
 _FARTHEST = 60
 """How many steps of a frame are searched for conditions."""
 NO_VALUE = ast.Constant(None)
-"""The expression of a question that only asks why its step ran."""
+"""A placeholder for `Question.expression`: the question then asks only why its step ran."""
 
 
 class Edge(enum.Enum):
@@ -37,9 +37,9 @@ class Edge(enum.Enum):
 
 
 class Question(NamedTuple):
-    """Why did `step` run, and why had `expression` its value, or the attribute `field` of that?
+    """A node of the graph. It asks why `step` ran, and where the value of `expression` came from.
 
-    Without an `expression`, all inputs of the step matter.
+    If `field` is set, only that attribute of the value matters. Without an `expression`, all inputs of the step matter.
     """
 
     step: Step
@@ -51,7 +51,7 @@ Edges = Iterator[tuple[Edge, Question]]
 
 
 class Dependencies:
-    """The graph of one recorded run. Only the edges that are asked for are worked out."""
+    """The dependence graph of one recorded run. Edges are computed on demand."""
 
     def __init__(self, trails: Sequence[Trail], source: CodeFacts) -> None:
         self.source = source
@@ -96,7 +96,10 @@ class Dependencies:
                     yield Edge.EFFECT, Question(last)
 
     def _of_accesses(self, step: Step, uses: Uses, field: str, explained: set[str]) -> Edges:
-        """Adds the names of the attributes and shared variables whose writes it finds to `explained`."""
+        """Yields edges to the writes of the attributes and shared variables that `step` reads.
+
+        Adds the name of each one whose write was found to `explained`.
+        """
         steps, name = step.of, ""
         for position in step.entries[-_FARTHEST:]:
             entry = steps.trail[position]
@@ -125,7 +128,7 @@ class Dependencies:
             yield from self._unchanged(steps, name, range(written, step.position))
 
     def _unchanged(self, steps: Steps, attribute: str, since: range) -> Edges:
-        """The last conditions that have kept `attribute` from changing."""
+        """Yields edges to the last conditions that kept `attribute` from changing in the trail positions `since`."""
         if (steps, attribute) not in self._deciding:
             decisions = (each for each in steps.statements if each.decides)
             self._deciding[steps, attribute] = [each for each in decisions if attribute in self.source.governs(each)]
@@ -175,7 +178,7 @@ class Dependencies:
         if (caller := frame.caller or _starter(step)) is not None:
             yield Edge.CALLER, Question(caller, NO_VALUE)
         elif frame.received is not None and (sender := self.step_of(frame.received.origin)) is not None:
-            # What came from a socket reaches a handler in ways that are not recorded, such as Flask's `request`.
+            # Data from a socket reaches a handler by paths that are not recorded, such as Flask's `request`.
             yield Edge.SENDER, Question(sender, NO_VALUE if frame.received.value else None)
 
 

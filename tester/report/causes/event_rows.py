@@ -1,4 +1,4 @@
-"""A run's events as rows: at one instant, one host did what a short phrase says.
+"""Turns a run's events into the rows of a timeline. A row has a time, a host, and a short phrase for its action.
 
     Reading --rows_of--> all rows --row_selection--> those that are shown
 
@@ -41,9 +41,9 @@ _LONG_NS = 100_000_000
 
 
 _LOST = {"vote": "its vote", "append": "its append", "snapshot": "its snapshot", "heartbeat": "its heartbeat"}
-"""Kind of message -> its name in the row about its loss."""
+"""For each kind of message, its name in the row that reports its loss."""
 
-_NOTES = {  # kind of note -> weight, how its text is shown
+_NOTES = {  # kind of note -> (weight, format of its text)
     "boot": (KEY, "{}"),
     "crash": (KEY, "{}"),
     "shutdown": (KEY, "{}"),
@@ -57,18 +57,18 @@ _NOTES = {  # kind of note -> weight, how its text is shown
 
 @dataclass(slots=True)
 class Row:
-    """At `at` ns, `actor` did to `targets` what `text` says. The actor "" is the test or the network.
+    """One row of a timeline: at `at` ns, `actor` did `text` to `targets`. The actor "" is the test or the network.
 
     Attributes:
         order: the event's number in the journal.
         kind: only rows of the same kind are merged.
         span: the first and the last log index that the row is about.
         lost: whether the row is about a message that was lost.
-        times: how many rows with the same text it stands for.
-        until: when the last of them was, in ns; None: at about the same time as the first.
-        cited: whether the verdict names what the row is about.
-        arrival: for a message that arrived, the number of that event in the journal.
-        shard: the shard that it is about.
+        times: how many rows with the same text were merged into this one.
+        until: the time of the last merged row in ns, or None if all were at about the same time.
+        cited: whether the row is marked, as one that the verdict refers to.
+        arrival: for a message that arrived, the journal's number of the arrival.
+        shard: the shard that the row is about.
     """
 
     at: int
@@ -101,7 +101,7 @@ class Row:
 
 
 def rows_of(reading: Reading) -> list[Row]:
-    """All rows of a run, in the order of their events."""
+    """Returns all rows of a run, in the order of their events."""
     rows = [
         *_roles(reading),
         *_commits(reading),
@@ -118,7 +118,7 @@ def rows_of(reading: Reading) -> list[Row]:
 
 
 def _hide_repeated_losses(rows: Iterable[Row]) -> None:
-    """Shows only the first vote request of a term that a closed link loses. Candidates repeat them."""
+    """Marks all but the first vote request that a closed link loses in a term as routine, since candidates retry."""
     shown = set()
     for row in rows:
         if row.kind == "lost vote" and row.text.endswith(")"):
@@ -129,7 +129,7 @@ def _hide_repeated_losses(rows: Iterable[Row]) -> None:
 
 
 def _mark_second_votes(rows: Iterable[Row]) -> None:
-    """If a server votes for a second candidate in a term, its row says so."""
+    """Adds the earlier vote to the text of a row in which a server votes for a second candidate in one term."""
     first: dict[tuple[str, int | None], str] = {}
     for row in rows:
         if row.kind == "reply vote" and row.text.startswith("votes for"):
@@ -157,7 +157,7 @@ def _roles(reading: Reading) -> Iterator[Row]:
 
 
 def _arrivals(reading: Reading, wanted: Callable[[Message], Sequence[int]]) -> dict[str, list[tuple[int, str]]]:
-    """host -> (time, sender) of what reached it, in order. `wanted` chooses among the arrivals of a message."""
+    """Returns, for each host, the sorted (time, sender) of arrivals. `wanted` picks among a message's arrivals."""
     found: dict[str, list[tuple[int, str]]] = {}
     for message in reading.messages.values():
         for at in wanted(message):
@@ -166,7 +166,7 @@ def _arrivals(reading: Reading, wanted: Callable[[Message], Sequence[int]]) -> d
 
 
 def _silence(heard: Sequence[tuple[int, str]], at: int) -> str:
-    """How long before `at` a server last heard from a leader; "" if it never did."""
+    """Returns a phrase for how long before `at` a server last heard from a leader, or "" if it never did."""
     place = bisect_right(heard, (at, "~")) - 1
     if place < 0:
         return ""
@@ -174,7 +174,6 @@ def _silence(heard: Sequence[tuple[int, str]], at: int) -> str:
 
 
 def _commits(reading: Reading) -> Iterator[Row]:
-    """A row for each time that a leader's commit index rises."""
     leading: dict[str, list[tuple[int, int]]] = {}
     for span in reading.roles:
         if span.role == "L":
@@ -276,7 +275,7 @@ def _message(message: Message, reading: Reading) -> Iterator[Row]:
 
 
 def _plain(message: Message, request: Message | None) -> str:
-    """The text of a message whose meaning is not known."""
+    """Returns the row text for a message of a service that the lab does not know."""
     if packet := packet_of(message.method, message.body):
         return packet_sentence(*packet)
     if not message.reply_to:
@@ -286,7 +285,7 @@ def _plain(message: Message, request: Message | None) -> str:
 
 
 def _brief(reason: str) -> str:
-    """The reason for a loss without the hosts, which the row names already."""
+    """Removes the host from the reason for a loss, because the row already names it."""
     return re.sub(r"^\S+ is (?=down|disconnected|cut)", "", reason) or "no reason given"
 
 
@@ -315,7 +314,7 @@ def _request(message: Message, kind: str, body: dict[str, Any]) -> _Described:
 
 
 def _appended(body: dict[str, Any]) -> tuple[int, int] | None:
-    """The first and the last index of the entries in an append; None if it has none."""
+    """Returns the first and the last index of the entries in an append, or None if it has no entries."""
     previous, entries = body.get("prev_log_index"), body.get("entries")
     return (previous + 1, previous + len(entries)) if type(previous) is int and entries else None
 
@@ -345,7 +344,7 @@ def _calls(reading: Reading) -> Iterator[Row]:
     holds = {hold.order: hold for hold in holds_of(reading)}
     for call in reading.calls:
         if call.name == "send" and call.host.startswith("k") and reading.holdings:
-            continue  # a request of the test's own: the group's answer has a row
+            continue  # the test itself sent this request, and the group's answer already has a row
         if is_clerk(call.host):
             yield from _operation(call, reading.end, answers.get(call.host, ()), holds.get(call.end_order))
         else:
@@ -353,7 +352,7 @@ def _calls(reading: Reading) -> Iterator[Row]:
 
 
 def _operation(call: Call, end: int, answers: Sequence[tuple[int, str]], hold: Hold | None) -> Iterator[Row]:
-    """The rows of a client's operation, with which it gets the lock of `hold` if that is not None."""
+    """Yields the rows of a client's operation. `hold` is set if the operation acquired a lock."""
     text = call_text(call.name, call.args)
     took = (end if call.end is None else call.end) - call.start
     if took > _LONG_NS or call.end is None:
@@ -366,7 +365,7 @@ def _operation(call: Call, end: int, answers: Sequence[tuple[int, str]], hold: H
         by = ", told by {targets}" if answered_by else ""
         late = f", after {took / 1e9:.3f} s" if took > _LONG_NS else ""
         text = f"{text} -> {words(call.result)}{by}{late}"
-        weight = ROUTINE if call.name == "release" and not late else DETAIL  # the row of the hold says when
+        weight = ROUTINE if call.name == "release" and not late else DETAIL  # the hold's row already shows its end
         yield Row(call.end, call.end_order, call.host, text, weight, targets=answered_by)
 
 

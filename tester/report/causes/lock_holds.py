@@ -1,8 +1,8 @@
-"""Who held which lock, and when: from the return of the test's `acquire` to its call of `release`.
+"""Finds which clerk held which lock, and when: from the return of `acquire` to the call of `release`.
 
     acquire('lock') returns on c0, release('lock') is called on c0 --> Hold("c0", "lock", from, to)
 
-If two clerks hold a lock at the same time, both holds know when.
+If two clerks hold a lock at the same time, both holds record the overlap.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ class Hold:
     """`clerk` held `lock` from `start` to `end` ns. `order` and `end_order` are the numbers of these events.
 
     Attributes:
-        released: whether the clerk released it; else it held the lock to the end of the run.
-        others: the clerks that held the lock already.
-        shared: the time in ns from which and to which another clerk held it too; None if that never happened.
+        released: whether the clerk released the lock. Otherwise it held the lock to the end of the run.
+        others: the clerks that already held the lock.
+        shared: (start, end) in ns of the time in which another clerk also held the lock, or None if none did.
     """
 
     clerk: str
@@ -38,7 +38,7 @@ class Hold:
 
 
 def holds_of(reading: Reading) -> list[Hold]:
-    """All holds of a run, in the order in which they began."""
+    """Returns all holds of a run, in the order in which they began."""
     changes = [(call.end_order, call.end, call) for call in reading.calls if call.name == "acquire"]
     changes += [(call.order, call.start, call) for call in reading.calls if call.name == "release"]
     holds: list[Hold] = []

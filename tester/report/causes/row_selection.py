@@ -1,8 +1,8 @@
-"""Chooses the rows that the terminal timeline shows: what led to the failure, and what the verdict names.
+"""Chooses the rows that the terminal timeline shows: those that led to the failure, and those that the verdict names.
 
 all rows --single_out--> those that the verdict names are marked
-         --between-----> the rows of a period and of some hosts, with what happened at once merged
-         --near--------> those worth showing, with repetitions folded into one row
+         --between-----> the rows of a period and of some hosts, with simultaneous rows merged
+         --near--------> the rows worth showing, with repetitions folded into one row
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ __all__ = [
 
 _MERGED_NS = 10_000_000
 _MERGED_ROWS = 4
-"""A row is merged into an earlier one of the same kind if that is at most this much time and this many rows before."""
+"""A row can be merged into an earlier row of the same kind that is at most this many ns and rows away."""
 
 _MOST_ASIDE = 4
 """How many routine messages are shown between two rows that the verdict names."""
@@ -40,10 +40,10 @@ _AFTER = 6
 """How many rows after the focus are shown."""
 
 _PRINTED_ROWS = 12
-"""How many printed lines are shown of a run that does not fit, so that they do not take the place of events."""
+"""The most printed lines to show when not all rows fit, so that they do not crowd out events."""
 
 _DURATION = re.compile(r"\b(after|for) \d+\.\d{3} s\b")
-"""What may differ between rows that are folded into one."""
+"""Matches durations, which are ignored when rows are compared for folding."""
 
 
 @dataclass(frozen=True)
@@ -56,9 +56,10 @@ class Gap:
 
 
 def names(verdict: Verdict | None, row: Row) -> bool:
-    """Whether `row` is one of the verdict's events, about its shard, or about one of its hosts at its index.
+    """Whether `verdict` refers to `row`.
 
-    If the verdict has no index, the row must be of its term.
+    It does if the row is one of its events, is about its shard, or is about one of its hosts at its log index. For a
+    verdict without an index, the term must match instead.
     """
     if verdict is None:
         return False
@@ -78,11 +79,11 @@ def names(verdict: Verdict | None, row: Row) -> bool:
 def between(
     rows: Iterable[Row], *, full: bool = False, start: int = 0, end: int | None = None, hosts: Collection[str] = ()
 ) -> list[Row]:
-    """The rows from `start` to `end` (ns, inclusive), with repetitions merged.
+    """Returns the rows from `start` to `end` (ns, inclusive), with repetitions merged.
 
     Args:
-        full: also routine rows.
-        hosts: if given, only rows about one of these hosts, and faults.
+        full: whether to include routine rows.
+        hosts: if given, only faults and rows about these hosts are included.
     """
     found = (
         row
@@ -105,7 +106,7 @@ def quieten_groups(rows: Iterable[Row], verdict: Verdict | None) -> None:
 
 
 def is_about_a_result(verdict: Verdict) -> bool:
-    """Whether a service has given a wrong result. Raft's own mistakes break rules of their own before that."""
+    """Whether the verdict is about a service's wrong result. A mistake in Raft would have broken a Raft rule first."""
     is_safety = verdict.rule in RULES and RULES[verdict.rule].kind == "safety"
     is_of_clerks = is_safety and any(map(is_clerk, verdict.hosts))
     return is_of_clerks or verdict.breaks(DISTINCT_RESULTS, OWN_RESULT, RIGHT_COUNT)
@@ -114,7 +115,7 @@ def is_about_a_result(verdict: Verdict) -> bool:
 def quieten_raft(rows: Iterable[Row], verdict: Verdict) -> None:
     """Marks elections and replication as routine if the verdict is about a service's wrong result.
 
-    What the service sees of Raft stays: snapshots, new leaders, and the commands that the verdict may be about.
+    Rows that the service notices stay visible: snapshots, new leaders, and commands that the verdict may be about.
     """
     if not is_about_a_result(verdict):
         return
@@ -129,9 +130,12 @@ def quieten_raft(rows: Iterable[Row], verdict: Verdict) -> None:
 
 
 def rows_of_events(rows: Sequence[Row], events: Sequence[int]) -> list[Row]:
-    """The rows of `events`, in that order; then the crashes and restarts of their hosts between them, latest first."""
+    """Returns the rows of `events`, in that order.
+
+    They are followed by the crashes and restarts of their hosts between the first and the last event, the latest first.
+    """
     by_event = {row.arrival: row for row in rows if row.arrival} | {row.order: row for row in reversed(rows)}
-    by_event |= {row.order: row for row in rows if row.kind == "apply"}  # not the commit that it reveals
+    by_event |= {row.order: row for row in rows if row.kind == "apply"}  # an apply's row wins over its commit's
     chosen = {row.order: row for number in events if number and (row := by_event.get(number))}
     hosts, first, last = {row.actor for row in chosen.values()}, min(chosen, default=0), max(chosen, default=0)
     for row in reversed(rows):
@@ -152,7 +156,7 @@ def single_out(rows: Sequence[Row], verdict: Verdict) -> None:
             row.cited, row.weight = True, max(row.weight, DETAIL)
     if verdict.term is None and verdict.index is None:
         return
-    named = [row for row in rows if names(verdict, row)]  # before any row is shown on account of another one
+    named = [row for row in rows if names(verdict, row)]  # computed first, because the loop below changes weights
     for server in verdict.hosts:
         orders = [row.order for row in named if row.actor == server]
         if len(orders) < 2 or is_clerk(server):
@@ -175,9 +179,9 @@ def near(
     Rows that are equal but for their time are folded into one, unless something cited or key happened between them.
 
     Args:
-        rows: as `between` returns them. A `Gap` takes the place of the rows that are left out.
-        focus: ns; None: the end of the run.
-        loops: whether to fold rows even if their host did something else in between, as long as that is nothing new.
+        rows: the result of `between`. Rows that are left out are replaced by a `Gap`.
+        focus: a time in ns, or None for the end of the run.
+        loops: whether to fold equal rows even if their host did other things in between, provided none of them is new.
     """
     for row in rows:
         row.cited = row.cited or names(verdict, row)
@@ -208,7 +212,7 @@ def near(
 
 
 def _latest(rows: Sequence[Row], most: int) -> Iterator[int]:
-    """The places of the last `most` rows, from the end on, with few printed lines among them."""
+    """Yields the indices of the last `most` rows, backwards. Printed lines beyond `_PRINTED_ROWS` are skipped."""
     printed = 0
     for number in range(len(rows) - 1, -1, -1):
         printed += rows[number].kind == "print"
@@ -223,7 +227,7 @@ def _folded(rows: Iterable[Row], loops: bool) -> list[Row]:
     folded: list[Row] = []
     seen: set[object] = set()
     latest: dict[object, Row] = {}
-    """actor, with `loops` also the text -> its latest row since the last one that is cited or key"""
+    """Each actor's latest row since the last cited or key row. With `loops`, the key also has the text and targets."""
     for row in rows:
         if row.cited or row.weight == KEY:
             latest.clear()
@@ -244,14 +248,14 @@ def _folded(rows: Iterable[Row], loops: bool) -> list[Row]:
 
 
 def _is_like(row: Row, other: Row) -> bool:
-    """Whether they are equal but for their time."""
+    """Whether the two rows are equal apart from times and durations."""
     if (row.kind, row.targets, row.span) != (other.kind, other.targets, other.span):
         return False
     return _DURATION.sub("", row.text) == _DURATION.sub("", other.text)
 
 
 def _gap(rows: Sequence[Row]) -> Sequence[Row | Gap]:
-    """A gap in place of `rows`, or the row itself if there is only one."""
+    """Returns a gap in place of `rows`. A single row is kept, since a gap would take as much room."""
     return [Gap(len(rows), rows[0].at, rows[-1].at)] if len(rows) > 1 else rows
 
 
@@ -261,8 +265,8 @@ def _merged(rows: Iterable[Row]) -> list[Row]:
         if row.cited:
             merged.append(replace(row))
             continue
-        # A merged row stands at its first event. Rows with a span of indices are merged only with the row directly
-        # before them: else index 7 could be shown as applied before the append that brought it.
+        # A merged row is shown at its first event. So applies and commits are merged only with the row directly before
+        # them. Otherwise index 7 could be shown as applied before the append that brought it.
         most = 1 if row.kind in ("apply", "commit") else _MERGED_ROWS
         for earlier in merged[-1 : -most - 1 : -1]:
             if row.at - earlier.at <= _MERGED_NS and _joins(earlier, row):

@@ -1,6 +1,6 @@
-"""Reads a trail as steps: one for each time that a statement ran, with its call and its accesses.
+"""Parses the trail of an incarnation into steps. A step is one execution of a statement, with its call and accesses.
 
-A thread is read when one of its steps is first asked for.
+Each thread is parsed lazily, when one of its steps is first needed.
 """
 
 from __future__ import annotations
@@ -22,16 +22,16 @@ ANY_ITEM = "<any item>"
 _LONGEST_REACTION = 200
 
 Values = dict[str, float | str | None]
-"""Label -> `Seen.value`."""
+"""Recorded values (`Seen.value`), by label."""
 
 
 class Frame:
     """One call of a function.
 
     Attributes:
-        received: the request, if it is a handler.
-        arguments: name -> value.
-        turns: a loop -> its current turn, which is a dict of the loop's variables.
+        received: the request, if the function is a handler.
+        arguments: the arguments' values, by name.
+        turns: each loop's current iteration, as a dict of the loop's variables.
     """
 
     __slots__ = ("arguments", "caller", "latest", "received", "steps", "thread", "turns")
@@ -44,7 +44,7 @@ class Frame:
         self.latest: dict[Code, Step] = {}
 
     def note(self, code: Code, seen: Seen) -> None:
-        """Files a value under the call, the loop's turn or the step that it belongs to."""
+        """Stores a recorded value with the call's arguments, the loop iteration or the step that it belongs to."""
         if code.is_definition:
             self.arguments[seen.label] = seen.value
         elif code.is_loop and not code.tests_each_turn:
@@ -57,13 +57,13 @@ class Frame:
 
 
 class Step:
-    """One run of a statement.
+    """One execution of a statement.
 
     Attributes:
-        position, number: its places in the trail and in its frame.
-        entries: the positions of its accesses, changes and received values.
-        values: what it has read, computed and decided, by label.
-        turns: the turn of each loop around it; see `Frame`. Turns are compared by identity.
+        position, number: the step's index in the trail, and its index in its frame.
+        entries: the trail positions of its accesses, changes and received values.
+        values: the values that it read, computed and decided, by label.
+        turns: the iteration of each loop around it; see `Frame`. Iterations are compared by identity.
     """
 
     __slots__ = ("callees", "code", "entries", "frame", "number", "of", "position", "turns", "values")
@@ -81,7 +81,7 @@ class Step:
 
     @property
     def at(self) -> int:
-        """When its thread's turn began, in ns."""
+        """The time at which the step's thread was last scheduled, in ns."""
         return self.of.trail.turns[self.of.turn_at(self.position)].at
 
     @property
@@ -89,7 +89,7 @@ class Step:
         return [it for it in map(self.of.trail.__getitem__, self.entries) if type(it) is Change]
 
     def callers(self) -> list[Step]:
-        """Itself, and then the steps that are calling it."""
+        """Returns the call stack: this step, its caller, and so on outwards."""
         found = [self]
         while (caller := found[-1].frame.caller) is not None:
             found.append(caller)
@@ -104,14 +104,17 @@ class Steps:
         self._starts = [turn.step for turn in trail.turns]
         self._threads: dict[int, list[Step]] = {}
         self._owners: dict[int, Step] = {}
-        """The position of an entry -> its step."""
+        """The step that each trail position belongs to."""
         self._open: dict[int, list[Frame]] = {}
 
     def turn_at(self, position: int) -> int:
         return max(bisect_right(self._starts, position) - 1, 0)
 
     def before(self, position: int, site: str = "") -> Step | None:
-        """The step that had run last when the trail had this length; if possible the one at `site`."""
+        """Returns the last step that ran before trail position `position`.
+
+        If `site` is on that step's call stack, returns the step at `site` instead.
+        """
         if not self._starts:
             return None
         steps = self.of_thread(self.trail.turns[self.turn_at(position - 1)].thread)
@@ -122,11 +125,11 @@ class Steps:
         return next((it for it in steps[number - 1].callers() if it.code is code), last)
 
     def last_write(self, owner: int, key: object, position: int) -> int:
-        """The position of the last write before `position`; -1 if there is none."""
+        """Returns the position of the last write to `key` of `owner` before `position`, or -1 if there is none."""
         return _last(self._index[0].get((owner, key), []), position)
 
     def reaction_to(self, origin: Origin) -> list[Step]:
-        """The steps with which a thread has handled the message that was made at `origin`, until its loop repeats."""
+        """Returns the steps that handled the message made at `origin`, up to the point where the thread loops back."""
         position = self.last_write(origin.trail, origin.step, len(self.trail))
         if position < 0:
             return []
@@ -144,17 +147,20 @@ class Steps:
         return found
 
     def received_before(self, step: Step) -> Received | None:
-        """The message that its thread has got earlier in the turn of `step`, or else the request that it handles."""
+        """Returns the last message that the thread of `step` received since it was scheduled.
+
+        If there is none, returns the request that the step's call handles.
+        """
         turn = self.trail[self._starts[self.turn_at(step.position)] : step.position]
         return next((each for each in reversed(turn) if type(each) is Received), step.frame.received)
 
     def last_run(self, code: Code, position: int) -> int:
-        """As `last_write`, for a statement."""
+        """Returns the position of the last execution of `code` before `position`, or -1 if there is none."""
         return _last(self._index[1].get(code.site, []), position)
 
     @cached_property
     def statements(self) -> list[Code]:
-        """Those that have run."""
+        """The statements that have run."""
         return [self._source.at[site] for site in self._index[1] if site in self._source.at]
 
     @cached_property
@@ -177,14 +183,14 @@ class Steps:
 
     @cached_property
     def turns(self) -> dict[int, list[range]]:
-        """Thread -> the positions of each of its turns."""
+        """For each thread, the ranges of trail positions in which it ran."""
         found: dict[int, list[range]] = {}
         for turn, end in zip(self.trail.turns, [*self._starts[1:], len(self.trail)], strict=False):
             found.setdefault(turn.thread, []).append(range(turn.step, end))
         return found
 
     def waiting(self) -> list[Step]:
-        """The step of each thread that has not ended, the latest first."""
+        """Returns the current step of each thread that has not ended, the latest first."""
         trail, found = self.trail, []
         for thread, turns in self.turns.items():
             parts = [trail[each.start : each.stop] for each in turns]

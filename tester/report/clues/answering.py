@@ -1,4 +1,4 @@
-"""Clues about answers to clients that have no command in the log, or that contradict an earlier attempt."""
+"""Clues about answers to clients: those given without a command in the log, or at odds with an earlier attempt."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _AT_ONCE_NS = 1_000_000
 
 
 def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
-    """A server that answered the blamed operation though it had done no command since the request came."""
+    """Finds a server that answered the blamed operation without applying any command after the request arrived."""
     if not run.applied:
         return
     kind = None if run.verdict.breaks(CALLS_RETURN, RESULT_TYPES) else run.facts.get("call")
@@ -48,8 +48,8 @@ def answered_from_own_state(run: JudgedRun) -> Iterator[Clue]:
 
 
 def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
-    """A put that returned VERSION, though an earlier attempt may have taken effect."""
-    if not run.facts.get("is_refused"):  # a store may remember its clients' requests, and know better
+    """Finds a put that returned VERSION, though an earlier attempt may have taken effect."""
+    if not run.facts.get("is_refused"):  # a store that remembers requests may know that the attempt had no effect
         return
     for call in run.reading.calls:
         if call.name != "put" or member_name(call.result) != "VERSION" or call.host not in run.clerks.exchanges:
@@ -67,7 +67,7 @@ def refusal_forgotten(run: JudgedRun) -> Iterator[Clue]:
 
 
 def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
-    """A server that answered WRONG_LEADER though it led all the time, and did a command meanwhile."""
+    """Finds a server that answered WRONG_LEADER, though it stayed leader and applied a command meanwhile."""
     if run.facts.get("sent_again_after") != "WRONG_LEADER":
         return
     for exchange in run.clerks.all():
@@ -91,7 +91,6 @@ def refused_what_it_did(run: JudgedRun) -> Iterator[Clue]:
 
 
 def asked_all_at_once(run: JudgedRun) -> Iterator[Clue]:
-    """A clerk that sends the same put to several servers at the same time."""
     for exchanges in run.clerks.exchanges.values():
         for one, other in pairwise(exchanges):
             same = one.is_put and one.asked == other.asked and one.request.target != other.request.target

@@ -16,10 +16,10 @@ __all__ = ["Clue", "Finder", "JudgedRun", "about", "not_about"]
 
 @dataclass(frozen=True)
 class Clue:
-    """A sentence about the run.
+    """A sentence that states a fact of the run.
 
     Attributes:
-        orders: the numbers of the events that show it, in the journal.
+        orders: the journal's numbers of the events that show the fact.
     """
 
     text: str
@@ -27,7 +27,7 @@ class Clue:
 
 
 class JudgedRun(RaftRun):
-    """A run and its verdict. `host`, `term`, `index` and `facts` are the verdict's; "" or 0 if it has none."""
+    """A run and its verdict. `host`, `term`, `index` and `facts` are copied from the verdict ("" or 0 if missing)."""
 
     def __init__(self, reading: Reading, verdict: Verdict) -> None:
         super().__init__(reading)
@@ -36,12 +36,11 @@ class JudgedRun(RaftRun):
 
     @cached_property
     def clerks(self) -> ClerkRun:
-        """The run as its clerks see it."""
         return ClerkRun(self.reading)
 
 
 Finder = Callable[[JudgedRun], Iterator[Clue]]
-"""Only a finder's first clue is taken. So it yields its best one first, and need not stop after it."""
+"""Searches a run for one kind of clue. Only the first clue that it yields is used, so it yields its best one first."""
 
 
 def about(*rules: Rule) -> Callable[[Finder], Finder]:
@@ -50,5 +49,5 @@ def about(*rules: Rule) -> Callable[[Finder], Finder]:
 
 
 def not_about(*rules: Rule) -> Callable[[Finder], Finder]:
-    """Keeps a finder from the runs that break one of `rules`, which it cannot explain."""
+    """Skips a finder for runs that break one of `rules`, which it cannot explain."""
     return lambda find: wraps(find)(lambda run: iter(()) if run.verdict.breaks(*rules) else find(run))

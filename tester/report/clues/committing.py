@@ -1,4 +1,4 @@
-"""Clues about what is committed: too early, too late, or known and not applied."""
+"""Clues about entries that are committed too early or too late, or that a leader never sends or was never given."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _OFTEN = 5
 
 @about(ON_A_MAJORITY)
 def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
-    """What a leader had sent and heard when it committed an entry that no majority has."""
+    """Describes the appends and acknowledgements of a leader that committed an entry which no majority has."""
     if "acknowledged" not in run.facts:
         return
     server, index = run.host, run.index
@@ -60,7 +60,7 @@ def committed_too_early(run: JudgedRun) -> Iterator[Clue]:
 
 
 def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that does not commit an entry of its term, though a majority has acknowledged it."""
+    """Finds a leader that does not commit an entry of its term, though a majority has acknowledged it."""
     for (leader, term), appends in run.appends_by_leader.items():
         had: dict[str, int] = {}
         since: tuple[int, int, int] | None = None
@@ -90,7 +90,7 @@ def majority_without_effect(run: JudgedRun) -> Iterator[Clue]:
 
 
 def never_sent(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that accepts a command and sends nobody its entry."""
+    """Finds a leader that accepted a command but never sent its entry to anybody."""
     for call, index, term in run.starts:
         appends = run.appends_by_leader.get((call.host, term), [])
         if any(each.first <= index <= each.last or (each.is_snapshot and index <= each.last) for each in appends):
@@ -106,7 +106,7 @@ def never_sent(run: JudgedRun) -> Iterator[Clue]:
 
 
 def entries_nobody_started(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that appends entries for which the test did not call `start`."""
+    """Finds a leader that appended entries for which the test did not call `start`."""
     if not run.reading.is_whole:
         return
     started = {(call.host, term, index) for call, index, term in run.starts}

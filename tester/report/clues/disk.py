@@ -1,4 +1,4 @@
-"""Clues about saves: what a server that answered too early had saved by then."""
+"""Clues about a server that answered before it had saved its state."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ __all__ = ["saved_before_the_answer"]
 
 @about(VOTE_SAVED, OWN_VOTE_SAVED, ENTRIES_SAVED)
 def saved_before_the_answer(run: JudgedRun) -> Iterator[Clue]:
-    """What the server that the verdict names did to its disk between the request and the answer.
+    """Describes the saves of the verdict's server between the request and the answer.
 
-    A server that leads without having saved its vote answered nobody: there the time since its last message counts.
+    A leader that has not saved its own vote answered no request. For it, the period runs from its last message before
+    the election to its first heartbeat.
     """
     server = run.host
     sent = run.sent_by(server)

@@ -1,4 +1,4 @@
-"""Clues about a thread of the code under test that died: what the server had been through just before."""
+"""Clues about a thread of the code under test that died. They describe what happened on its server just before."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _LATE_NS = 100_000_000
 
 @about(THREADS_SURVIVE)
 def before_the_death(run: JudgedRun) -> Iterator[Clue]:
-    """What reached the server last, if that is unusual: a message of an older term, a late one, or its restart."""
+    """Finds an unusual event just before the thread died: a late or stale message, a snapshot, or a restart."""
     server, thread = run.host, str(run.facts.get("thread"))
     if server not in run.servers:
         return

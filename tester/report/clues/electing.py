@@ -30,14 +30,13 @@ __all__ = [
 
 _LATE_NS = 150_000_000
 _PATIENT_NS = 60_000_000
-"""For how long every candidate surely waits for an answer."""
+"""Every candidate can be assumed to wait at least this long for an answer."""
 _TOGETHER_NS = 3_000_000
 _OFTEN = 4
 _LONG_AFTER_NS = 1_000_000_000
 
 
 def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
-    """A candidate with a majority of the votes that sends no heartbeat for a while."""
     votes: dict[tuple[str, int], dict[str, tuple[int, int]]] = defaultdict(dict)
     for vote in run.votes:
         reply = vote.reply
@@ -68,7 +67,7 @@ def late_first_heartbeat(run: JudgedRun) -> Iterator[Clue]:
 
 
 def not_asked(run: JudgedRun) -> Iterator[Clue]:
-    """A candidate that does not ask everybody for a vote."""
+    """Finds a candidate that does not ask every peer for a vote."""
     asked: dict[tuple[str, int], dict[str, Vote]] = defaultdict(dict)
     for vote in run.votes:
         asked[vote.message.source, vote.term].setdefault(vote.message.target, vote)
@@ -97,7 +96,7 @@ def not_asked(run: JudgedRun) -> Iterator[Clue]:
 
 
 def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
-    """Servers that save one new state after the other, and send nothing."""
+    """Finds a server that keeps saving its state but sends no requests."""
     for server in run.verdict.hosts if run.facts.get("overdue") else ():
         sent = [each for each in run.sent_by(server) if not each.reply_to]
         last = sent[-1] if sent else None
@@ -113,7 +112,7 @@ def silent_candidates(run: JudgedRun) -> Iterator[Clue]:
 
 @about(TIMER_RESET)
 def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a server that started an election too soon had heard of its leader through snapshots alone."""
+    """Finds a server that started an election too soon, and whose leader had lately sent it only snapshots."""
     server, leader = run.host, run.facts.get("leader")
     sent = {each.message.number: each for each in run.appends_to(server) if each.message.source == leader}
     came = [each for each in run.arrivals_at(server) if each.message.number in sent]
@@ -128,7 +127,7 @@ def heard_only_snapshots(run: JudgedRun) -> Iterator[Clue]:
 
 @not_about(TERMS_RISE)
 def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
-    """A server that refuses its vote, though it has given it to nobody and has no better log."""
+    """Finds a server that refused its vote, though it had not voted in that term and its log was no newer."""
     if not run.reading.is_whole:
         return
     given = {(vote.message.source, vote.term) for vote in run.votes} | run.grants()
@@ -141,7 +140,7 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
             continue
         offered = vote.last_term, vote.last_index
         logs = (each for each in run.reading.progress if each.lane == reply.source)
-        # An entry shows only when the call of start returns, which may be after the refusal.
+        # The trace shows an entry only once `start` has returned, which may be after the refusal.
         ends = ((each.last_term, each.last_index) for each in logs if each.at < reply.sent + _PATIENT_NS)
         if (reply.source, vote.term) in run.appends_by_leader or offered < max(ends, default=(0, 0)):
             continue
@@ -158,7 +157,7 @@ def refused_without_reason(run: JudgedRun) -> Iterator[Clue]:
 
 @about(APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM)
 def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
-    """A server that stays behind the terms of candidates, long after it has last heard a leader or has led."""
+    """Finds a server that does not adopt the newer terms of candidates, long after it last led or heard a leader."""
     for server in run.servers:
         appends = (each.message for each in run.appends if server in (each.message.source, each.message.target))
         since = max((at for each in appends for at in each.arrivals), default=0) + _LONG_AFTER_NS
@@ -176,7 +175,6 @@ def ignored_candidates(run: JudgedRun) -> Iterator[Clue]:
 
 
 def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
-    """Servers that start an election at the same moment, term after term."""
     began: dict[int, dict[str, Vote]] = defaultdict(dict)
     for vote in run.votes:
         began[vote.term].setdefault(vote.message.source, vote)
@@ -197,7 +195,7 @@ def simultaneous_elections(run: JudgedRun) -> Iterator[Clue]:
 
 
 def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that stops leading, though a majority answers it and it has heard of no newer term."""
+    """Finds a leader that stopped leading, though a majority answered it and it had heard of no newer term."""
     arrivals = {server: run.arrivals_at(server) for server in {server for server, _ in run.appends_by_leader}}
     ended = []
     for (server, term), appends in run.appends_by_leader.items():
@@ -228,7 +226,7 @@ def gave_up_leading(run: JudgedRun) -> Iterator[Clue]:
 
 @about(QUIET_RESTART)
 def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
-    """For how long a leader wrote nothing to a follower that had restarted."""
+    """Finds a restarted follower that started an election before its leader had sent it anything."""
     for incarnation in run.incarnations:
         if incarnation.number == 1:
             continue
@@ -247,7 +245,7 @@ def silent_after_a_restart(run: JudgedRun) -> Iterator[Clue]:
 
 
 def pause_between_heartbeats(run: JudgedRun) -> Iterator[Clue]:
-    """A follower that started an election after its leader had been silent towards it, in a run without faults."""
+    """Finds a follower that started an election because its leader had paused, in a run without faults."""
     if not run.verdict.breaks(STEADY_TERM) and not run.facts.get("nothing_failed"):
         return
     for vote in run.votes:

@@ -14,7 +14,7 @@ __all__ = ["command_moved", "snapshot_out_of_order"]
 
 @about(IN_ORDER)
 def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
-    """A leader's snapshot that covers the commands which a server has skipped."""
+    """Finds a snapshot from the leader that covers the commands which a server skipped."""
     server, index, expected = run.host, run.index, int(run.facts["expected"] or 0)
     incarnation = run.incarnation_at(server, run.reading.events)
     for append in reversed(run.appends_to(server)):
@@ -29,7 +29,7 @@ def snapshot_out_of_order(run: JudgedRun) -> Iterator[Clue]:
 
 @about(SAME_COMMAND)
 def command_moved(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a server applied a command at another index than the one at which the leader had sent it."""
+    """Finds a command that a server applied at a different index than the leader had sent it with."""
     server, command, index = run.host, run.facts["command"], run.index
     places: dict[int, Message] = {}
     for append in run.appends_to(server):

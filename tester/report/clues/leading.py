@@ -1,4 +1,4 @@
-"""Clues about leaders: to whom they send, what they send again, and when they begin."""
+"""Clues about the messages of leaders: those that are missing, repeated or inconsistent."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _LONG_NS = 1_000_000_000
 
 
 def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
-    """A server that sends to some peers, and to another one nothing."""
+    """Finds a server that sends requests to some peers, but never to one other peer."""
     for incarnation in run.incarnations:
         if incarnation.end - incarnation.start < _LONG_NS:
             continue
@@ -47,7 +47,7 @@ def never_sent_to(run: JudgedRun) -> Iterator[Clue]:
 
 @about(SNAPSHOT_STATE)
 def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a leader sent a snapshot of another size than the one that it had saved last."""
+    """Finds a leader that sent a snapshot whose size differs from the one that it saved last."""
     sent = [each for each in run.appends if each.is_snapshot and each.message.arrivals]
     if not sent:
         return
@@ -65,7 +65,6 @@ def other_snapshot_than_saved(run: JudgedRun) -> Iterator[Clue]:
 
 @not_about(LINEARIZABLE)
 def snapshot_sent_again(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that sends a snapshot again and again, though the follower has taken it."""
     for (leader, peer, term), appends in run.conversations.items():
         again = 0
         first: Append | None = None
@@ -83,7 +82,6 @@ def snapshot_sent_again(run: JudgedRun) -> Iterator[Clue]:
 
 
 def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
-    """A leader whose messages give the same index two terms."""
     for (leader, _), appends in run.appends_by_leader.items():
         terms: dict[int, tuple[int, Append]] = {}
         for append in appends:
@@ -98,7 +96,7 @@ def two_terms_for_an_index(run: JudgedRun) -> Iterator[Clue]:
 
 
 def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that sends an entry of its term under an index that its log had when it was a candidate."""
+    """Finds a leader that sent an entry of its own term at an index that its log had already filled at its election."""
     last_indices = {(vote.message.source, vote.term): vote.last_index for vote in run.votes}
     for (leader, term), appends in run.appends_by_leader.items():
         own = [(each.own_from, each.message) for each in appends if each.own_from]
@@ -114,7 +112,6 @@ def own_term_at_an_old_index(run: JudgedRun) -> Iterator[Clue]:
 
 @about(FEW_RPCS)
 def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that keeps sending entries that the follower has acknowledged."""
     for (leader, peer, term), appends in run.conversations.items():
         acknowledged, again, with_entries, last = 0, 0, 0, None
         replies = sorted(
@@ -142,7 +139,7 @@ def acknowledged_sent_again(run: JudgedRun) -> Iterator[Clue]:
 
 
 def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
-    """A leader whose snapshot was not answered, and that goes on with the entries after it."""
+    """Finds a leader that got no answer to a snapshot, and sends the entries after it instead of retrying."""
     for (leader, peer, term), appends in run.conversations.items():
         for place, append in enumerate(appends):
             if not append.is_snapshot or append.reply is not None:
@@ -165,7 +162,6 @@ def snapshot_not_sent_again(run: JudgedRun) -> Iterator[Clue]:
 
 
 def empty_snapshot(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that sends a snapshot without content."""
     for append in run.appends:
         leader = append.message.source
         if append.size != 0:

@@ -1,4 +1,4 @@
-"""Clues about locks: who took one without being told that it is free, or freed one that was not its own."""
+"""Clues about clerks that took a lock which was not free, or released a lock that was not their own."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["freed_at_another_version", "lock_taken_wrongly", "same_name_in_two_c
 
 
 def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
-    """An `acquire` that returned though the clerk's last answer did not say that it has the lock."""
+    """Finds an `acquire` that returned, though the replies to its clerk do not show that it got the lock."""
     marks = _marks(run.clerks)
     for call in _calls(run.clerks, "acquire"):
         if call.end is None:
@@ -46,7 +46,7 @@ def lock_taken_wrongly(run: JudgedRun) -> Iterator[Clue]:
 
 
 def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
-    """A `release` that repeats a refused put with another version."""
+    """Finds a `release` that retried a refused put with another version."""
     for call in _calls(run.clerks, "release"):
         puts = [each for each in run.clerks.during(call) if each.is_put]
         other = next((each for each in puts if each.version != puts[0].version), None)
@@ -59,7 +59,7 @@ def freed_at_another_version(run: JudgedRun) -> Iterator[Clue]:
 
 
 def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
-    """Two clerks that write the same mark into a lock."""
+    """Finds two clerks that write the same value into a lock to acquire it."""
     marks = _marks(run.clerks)
     first: dict[tuple[str, str], ClerkRequest] = {}
     for call in _calls(run.clerks, "acquire"):
@@ -76,7 +76,7 @@ def same_name_in_two_clerks(run: JudgedRun) -> Iterator[Clue]:
 
 
 def _marks(run: ClerkRun) -> set[tuple[str, str]]:
-    """Returns each (key, value) that a finished `acquire` put last and no `release` put."""
+    """Returns the (key, value) pairs that mark a lock as taken: put last by an `acquire`, and by no `release`."""
     taken: set[tuple[str, str]] = set()
     for call in _calls(run, "acquire"):
         if call.end is not None:

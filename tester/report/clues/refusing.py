@@ -1,4 +1,4 @@
-"""Clues about followers that refuse entries again and again, and about what they have kept or lost."""
+"""Clues about followers that keep refusing entries, that keep conflicting entries, or that have lost entries."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _OFTEN = 5
 
 
 def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
-    """A follower that accepts a heartbeat, but refuses entries that begin no later."""
+    """Finds a follower that accepted a heartbeat, but then refused entries at the same or an earlier log position."""
     accepted: dict[tuple[str, int], Append] = {}
     for append in run.appends:
         reply = append.reply
@@ -43,7 +43,7 @@ def accepted_and_refused(run: JudgedRun) -> Iterator[Clue]:
 
 @about(APPLIED_IN_TIME)
 def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
-    """What a follower that refuses the same request again and again had acknowledged before."""
+    """Describes the earlier acknowledgements of a follower that keeps refusing the same request."""
     leader, follower, index = run.facts.get("leader"), run.facts.get("follower"), run.facts.get("refused_after")
     if not isinstance(leader, str) or not isinstance(index, int):
         return
@@ -66,7 +66,7 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
             f"server {follower} had acknowledged index {before[-1][1]} to leader {leader} in term {before[-1][0]}, and "
             f"no entries in term {term}"
         )
-    elif not in_this_term and appends and appends[0].commit == index < appends[0].first - 1:  # it did go back so far
+    elif not in_this_term and appends and appends[0].commit == index < appends[0].first - 1:  # it backed up to there
         yield Clue(
             f"index {index} is the commit index with which server {leader} began to lead term {term}, and server "
             f"{follower} has acknowledged no entries in that term"
@@ -74,7 +74,7 @@ def refused_in_a_row(run: JudgedRun) -> Iterator[Clue]:
 
 
 def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
-    """A leader that skips entries that it has never sent to that follower."""
+    """Finds a leader that skips over entries which it has never sent to a follower."""
     for (leader, peer, term), appends in run.conversations.items():
         sent, before, refused = -1, -1, 0
         jump: Append | None = None
@@ -101,7 +101,7 @@ def skipped_entries(run: JudgedRun) -> Iterator[Clue]:
 
 @about(KEEPS_ACKNOWLEDGED)
 def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a follower that lacks what it has acknowledged had other entries in its place."""
+    """Explains why a follower lacks entries that it acknowledged: it had conflicting entries, or a snapshot, there."""
     server, term = run.host, run.term
     for append in run.appends_to(server):
         reply = append.reply
@@ -123,7 +123,7 @@ def conflict_kept(run: JudgedRun) -> Iterator[Clue]:
 
 @about(KEEPS_ITS_LOG)
 def lost_own_entries(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a server lacks entries that it had as a leader, though nothing has replaced them since."""
+    """Finds a server that lacks entries which it had as a leader, though no append has replaced them since."""
     server, index = run.host, run.index
     led = [each for each in run.appends if each.message.source == server and each.last >= index]
     if not led:

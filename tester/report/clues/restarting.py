@@ -1,4 +1,4 @@
-"""Clues about restarted servers: what they have forgotten, and which save they had skipped or not waited for."""
+"""Clues about restarted servers: the state that they lost, and the saves that they skipped or did not wait for."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ __all__ = ["applied_too_early", "first_command_after_restart", "forgot_what_it_h
 
 
 def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
-    """A server that votes, asks for votes or refuses as if its log ended before what it has applied."""
+    """Finds a server that votes, campaigns or refuses entries as if its log ended before its last applied index."""
     for vote in run.votes:
         server, order = vote.message.source, vote.message.order
         had = run.highest_applied(server, order)
@@ -53,7 +53,7 @@ def forgot_what_it_had_applied(run: JudgedRun) -> Iterator[Clue]:
 
 
 def _restart(run: RaftRun, server: str, order: int) -> str:
-    """Describes the restart of `server` between its highest applied index and event `order`; "" if there is none."""
+    """Describes the restart of `server` between applying its highest index and event `order`. Returns "" if none."""
     incarnation = run.incarnation_at(server, order)
     if incarnation is None or run.highest_applied(server, incarnation.order) < run.highest_applied(server, order):
         return ""
@@ -62,7 +62,7 @@ def _restart(run: RaftRun, server: str, order: int) -> str:
 
 
 def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> str:
-    """Describes what is unusual about the saves of `server` before `incarnation` began; "" if nothing is."""
+    """Describes anything unusual about the saves of `server` before `incarnation` began. Returns "" otherwise."""
     saves, ended = run.saves_before(incarnation)
     durable = [note for note in saves if note.value in ended]
     short = _short_under_way(saves, ended)
@@ -87,7 +87,7 @@ def _last_saves(run: RaftRun, server: str, incarnation: Incarnation) -> str:
 
 
 def _short_under_way(saves: list[Note], ended: set[int]) -> str:
-    """Whether one of the saves that were under way at a crash holds far less than others."""
+    """Describes a save that was pending at a crash and is under half the size of the largest. Returns "" if none is."""
     pending = [note.state_size for note in saves if note.value not in ended]
     largest = max((note.state_size for note in saves), default=0)
     if pending and 2 * min(pending) < largest:
@@ -100,7 +100,7 @@ def _short_under_way(saves: list[Note], ended: set[int]) -> str:
 
 @about(IN_ORDER)
 def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a command that came out of order is the first one since a restart."""
+    """Describes the server's snapshot, if the command that came out of order is the first since a restart."""
     server, first, expected = run.host, run.index, int(run.facts["expected"] or 0)
     incarnation = run.incarnation_at(server, run.reading.events)
     if incarnation is None or incarnation.number == 1:
@@ -127,7 +127,7 @@ def first_command_after_restart(run: JudgedRun) -> Iterator[Clue]:
 
 
 def applied_too_early(run: JudgedRun) -> Iterator[Clue]:
-    """A restarted follower that applies what no leader has called committed yet."""
+    """Finds a restarted follower that applied an entry before any leader had announced it as committed."""
     known: dict[str, int] = {}
     events: list[tuple[int, str, int, int, bool]] = []
     for append in run.appends:

@@ -19,7 +19,7 @@ __all__ = ["mixed_get", "same_command_twice", "time_of_a_put"]
 
 
 def _accepted(run: JudgedRun, method: str) -> Iterator[tuple[Message, Message]]:
-    """(request, reply) of each call of `method` that was answered with OK, also if the answer was lost."""
+    """Yields (request, reply) for each call of `method` that was answered with OK, even if the reply was lost."""
     for request, reply in run.answers:
         if request.method == method and isinstance(request.body, Record) and err_of(reply.body) == "OK":
             yield request, reply
@@ -27,7 +27,7 @@ def _accepted(run: JudgedRun, method: str) -> Iterator[tuple[Message, Message]]:
 
 @about(LINEARIZABLE)
 def mixed_get(run: JudgedRun) -> Iterator[Clue]:
-    """A get whose value and version belong to different puts."""
+    """Finds a get whose value and version belong to different puts."""
     values: dict[tuple[str, int], str] = {}
     for request, _ in _accepted(run, "KV.put"):
         asked = request.body.fields
@@ -52,7 +52,6 @@ def mixed_get(run: JudgedRun) -> Iterator[Clue]:
 
 @about(RIGHT_COUNT, DISTINCT_RESULTS)
 def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
-    """Equal commands at two indices."""
     places: dict[str, list[int]] = defaultdict(list)
     for index, command in run.commands.items():
         places[repr(command)].append(index)
@@ -64,7 +63,7 @@ def same_command_twice(run: JudgedRun) -> Iterator[Clue]:
 
 @about(FAST_PUTS)
 def time_of_a_put(run: JudgedRun) -> Iterator[Clue]:
-    """Where the time of a put goes."""
+    """Splits the median latency of a put into three stages: until the leader sends, applies, and answers."""
     sends: dict[str, list[int]] = defaultdict(list)
     for append in run.appends:
         if append.last >= append.first and not append.is_snapshot:

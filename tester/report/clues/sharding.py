@@ -1,4 +1,4 @@
-"""The clue about a clerk or a controller of the sharded store that waits for ever: what it asks, and what it hears."""
+"""A clue about a clerk or a controller of the sharded store that waits for ever."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _LAST_NS = 5_000_000_000
 
 @about(CALLS_RETURN)
 def what_it_keeps_asking(run: JudgedRun) -> Iterator[Clue]:
-    """The request that the verdict's host has sent most often in the run's last seconds."""
+    """Describes the request that the verdict's host sent most often in the run's last seconds, and the answers."""
     host, reading = run.host, run.reading
     if not is_clerk(host):
         return

@@ -13,9 +13,9 @@ __all__ = ["misused_files"]
 
 
 def misused_files(run: JudgedRun) -> Iterator[Clue]:
-    """Follows the storage's answers in order."""
+    """Finds a file that was read while half written, or that a worker could not rename because another had."""
     written: dict[str, tuple[Message, int]] = {}
-    """file -> the request that began to write it, and the number of that write."""
+    """For each file, the request that began to write it, and the number of that write."""
     ended: list[object] = []
     renamed: dict[str, Message] = {}
     for request, answer in run.answers:

@@ -18,7 +18,7 @@ _RACE_NS = 15_000_000
 
 
 def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
-    """A server that sends heartbeats or entries in a term in which it asked nobody for a vote since its last start."""
+    """Finds a server that acts as the leader of a term, without having asked for votes in it since its last start."""
     if not run.reading.is_whole or len(run.servers) < 2 or not run.votes:
         return
     candidacies = {(vote.message.source, vote.term): vote.message.order for vote in run.votes}
@@ -47,13 +47,13 @@ def led_without_an_election(run: JudgedRun) -> Iterator[Clue]:
 
 
 def _terms_heard(run: RaftRun, server: str, order: int) -> list[tuple[int, int]]:
-    """(time in ns, term) of the messages that reached `server` before event `order`."""
+    """Returns (time in ns, term) for each message that reached `server` before event `order`."""
     return [(each.at, each.message.sender_term) for each in run.arrivals_at(server) if each.order < order]
 
 
 @about(ONE_VOTE)
 def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
-    """What happened to a server between its two votes of one term."""
+    """Finds a restart, or a newer term, between the two votes that a server gave in one term."""
     server, term = run.host, run.term
     votes = [vote for vote in run.votes if vote.term == term and vote.granted and vote.message.target == server]
     given = [(vote.reply.order, vote.message) for vote in votes if vote.reply is not None]
@@ -79,7 +79,7 @@ def between_two_votes(run: JudgedRun) -> Iterator[Clue]:
 
 @about(MAJORITY, TRUE_ROLE)
 def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
-    """The answers that reached a leader without a majority: old votes, repeated votes, or refusals."""
+    """Describes the answers that a server got before it led without a majority: old or repeated votes, or refusals."""
     server, term = run.host, run.term
     if "votes" not in run.facts:
         return
@@ -125,7 +125,7 @@ def answers_to_the_candidate(run: JudgedRun) -> Iterator[Clue]:
 
 
 def _answers(run: RaftRun, candidate: str, since: int) -> Iterator[tuple[Vote, Message]]:
-    """The answers that reached `candidate` after event `since`, in their order."""
+    """Yields the replies to vote requests that reached `candidate` after event `since`, in order of arrival."""
     votes = {vote.message.number: vote for vote in run.votes_asked_by(candidate)}
     for order, _, reply in run.arrivals_at(candidate):
         if reply.reply_to in votes and since < order == reply.arrival_orders[0]:
@@ -134,7 +134,7 @@ def _answers(run: RaftRun, candidate: str, since: int) -> Iterator[tuple[Vote, M
 
 @about(NEW_TIMEOUT)
 def election_after_a_refusal(run: JudgedRun) -> Iterator[Clue]:
-    """Whether a refusal had reached a server just before it started another election."""
+    """Finds a refused vote that reached a server just before it started another election."""
     server, term = run.host, run.term
     candidacy = run.candidacy(server, term)
     if candidacy is None:

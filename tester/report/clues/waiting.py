@@ -1,4 +1,4 @@
-"""Clues about calls that do not return: what the clerk hears again and again, or what a submit's server has done."""
+"""Clues about calls that never return, and about submits that return the wrong result."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _RACE_NS = 2_000_000
 
 @about(CALLS_RETURN)
 def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
-    """The latest requests of a clerk that hangs, each kind with its answer."""
+    """Summarises the latest requests of a clerk that hangs, and the answers to them."""
     exchanges = run.clerks.exchanges.get(run.host, [])[-_LATEST:]
     if not exchanges:
         return
@@ -49,7 +49,7 @@ def what_a_clerk_hears(run: JudgedRun) -> Iterator[Clue]:
 
 @about(CALLS_RETURN)
 def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
-    """Whether the server of a submit that hangs still leads, and what it has applied since the call."""
+    """Describes the server of a submit that hangs: whether it still leads, and how far it has applied its log."""
     submits = [call for call in run.clerks.calls[run.host] if call.name == "submit"]
     open_calls = [call for call in submits if call.end is None]
     if run.facts.get("call") != "submit" or not open_calls:
@@ -84,7 +84,7 @@ def what_a_submit_waits_for(run: JudgedRun) -> Iterator[Clue]:
 
 @about(OWN_RESULT)
 def whose_result(run: JudgedRun) -> Iterator[Clue]:
-    """A snapshot at the moment when a submit returned, or two commands whose first fields are equal."""
+    """Finds clues to a submit's wrong result: a snapshot just as it returned, or commands with equal first fields."""
     server = run.host
     ends = [call.end for call in run.clerks.calls[server] if call.name == "submit" and call.end is not None]
     taken = [note for note in run.notes(server, "snapshot") if any(abs(note.at - end) < _RACE_NS for end in ends)]
@@ -107,7 +107,6 @@ def whose_result(run: JudgedRun) -> Iterator[Clue]:
 
 @about(DISTINCT_RESULTS)
 def equal_results(run: JudgedRun) -> Iterator[Clue]:
-    """Submits at one server that returned the same value."""
     results: dict[str, list[Call]] = defaultdict(list)
     for call in run.reading.calls:
         if call.name == "submit" and call.end is not None:

@@ -1,4 +1,4 @@
-"""Notices that the code of a kept run has been edited, so that the run's line numbers may no longer fit."""
+"""Detects edits to the code of a kept run, after which the run's line numbers may be wrong."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ __all__ = ["SourceFile", "note_on_changes"]
 
 
 class SourceFile(NamedTuple):
-    """A file under test, as it was in a run.
+    """The path and the hash of a file under test, as it was in a run.
 
     Attributes:
-        place: its path, seen from the folder of the kept run. So the lab can be moved.
+        place: the path, relative to the folder of the kept run so that the lab can be moved.
     """
 
     place: str
@@ -25,7 +25,7 @@ class SourceFile(NamedTuple):
 
     @classmethod
     def of(cls, file: Path, text: str, folder: Path) -> SourceFile:
-        """`file`, which had `text` in the run that is kept in `folder`."""
+        """Returns the record for `file`, whose content was `text` in the run that is kept in `folder`."""
         try:
             return cls(Path(os.path.relpath(file.resolve(), folder.resolve())).as_posix(), _digest(text))
         except ValueError:  # on another drive
@@ -33,7 +33,7 @@ class SourceFile(NamedTuple):
 
 
 def note_on_changes(folder: Path, sources: Mapping[str, SourceFile]) -> str:
-    """Names the `sources` that differ now, for the run that is kept in `folder`; "" if none does."""
+    """Returns a note on the `sources` that changed or vanished since the run kept in `folder`, or "" if none did."""
     changed, missing = [], []
     for name, source in sorted(sources.items()):
         try:
@@ -50,5 +50,5 @@ def note_on_changes(folder: Path, sources: Mapping[str, SourceFile]) -> str:
 
 
 def _digest(text: str) -> str:
-    """Ignores what an editor may change without moving a line: line ends, and a byte order mark."""
+    """Hashes `text`, ignoring line endings and a byte order mark, which editors change without moving any line."""
     return hashlib.sha256(text.removeprefix("\ufeff").replace("\r\n", "\n").encode()).hexdigest()[:16]

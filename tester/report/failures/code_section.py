@@ -20,7 +20,7 @@ _LEAST_ROOM = 20
 
 
 def code_lines(chain: Sequence[Link], width: int, *, is_whole: bool = False) -> Iterator[Text]:
-    """The section's lines. A heading or a statement is cut off at `width`, unless `is_whole`. Values never are."""
+    """Yields the section's lines. Headings and statements are cut to fit `width` unless `is_whole`, values never."""
     sites = max((len(line.site) for link in chain for line in link.lines), default=0)
     room = max(_LEAST_ROOM, width - sites - 4)
     for link in chain:
@@ -34,7 +34,10 @@ def code_lines(chain: Sequence[Link], width: int, *, is_whole: bool = False) -> 
 
 
 def _wrapped(line: ChainLine, room: int, is_whole: bool) -> list[Text]:
-    """The outcome follows the code if both fit, or if the code can keep half the room. Otherwise it goes below."""
+    """Lays out a statement and its outcome in `room` columns.
+
+    The outcome follows the code if both fit, or if the code can keep half the room. Otherwise it goes below.
+    """
     code, outcome = _safe(line.text), _outcome(line)
     if not is_whole:
         code = shortened(code, room - len(outcome) if len(outcome) <= room // 2 else room)
@@ -46,7 +49,7 @@ def _wrapped(line: ChainLine, room: int, is_whole: bool) -> list[Text]:
 
 
 def _outcome(line: ChainLine) -> str:
-    """Empty if it would only repeat the statement, as in `self.voted_for = None`."""
+    """Formats the line's outcome. Returns "" if it would only repeat the statement, as for `self.voted_for = None`."""
     name, _, value = line.outcome.rpartition("=")
     is_repeat = line.text.endswith(line.outcome) or (
         f"{name} = " in line.text and line.text.endswith((f" {value}", f".{value}"))

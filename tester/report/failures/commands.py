@@ -23,7 +23,6 @@ __all__ = ["register"]
 
 
 def register(app: typer.Typer) -> None:
-    """Adds the commands to `app`."""
     app.command("failures")(failures_command)
     for name, verb, function in (
         ("timeline", "shown", timeline_command),
@@ -34,7 +33,7 @@ def register(app: typer.Typer) -> None:
 
 
 def _with_failures(folder: Path) -> Path:
-    """The nearest folder, from `folder` upwards, that holds kept failures; `folder` itself if there is none."""
+    """Returns the nearest folder, from `folder` upwards, that holds kept failures, or else `folder` itself."""
     above = [folder, *folder.absolute().parents]
     return next((each for each in above if (each / failures.FOLDER).is_dir()), folder)
 
@@ -67,7 +66,7 @@ End = Annotated[
 
 
 def _opened(run: str | None, seed: str | None, root: Path) -> tuple[Console, Console, KeptRun]:
-    """What each command for one run begins with: stdout, stderr, and the run that the command line names."""
+    """Returns consoles for stdout and stderr, and the run with that name. Warns if the run's code has changed."""
     if seed is not None and run is None:
         raise UsageError("--seed needs a test; name it first, as in: test_many_elections --seed 2")
     found = find_run(run if seed is None else f"{run}-seed-{parse_seed(seed)}", root)

@@ -28,21 +28,23 @@ MOST_EVENTS = 250_000
 
 _MOST_BYTES = 32 << 20
 _MOST_BYTES_STOPPED = 4 << 20
-"""Longer journals are kept without their middle. Those of runs that were stopped are shorter: most of them only repeat
-themselves."""
+"""The size limits above which a journal's middle is dropped.
+
+A run that was stopped by a time limit gets the lower one, because such runs mostly repeat themselves.
+"""
 
 
 @dataclass(frozen=True)
 class Evidence:
-    """A run that has a cluster, and how it ended. Of several clusters the last is shown: the run ended there.
+    """A finished run with at least one cluster, and how it ended. Only the last cluster is shown: the run ended there.
 
     Attributes:
-        error: what the test raised; None: it passed.
+        error: the exception that the test raised, or None if it passed.
         test: the test's name.
-        replay: the command that runs it again.
-        most_events: how many events at the end of a long run are read; up to twice as many may be.
+        replay: the command that repeats the run.
+        most_events: how many events at the end of a long run are read. Up to twice as many may be read.
         unnamed: a path prefix to remove from verdicts.
-        recorder: what a second run has recorded of the code under test.
+        recorder: holds the recording of the code under test from a second run.
     """
 
     run: Run
@@ -55,7 +57,7 @@ class Evidence:
 
     @cached_property
     def verdict(self) -> Verdict | None:
-        """What failed; None: nothing. Its events have their numbers in `journal`."""
+        """The verdict, or None if the run passed. Its event numbers refer to `journal`."""
         if self.error is None:
             return None
         verdict = Verdict.of(self.error)
@@ -66,7 +68,10 @@ class Evidence:
         return replace(verdict, text=text, place=place, events=self.as_kept(verdict.events))
 
     def as_kept(self, events: tuple[int, ...]) -> tuple[int, ...]:
-        """The numbers of `events` in `journal`. If that lacks its middle, only of those that come after the gap."""
+        """Converts event numbers of the full journal to those of `journal`.
+
+        If `journal` was shortened, only the events after its gap are returned.
+        """
         if not events or not self.run.clusters or self.journal is self.run.clusters[-1].journal:
             return events
         gap, fewer = self.reading.gap, len(self.run.clusters[-1].journal) - len(self.journal)
@@ -74,24 +79,24 @@ class Evidence:
 
     @cached_property
     def journal(self) -> Journal:
-        """What is kept of the journal: all of it, unless it is very long."""
+        """The run's journal, without its middle if it is very long."""
         return shortened(self.run.clusters[-1].journal, _MOST_BYTES_STOPPED if self._was_stopped else _MOST_BYTES)
 
     @property
     def _was_stopped(self) -> bool:
-        """Whether a limit of real time has ended the run, and not the run itself."""
+        """Whether the run was stopped by a limit on real time."""
         is_over = isinstance(self.error, CodeFault) and self.error.is_of_the_machine
         return bool(self.run.clusters) and (is_over or isinstance(self.error, TookTooLong))
 
     @cached_property
     def reading(self) -> Reading:
-        """What the journal says. It ends when the test did, which may have slept after the last event."""
+        """The trace that is parsed from `journal`. It lasts to the test's end, which may be after the last event."""
         cluster = self.run.clusters[-1]
         return read(self.journal, last=self.most_events, end=cluster.coordinator.now)
 
     @cached_property
     def recording(self) -> Recording | None:
-        """The recording, if its events have the same numbers in `journal`."""
+        """The recording of the code, or None if there is none or its event numbers do not match `journal`."""
         if self.recorder is None or not self.run.clusters or self.journal is not self.run.clusters[-1].journal:
             return None
         return self.recorder.recording

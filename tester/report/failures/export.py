@@ -26,15 +26,15 @@ from tester.report.timeline import perfetto
 __all__ = ["FORMATS", "export"]
 
 FORMATS = {"jsonl": ".jsonl", "perfetto": ".perfetto.json"}
-"""Format -> the suffix of its files, if no file name is given."""
+"""Each format's file suffix, which is used if no file name is given."""
 
 
 def export(console: Console, progress_console: Console, found: KeptRun, *, file_format: str, out: str | None) -> None:
-    """Writes the file.
+    """Writes the journal of `found` to a file in `file_format`.
 
     Args:
         progress_console: for warnings, and for a progress bar if it is a terminal.
-        out: a path, or "-" for stdout; None: beside the journal, under the journal's name.
+        out: a path, or "-" for stdout. With None, the file goes beside the journal and is named after it.
 
     Raises:
         UsageError: there is no such format, the journal cannot be read, or the file cannot be written.

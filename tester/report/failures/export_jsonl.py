@@ -32,10 +32,10 @@ _encoder = msgspec.json.Encoder()
 
 
 def lines(journal: Journal, failure: Failure | None = None) -> Iterator[bytes]:
-    """The lines in UTF-8, each with its line end; the first is the header.
+    """Yields a header and then a line for each event, in UTF-8 and with line endings.
 
     Args:
-        failure: of a failing run: its test, seed and verdict, for the header.
+        failure: the test, seed and verdict of a failing run, for the header.
     """
     head = {
         "format": "raftlab-journal",
@@ -61,7 +61,7 @@ def _line(event: Any) -> dict[str, Any]:
 
 
 def _name(kind: type) -> str:
-    """`AnnotationEnded` is written `annotation_ended`."""
+    """Returns a class's name in snake case: `annotation_ended` for `AnnotationEnded`."""
     return re.sub(r"(?<=[a-z])(?=[A-Z])", "_", kind.__name__).lower()
 
 
@@ -72,7 +72,7 @@ _NAMES: Final = {kind: _name(kind) for kind in get_args(Event)}
 
 @lru_cache(maxsize=4096)
 def _decoded(payload: bytes) -> msgspec.Raw:
-    """The value that `payload` encodes, as JSON. The results are cached, since heartbeats repeat."""
+    """Decodes `payload` and returns it as JSON. The results are cached, since heartbeats repeat."""
     try:
         return msgspec.Raw(_encoder.encode(_value(decode_record(payload))))
     except (CodecError, RecursionError, _NoValue):
@@ -84,7 +84,7 @@ class _NoValue(Exception):
 
 
 def _value(value: Any) -> Any:
-    """`value` as JSON data. The first key of an object tells the value's type."""
+    """Converts `value` to JSON data. A type that JSON lacks becomes an object whose first key names the type."""
     match value:
         case None | bool() | str():
             return value
@@ -116,7 +116,7 @@ def _base64(data: bytes) -> str:
 
 
 def schema() -> dict[str, Any]:
-    """The JSON Schema of a line. It is strict: it allows only what this version writes."""
+    """Returns the JSON Schema of a line. It is strict: it allows only what this version writes."""
     kinds = {_NAMES[kind]: _event_schema(kind) for kind in get_args(Event)}
     head = _object(
         {
@@ -138,7 +138,7 @@ def schema() -> dict[str, Any]:
 
 
 def _object(properties: dict[str, Any], description: str = "") -> dict[str, Any]:
-    """The schema of an object that has exactly these properties."""
+    """Returns the schema of an object that has exactly these properties."""
     described = {"description": description} if description else {}
     required = list(properties)
     return {

@@ -1,4 +1,4 @@
-"""When two failures count as the same one, and how many failures of each kind there are.
+"""Groups failures by kind, and counts them.
 
 Two failures are of one kind if their verdicts have the same `Verdict.kind`: one rule broken at one place.
 Of many failing runs of a test, the first of each kind is reported in full, and the others are counted.
@@ -36,9 +36,9 @@ _SEEDS_SHOWN = 6
 
 
 def alike(failures: Iterable[F], verdict_of: Callable[[F], Verdict | None]) -> list[list[F]]:
-    """Groups failures by kind, each kind in their given order.
+    """Groups failures by kind. Within a group, they keep their order.
 
-    The most frequent kind comes first. Of equally frequent kinds, the one that occurred first does.
+    The most frequent kind comes first. Ties go to the kind that occurred first.
     """
     kinds: dict[object, list[F]] = {}
     for failure in failures:
@@ -55,8 +55,8 @@ class FailedRun:
     """A run that has failed.
 
     Attributes:
-        seed: as people read it.
-        source: what it is known from: pytest's report, or the folder that is kept of it.
+        seed: the seed as it is displayed.
+        source: pytest's report of the run, or the folder in which the run is kept.
     """
 
     test: str
@@ -72,7 +72,7 @@ class FailureKind:
     runs: Sequence[FailedRun]
 
     def lines(self) -> Iterator[str]:
-        """How many there are, with the first one's verdict; and their seeds."""
+        """Yields two lines: the number of runs with the first run's verdict, and then the seeds."""
         count = len(self.runs)
         verdict = clipped(" ".join(self.runs[0].verdict.text.split()))
         yield f"{count:6} {'run: ' if count == 1 else 'runs:'} {verdict}"
@@ -81,12 +81,12 @@ class FailureKind:
 
 
 def test_of(report: Any) -> str:
-    """The node id of a report's test, without the run's number."""
+    """Returns the node id of a report's test, without the run's number."""
     return str(report.nodeid).partition("[")[0]
 
 
 def reported(reports: Iterable[Any]) -> list[FailedRun]:
-    """The failing runs of pytest's reports, sorted by seed. Reports without a verdict are left out."""
+    """Returns the failing runs in pytest's reports, sorted by seed. Reports without a verdict are left out."""
     runs = []
     for report in reports:
         properties = dict(getattr(report, "user_properties", ()))
@@ -97,7 +97,6 @@ def reported(reports: Iterable[Any]) -> list[FailedRun]:
 
 
 def group_by_kind(runs: Iterable[FailedRun]) -> dict[str, list[FailureKind]]:
-    """Test -> its kinds of failure."""
     failures: dict[str, list[FailedRun]] = {}
     for run in runs:
         failures.setdefault(run.test, []).append(run)
@@ -107,24 +106,24 @@ def group_by_kind(runs: Iterable[FailedRun]) -> dict[str, list[FailureKind]]:
 
 
 def of_the_code_itself(runs: Iterable[FailedRun]) -> list[FailureKind]:
-    """The kinds of failure that several tests have, and that no test causes: code is missing, or does not start."""
+    """Returns the failure kinds that several tests share because code is missing, misuses the lab or cannot start."""
     early = (run for run in runs if any(map(run.verdict.breaks, (IS_IMPLEMENTED, STARTS, NO_MISUSE))))
     return [FailureKind(same) for same in alike(early, lambda run: run.verdict) if len({run.test for run in same}) > 1]
 
 
 def kinds_text(kinds: Sequence[FailureKind]) -> str:
-    """In how many ways runs of one test fail; "" if there is one run."""
+    """Returns a suffix for a count of failed runs: ", in 3 ways", ", alike", or "" for a single run."""
     if len(kinds) > 1:
         return f", in {len(kinds)} ways"
     return ", alike" if len(kinds[0].runs) > 1 else ""
 
 
 def summary(kinds: Mapping[str, Sequence[FailureKind]], runs: Counter[str]) -> Iterator[str]:
-    """Lines for the terminal: which tests failed, in which ways, and how often.
+    """Yields lines for the terminal: which tests failed, in which ways, and how often.
 
     Args:
-        kinds: as `group_by_kind` returns them.
-        runs: test -> how many runs of it there were.
+        kinds: the result of `group_by_kind`.
+        runs: the total number of runs of each test.
     """
     for test, found in kinds.items():
         failed = sum(len(kind.runs) for kind in found)

@@ -1,4 +1,4 @@
-"""A run as it is named on the command line, and its journal.
+"""Finds the run that a command line names, and loads its journal. The name can be:
 
     nothing                            the latest failure kept below .raftlab/failures
     test_many_elections                the latest of that test
@@ -6,7 +6,7 @@
     DIR                                the folder of a failure, wherever it is
     FILE                               a journal
 
-Every command that looks at a run names it so, and reads it by `load`.
+Every command that shows a run accepts these names, and reads the journal with `load`.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ __all__ = ["KeptRun", "find_run", "hosts_named", "load", "period_ns"]
 
 @dataclass(frozen=True)
 class KeptRun:
-    """A journal's file, and what is known of the run beside its events; None: nothing."""
+    """A run on disk: its journal's file and, if it is a kept failure, the content of its failure.json."""
 
     journal: Path
     failure: Failure | None = None
@@ -50,7 +50,7 @@ class KeptRun:
         return self.journal.parent
 
     def recording(self) -> Recording | None:
-        """What was recorded of its code; None if nothing was, or the file cannot be read."""
+        """Loads the recording of the run's code. Returns None if the file is missing or cannot be read."""
         try:
             data = (self.folder / RECORDING).read_bytes() if self.failure else b""
             return msgspec.msgpack.decode(data, type=Recording)
@@ -58,7 +58,7 @@ class KeptRun:
             return None
 
     def cause(self) -> PageCause:
-        """What its report has found of the cause. It is empty if the file is missing or cannot be read."""
+        """Loads the cause that the run's report found. It is empty if the file is missing or cannot be read."""
         try:
             data = (self.folder / CAUSE).read_bytes() if self.failure else b""
             return msgspec.convert(json.loads(data), PageCause)
@@ -66,13 +66,13 @@ class KeptRun:
             return NO_CAUSE
 
     def changes(self) -> str:
-        """A note that names the files under test which have changed since the run; "" if none is known to."""
+        """Returns a note that names the files under test which have changed since the run, or "" if none is known."""
         if self.failure is None:
             return ""
         return note_on_changes(self.folder, self.failure.sources or self._recorded_sources(self.failure))
 
     def _recorded_sources(self, failure: Failure) -> dict[str, SourceFile]:
-        """For a failure of version 0.2.0, which names the folder of its code only in its replay command."""
+        """Rebuilds `Failure.sources` for a failure kept by version 0.2.0, from its recording and replay command."""
         words = shlex.split(failure.replay)
         solution = words[words.index("--solution") + 1] if "--solution" in words else ""
         code = (self.folder / "../../.." / solution).resolve()
@@ -80,18 +80,17 @@ class KeptRun:
         return {name: SourceFile.of(code / name, text, self.folder) for name, text in texts if (code / name).is_file()}
 
     def warn_of_changes(self, console: Console) -> None:
-        """Prints `changes`, if there are any."""
         if note := self.changes():
             console.print(Text(f"note: {note}", style="yellow"), soft_wrap=True)
 
     @property
     def title(self) -> str:
-        """Which run it is, for people."""
+        """The run's name for display: its test and seed, or else the journal's file name."""
         return f"{self.failure.test}, seed {self.failure.seed_text}" if self.failure else self.journal.name
 
     @property
     def headline(self) -> str:
-        """Which run it is, when it was kept, and its verdict, on one line; "" if nothing is known of it."""
+        """One line with the run's title, the time it was kept, and its verdict. It is "" for a bare journal."""
         if self.failure is None:
             return ""
         when = datetime.fromtimestamp(self.journal.stat().st_mtime)
@@ -99,13 +98,13 @@ class KeptRun:
 
 
 def find_run(name: str | None, root: Path) -> KeptRun:
-    """The run that `name` names; None: the latest failure.
+    """Returns the run called `name`, or the latest failure if `name` is None.
 
     Args:
         root: the folder that pytest ran in, below which failures are kept.
 
     Raises:
-        UsageError: there is no such run; the text says which there are.
+        UsageError: there is no such run. The message lists the runs that are kept.
     """
     if name is None:
         folders = [each.folder for each in kept(root)]
@@ -123,19 +122,19 @@ def find_run(name: str | None, root: Path) -> KeptRun:
         of_test = [each.folder for each in kept(root) if each.failure.test == name]
         if of_test:
             return _run_in(of_test[0])
-    except (OSError, ValueError) as error:  # of a name too long, or with NUL in it
+    except (OSError, ValueError) as error:  # the name is too long, or contains NUL
         raise UsageError(f"cannot look for run {name!r}: {error}") from error
     raise UsageError(f"there is no run {name!r}: no journal, no folder of one, {_those_kept(root)}")
 
 
 def hosts_named(names: Iterable[str], known: Iterable[str]) -> list[str]:
-    """The hosts that people call `names`; see `labrpc.base.host_names.host_named`.
+    """Converts host names that a user typed to internal names; see `labrpc.base.host_names.host_named`.
 
     Args:
         known: the run's hosts.
 
     Raises:
-        UsageError: the run has no such host; the text names those that it has.
+        UsageError: the run has no such host. The message lists the run's hosts.
     """
     hosts = list(known)
     chosen = []
@@ -150,21 +149,20 @@ def hosts_named(names: Iterable[str], known: Iterable[str]) -> list[str]:
 
 
 def period_ns(start: float | None, end: float | None) -> tuple[int | None, int | None]:
-    """`--from` and `--to`, which are given in seconds. Raises `UsageError` if they are in the wrong order."""
+    """Converts `--from` and `--to` from seconds to ns. Raises `UsageError` if they are in the wrong order."""
     if start is not None and end is not None and start > end:
         raise UsageError(f"--from {start:g} is after --to {end:g}")
     return None if start is None else round(start * 1e9), None if end is None else round(end * 1e9)
 
 
 def load(run: KeptRun, console: Console) -> Journal:
-    """The run's journal, to be closed after use. Of a file that is cut short, what is whole of it.
+    """Reads the run's journal, which the caller must close. A truncated file is read as far as it is intact.
 
     Args:
-        console: for what is wrong with a file that can be read all the same, and, if it is a terminal, for how far the
-            reading is.
+        console: for the warning about a truncated file, and for a progress bar if it is a terminal.
 
     Raises:
-        UsageError: the file cannot be read, or is no journal, or one of a newer version, or damaged.
+        UsageError: the file cannot be read, is not a journal, is of a newer version, or is damaged.
     """
     try:
         with contextlib.ExitStack() as stack:

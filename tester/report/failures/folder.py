@@ -1,18 +1,18 @@
-"""What is kept of a failing run, so that it can be looked at without running it again.
+"""Stores a failing run in a folder, so that it can be examined without running it again.
 
     .raftlab/failures/index.html                              all of them, the latest first
-    .raftlab/failures/test_many_elections-seed-2/             …-shrunk/ if it is what is left of a run
+    .raftlab/failures/test_many_elections-seed-2/             …-shrunk/ for a run that was shrunk
         failure.json      test, seed, verdict, the command that replays it
         report.txt        what pytest printed
         timeline.html     the run as a page
         run.journal       its events, for `labrpc.wire.journal.Journal.read`
         run.recording     the fields of the code under test and the lines behind the events
         cause.json        the chain, findings, data races and clues, for pages that are made later
-        files/            what hosts wrote into files: server-0/2-debug.log is of server 0's second start
+        files/            files that hosts wrote: server-0/2-debug.log is from server 0's second start
         disk/             on the real clock, if a disk lost what it had reported durable: its files
-        history.jsonl     what clients asked and were told, for `tester check-history`; history.html draws it
+        history.jsonl     the clients' operations, for `tester check-history`; history.html draws them
 
-A run with several clusters keeps the last one, which failed. Of all failures the latest `MOST_KEPT` stay.
+Of a run with several clusters, only the last is kept, which failed. Only the latest `MOST_KEPT` failures stay.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ __all__ = [
 ]
 
 FOLDER = Path(".raftlab") / "failures"
-"""Below the folder that pytest calls its root."""
+"""Relative to pytest's root folder."""
 
 JOURNAL, RECORDING, CAUSE = "run.journal", "run.recording", "cause.json"
 MOST_KEPT = 100
@@ -93,7 +93,7 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
 
     @property
     def name(self) -> str:
-        """Of its folder."""
+        """The name of the failure's folder."""
         return f"{self.test}-seed-{self.seed}{'-shrunk' if self.is_shrunk else ''}"
 
     @property
@@ -104,8 +104,6 @@ class Failure(msgspec.Struct, kw_only=True, frozen=True):
 
 @dataclass(frozen=True)
 class Kept:
-    """A failure and the folder that holds it."""
-
     folder: Path
     failure: Failure
 
@@ -119,16 +117,16 @@ def keep(
     is_shrunk: bool = False,
     disk: Mapping[str, bytes] | None = None,
 ) -> Kept:
-    """Writes the folder of a failure below `root`, over an earlier one of the same test and seed.
+    """Writes the folder of a failure below `root`, replacing an earlier one of the same test and seed.
 
     Args:
-        text: what was printed of it.
-        report: that of `evidence`, if it is known already.
-        is_shrunk: whether the run is what a search has left of a longer one.
-        disk: file name -> content, of a disk that is to blame.
+        text: the report as it was printed.
+        report: the `Report` of `evidence`, if it has been built already.
+        is_shrunk: whether the run is the result of shrinking a longer one.
+        disk: the files of a disk that caused the failure, by name.
 
     Raises:
-        OSError: it cannot be written.
+        OSError: the folder cannot be written.
     """
     assert evidence.verdict is not None
     verdict = storable(evidence.verdict)
@@ -182,7 +180,10 @@ def write_run(folder: Path, evidence: Evidence, report: Report, title: str | Non
 
 
 def _keep_files(folder: Path, files: Mapping[tuple[str, int, str], bytes | bytearray]) -> None:
-    """The code under test chose the paths, so only a plain name is made of each. The start's number comes first."""
+    """Writes the hosts' files into `folder`, each as HOST/INCARNATION-NAME.
+
+    The code under test chose the paths, so each is reduced to a safe file name.
+    """
     taken: set[Path] = set()
     for (host, incarnation, path), content in itertools.islice(files.items(), _MOST_FILES):
         name = re.sub(r"[^\w.-]", "_", path.rpartition("/")[2], flags=re.ASCII)[-80:].rstrip(".")
@@ -195,7 +196,7 @@ def _keep_files(folder: Path, files: Mapping[tuple[str, int, str], bytes | bytea
 
 
 def _sources(evidence: Evidence, folder: Path) -> dict[str, SourceFile]:
-    """If the run was recorded, leaves out the packages of which it names no line."""
+    """Returns the files under test. For a recorded run, packages that the recording never mentions are left out."""
     options, recording = evidence.run.options, evidence.recording
     bundle = options.bundle(instrumented=not options.is_real)
     sources = {bundle.files[path]: SourceFile.of(Path(path), text, folder) for path, text in bundle.sources.items()}
@@ -208,7 +209,7 @@ def _sources(evidence: Evidence, folder: Path) -> dict[str, SourceFile]:
 
 
 def kept(root: Path) -> list[Kept]:
-    """The failures kept below `root`, the latest first. Folders that are being written or are damaged are not there."""
+    """Returns the failures kept below `root`, the latest first. Unfinished and damaged folders are skipped."""
     found: list[tuple[float, Kept]] = []
     for path in (root / FOLDER).glob("*/failure.json"):
         failure = failure_in(path.parent)
@@ -219,7 +220,7 @@ def kept(root: Path) -> list[Kept]:
 
 
 def failure_in(folder: Path) -> Failure | None:
-    """What failure.json in `folder` says; None if there is none, or it is damaged."""
+    """Loads failure.json from `folder`. Returns None if it is missing or damaged."""
     try:
         return load(folder / "failure.json", Failure)
     except UsageError:

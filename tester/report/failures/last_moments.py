@@ -1,4 +1,4 @@
-"""Says what a run was doing when its time was over."""
+"""Describes what a run was doing when it ran out of time."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ _REQUESTS = 2_000
 
 
 def last_moments(reading: Reading) -> str:
-    """Who sent most of the run's last requests, and in how short a time; "" if there are none.
+    """Describes which host sent most of the run's last requests, and in what time. Returns "" if there are none.
 
-    A server that sends without end shows here: thousands of requests take it some milliseconds.
+    This exposes a server that sends in an endless loop: it sends thousands of requests in a few milliseconds.
     """
     last = [each for each in reading.messages.values() if not each.reply_to][-_REQUESTS:]
     if not last:

@@ -1,4 +1,4 @@
-"""How `tester logs` lays out its lines in the terminal: as a list, or with one column a server.
+"""Lays out the lines of `tester logs` in the terminal: as a list, or with a column for each server.
 
 Colours only repeat what the text says. A server and a topic have the same colour in every run.
 """
@@ -18,7 +18,7 @@ from tester.report.failures.log_lines import ESCAPES, LogLine, Survey
 __all__ = ["LogColumns", "LogList", "choose_layout"]
 
 _LEAST_WIDTH_WITH_TOPICS = 60
-"""In a narrower terminal the list has no column for topics: they stand before the text."""
+"""In a narrower terminal, the list has no column for topics. Each topic then precedes its text."""
 
 _LEAST_WIDTH_SIDE_BY_SIDE = 80
 _LEAST_COLUMN = 9
@@ -28,11 +28,11 @@ _WIDEST_TOPIC = 18
 def choose_layout(
     out: Console, err: Console, survey: Survey, servers: Sequence[str], columns: bool
 ) -> LogList | LogColumns:
-    """Columns if they are asked for and `out` has room for them, else a list.
+    """Returns the column layout if `columns` is set and `out` has room for it, and otherwise the list layout.
 
     Args:
-        err: told if there is no room for the columns.
-        servers: the hosts to show; none: all.
+        err: gets a note if there is no room for the columns.
+        servers: the hosts to show. If it is empty, all are shown.
     """
     paint = _Paint(out)
     if columns:
@@ -68,10 +68,10 @@ class _Paint:
         return self(text, "1;31" if line.kind == "report" else self._PALETTE[_number(line.topic)])
 
     def text(self, text: str, line: LogLine, *, labelled: bool) -> str:
-        """Paints `text`, which is what `line` says or a part of it.
+        """Colours `text`, which is all or part of the text of `line`.
 
         Args:
-            labelled: whether `text` begins with the line's prefix, or with as much of it as has room.
+            labelled: whether `text` begins with the line's prefix, which may be cut off.
         """
         if line.kind == "report":
             return self(text, "1;31")
@@ -86,10 +86,10 @@ def _number(name: str) -> int:
 
 
 class LogList:
-    """One line below the other: time, host, topic, text.
+    """The layout with one line below the other: time, host, topic, text.
 
     Args:
-        width: of the terminal, at which texts are wrapped; None: they are not.
+        width: the terminal's width, at which texts are wrapped. With None, they are not wrapped.
     """
 
     def __init__(self, survey: Survey, paint: _Paint, width: int | None) -> None:
@@ -99,7 +99,7 @@ class LogList:
         self._host = max(2, *map(len, survey.hosts), 0)
         is_narrow = width is not None and width < _LEAST_WIDTH_WITH_TOPICS
         self._label = 0 if is_narrow else min(survey.widest, _WIDEST_TOPIC)
-        """The width of the topics' column; 0: there is none, and the topic stands before the text."""
+        """The width of the topics' column. If it is 0, there is no such column, and the topic precedes the text."""
 
     def header(self) -> str:
         if self._width is None:
@@ -108,7 +108,6 @@ class LogList:
         return self._paint(f"{'time':>{self._time}}  {'on':{self._host}}  {topic}text", 2)
 
     def rows(self, line: LogLine) -> Iterator[str]:
-        """`line` as one or more rows of the terminal."""
         host = self._paint.server(f"{line.host:{self._host}}", line.host)
         start = f"{self._paint(_time(line.at, self._time), 2)}  {host}  "
         indent = self._time + self._host + 4
@@ -125,7 +124,7 @@ class LogList:
 
 
 class LogColumns:
-    """One column a host; time runs downwards."""
+    """The layout with a column for each host. Time runs downwards."""
 
     def __init__(self, survey: Survey, paint: _Paint, hosts: Sequence[str], width: int) -> None:
         self._paint = paint
@@ -140,7 +139,6 @@ class LogColumns:
         return self._row(self._paint(f"{'time':>{self._time}}", 2), map(self._paint.server, names, self._hosts))
 
     def rows(self, line: LogLine) -> Iterator[str]:
-        """`line` as one or more rows of the terminal."""
         time = self._paint(_time(line.at, self._time), 2)
         text = line.text if line.kind == "print" else f"{line.prefix} {line.text}"
         if not line.host:  # a line about the run as a whole goes across all columns
@@ -175,7 +173,7 @@ def _clipped(text: str, width: int) -> str:
 
 
 def _wrapped(text: str, width: int) -> list[str]:
-    """`text` in lines of at most `width` columns, broken at blanks where there are any."""
+    """Wraps `text` into lines of at most `width` columns, at spaces where possible."""
     width = max(width, 2)
     lines = []
     while cell_len(text) > width:

@@ -3,7 +3,7 @@
     journal --Survey.of--> hosts, topics, how long each annotation lasted     (first pass)
             --log_lines--> LogLine, LogLine, ...                              (second pass, one line at a time)
 
-Memory use is small however long the run is: of all lines only the durations of annotations are kept.
+Memory use is small however long the run is, because only the durations of annotations are kept between the passes.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]"
 
 @dataclass(frozen=True, slots=True)
 class LogLine:
-    """What `host` ("" is the run as a whole) said at `at` ns. An annotation that lasted ends at `end` ns."""
+    """A line that `host` logged at `at` ns ("" is the run as a whole). A lasting annotation ends at `end` ns."""
 
     at: int
     end: int
@@ -47,12 +47,12 @@ class LogLine:
 
     @property
     def label(self) -> str:
-        """The topic, with signs that tell the line's kind."""
+        """The topic, marked by the line's kind: `[topic]` for an annotation, `! topic` for a report."""
         return {"annotate": f"[{self.topic}]", "report": f"! {self.topic}"}.get(self.kind, self.topic)
 
     @property
     def prefix(self) -> str:
-        """The label as it stands directly before the text."""
+        """The label in the form that directly precedes the text."""
         return f"{self.label}:" if self.kind != "annotate" else self.label
 
     @property
@@ -63,16 +63,16 @@ class LogLine:
 
 @dataclass
 class Survey:
-    """What must be known of all lines before the first one can be shown."""
+    """A summary of all lines, which the layout needs before it can show the first one."""
 
     hosts: list[str] = field(default_factory=list)
     """All hosts that were started or have lines, in the order in which they are shown."""
     speakers: set[str] = field(default_factory=set)
     """The hosts that have lines."""
     topics: Counter[str] = field(default_factory=Counter)
-    """Topic -> how many lines it has."""
+    """The number of lines of each topic."""
     ends: dict[int, End[int]] = field(default_factory=dict)
-    """Number of an annotation's event -> its end, for annotations that lasted."""
+    """The end of each lasting annotation, by the number of the event that began it."""
     widest: int = 0
     """The width of the longest label, in columns."""
     last: int = 0
@@ -80,7 +80,6 @@ class Survey:
 
     @classmethod
     def of(cls, events: Iterable[Any]) -> Survey:
-        """The survey of a journal's events."""
         survey = cls()
         annotations: OpenAnnotations[int] = OpenAnnotations()
         for number, event in enumerate(events):
@@ -101,22 +100,17 @@ class Survey:
 
     @property
     def count(self) -> int:
-        """How many lines the run has."""
         return self.topics.total()
 
     def check(self, topics: Sequence[str]) -> None:
-        """Checks that the run has all of `topics`.
-
-        Raises:
-            UsageError: it lacks one; the message lists those that it has.
-        """
+        """Raises `UsageError` if the run has lines, but none of one of `topics`. The message lists its topics."""
         for topic in topics:
             if self.count and topic not in self.topics:
                 raise UsageError(f"no line has topic {topic!r}; there are {', '.join(sorted(self.topics))}")
 
 
 def log_lines(events: Iterable[Any], survey: Survey) -> Iterator[LogLine]:
-    """The lines of a journal's events, in order. `survey` is of the same events."""
+    """Yields the lines of a journal's events, in order. `survey` must have been made from the same events."""
     for number, event in enumerate(events):
         line_of = _LINE_OF.get(type(event))
         if line_of is not None:
@@ -135,11 +129,11 @@ _LINE_OF: dict[type, Any] = {
         e.at, e.at, e.host, "report", _clean(e.kind), _clean(f"{e.text} at {e.site}" if e.site else e.text)
     ),
 }
-"""Type of event -> its line."""
+"""For each type of event, the function that makes its line."""
 
 
 def _clean(text: str) -> str:
-    """`text` on one line, without the colours and control characters that a terminal would obey."""
+    """Returns `text` on one line, without the colours and control characters that a terminal would obey."""
     if text.isascii() and text.isprintable():
         return text
     text = ESCAPES.sub("", text).expandtabs(4).rstrip("\r\n").replace("\n", " ⏎ ")

@@ -46,14 +46,14 @@ def show_logs(
     columns: bool = False,
     list_topics: bool = False,
 ) -> None:
-    """Prints the lines that are asked for.
+    """Prints the lines of the run `found` that pass the filters.
 
     Args:
-        servers: hosts, as people call them; none: all.
-        topics: tags of annotations, kinds of diagnoses, or `print` for printed and logged lines; none: all.
+        servers: host names as the user typed them. If it is empty, all hosts are shown.
+        topics: tags of annotations, kinds of diagnoses, or `print` for printed and logged lines. Empty means all.
         grep: a regular expression that must match somewhere in a line's text.
         start, end: seconds of the run's clock.
-        columns: show one column a server, if the terminal has room for that.
+        columns: show a column for each server, if the terminal has room for that.
         list_topics: show only the topics, and how many lines each has.
 
     Raises:
@@ -101,7 +101,7 @@ def _pattern(grep: str | None) -> re.Pattern[str] | None:
 
 
 def _topic_list(lines: Iterable[LogLine]) -> Iterator[str]:
-    """One row a topic with its number of lines, the most frequent first."""
+    """Yields a row for each topic with its number of lines, the most frequent first."""
     kinds = Counter((line.topic_name, line.kind) for line in lines)
     words = {"print": "  printed and logged lines", "report": "  diagnoses"}
     for (topic, kind), count in sorted(kinds.items(), key=lambda item: (-item[1], item[0])):
@@ -109,10 +109,7 @@ def _topic_list(lines: Iterable[LogLine]) -> Iterator[str]:
 
 
 def _write_all(out: Console, rows: Iterable[str], header: str = "") -> int:
-    """Writes each row as soon as it is there, with the header before the first; returns how many rows there were.
-
-    On a terminal, rows in the middle of very many are left out.
-    """
+    """Streams `header` and `rows` to `out`, and returns the row count. A terminal omits the middle of a long list."""
     shown = Excerpt[str](
         lambda row: _write(out, row),
         lambda count: _write(out, f"… {count:,} rows are left out: --from, --to and --grep choose, | less shows all"),

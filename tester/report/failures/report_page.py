@@ -10,12 +10,11 @@ __all__ = ["page_cause", "report_page"]
 
 
 def page_cause(report: Report) -> PageCause:
-    """What the page shows of the cause."""
     return PageCause.of(report.causes, report.races)
 
 
 def report_page(report: Report, title: str | None = None) -> str:
-    """The timeline of a run that has a cluster."""
+    """Returns the timeline page as HTML. The run must have a cluster."""
     assert report.reading is not None
     facts = {**report.facts, "replay": report.replay, "note": report.reading.what_is_left_out}
     if report.recording is not None:  # a file cannot notice later edits

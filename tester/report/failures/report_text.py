@@ -28,11 +28,11 @@ def report_text(
     columns: int | None = None,
     notes: Sequence[tuple[str, str]] = (),
 ) -> str:
-    """The whole report of a run that has failed.
+    """Returns the full report of a failed run.
 
     Args:
         place: file:line of the test's statement that was running.
-        title: what to call the test, if not by its name.
+        title: is shown in place of the test's name, if given.
         colour, columns: see `Sections`.
         notes: more facts, each with its title.
     """

@@ -1,9 +1,9 @@
 """Shortens a journal that is too long to open in seconds: it keeps how the run began and how it ended.
 
-    journal --> first events | of the middle, what shows later | a note of what is left out | last events
+    journal --> first events | middle events with a lasting effect | a note on what is left out | last events
 
-A server that sends messages without end can fill hundreds of megabytes before its run is stopped, and all of them say
-the same. The result is a journal like any other. It has fewer events, so its hash is not the run's.
+A server that sends in an endless loop can fill hundreds of megabytes with near-identical messages before its run is
+stopped. The result is an ordinary journal. It has fewer events, so its hash differs from the run's.
 """
 
 from __future__ import annotations
@@ -34,16 +34,16 @@ from tester.judge.trace.run_elements import LEFT_OUT
 __all__ = ["shortened"]
 
 _LASTING = (Booted, Stopped, Faulted, Controlled, Returned, Reported)
-"""Events that show later, in who is up, cut off or busy. They are kept from the middle, too."""
+"""Events with a lasting effect on which hosts are up, cut off or busy. They are kept even from the middle."""
 
 _decode = msgspec.msgpack.Decoder[Any](Event).decode
 
 
 def shortened(journal: Journal, most_bytes: int) -> Journal:
-    """A journal of at most `most_bytes`: `journal` itself if it is short.
+    """Returns a journal of at most `most_bytes`, which is `journal` itself if that is short enough.
 
-    Of a longer one a quarter of the bytes is for the beginning, and half of them for the end. Between them stands a
-    `Reported` event of kind `LEFT_OUT`; docs/journal.md describes it.
+    Otherwise the first events get a quarter of the bytes, and the last events get half. A `Reported` event of kind
+    `LEFT_OUT` marks the gap; docs/journal.md describes it.
     """
     events = journal.encoded()
     first = [_decode(data) for data in _up_to(most_bytes // 4, events)]
@@ -70,7 +70,6 @@ def shortened(journal: Journal, most_bytes: int) -> Journal:
 
 
 def _up_to(most_bytes: int, events: Iterator[bytes]) -> Iterator[bytes]:
-    """Takes events until they have `most_bytes`."""
     taken = 0
     while taken < most_bytes and (data := next(events, None)) is not None:
         taken += len(data)
@@ -78,14 +77,14 @@ def _up_to(most_bytes: int, events: Iterator[bytes]) -> Iterator[bytes]:
 
 
 class _Latest:
-    """Keeps the latest events, of at most so many bytes, and at least one."""
+    """A buffer of the latest events, limited to `most_bytes`. It always keeps the newest event, however large."""
 
     def __init__(self, most_bytes: int) -> None:
         self.kept: deque[bytes] = deque()
         self._most, self._bytes = most_bytes, 0
 
     def add(self, data: bytes) -> list[bytes]:
-        """Adds an event. Returns those for which there is no room any more."""
+        """Adds an event, and returns the old events that were evicted to make room."""
         self.kept.append(data)
         self._bytes += len(data)
         dropped = []
@@ -96,7 +95,7 @@ class _Latest:
 
 
 class _Unended:
-    """The messages under way and the annotations that last when the first part ends."""
+    """Tracks the messages still in flight, and the annotations still open, after the events `first`."""
 
     def __init__(self, first: Iterable[Any]) -> None:
         self._begun: set[tuple[str, int]] = set()
@@ -109,7 +108,7 @@ class _Unended:
                 self.is_ended_by(event)
 
     def is_ended_by(self, event: Any) -> bool:
-        """Whether `event` ends one of them, which is then forgotten."""
+        """Returns whether `event` ends a tracked message or annotation, and if so stops tracking it."""
         if isinstance(event, Delivered | Dropped):
             key = ("", event.message)
         elif isinstance(event, AnnotationEnded):

@@ -22,8 +22,10 @@ __all__ = ["show_timeline"]
 
 _NEAR_THE_END = 200_000
 _MOST_EVENTS = 1_000_000
-"""Of a longer run only this many events are read: the last ones, or the last ones before `--to`. If only the end of the
-run is shown, the limit is `_NEAR_THE_END`."""
+"""The most events that are read: the last ones of the run, or the last ones before `--to`.
+
+If only the end of the run is shown, the limit is `_NEAR_THE_END`.
+"""
 
 
 def show_timeline(
@@ -42,7 +44,7 @@ def show_timeline(
 
     Args:
         start, end: seconds of the run's clock.
-        servers: hosts, as people call them; only what they did and what was sent to them is shown.
+        servers: host names as the user typed them. Only their actions and the messages to them are shown.
         watched: fields of the code under test. Their changes are printed in place of the timeline.
 
     Raises:
@@ -120,7 +122,7 @@ def _print_rows(out: Console, lines: Iterable[Text]) -> None:
 
 
 def _printer(out: Console) -> Callable[[Text], None]:
-    """Prints a line. A file or a pipe gets its plain text: rich takes longer to print a row than we to make it."""
+    """Returns a function that prints a line. Files and pipes get plain text, because printing through rich is slow."""
     if out.is_terminal:
         return lambda line: out.print(line, soft_wrap=True)
     file = out.file

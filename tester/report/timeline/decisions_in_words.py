@@ -27,14 +27,14 @@ _MOST_SHOWN = 40
 
 
 class Sentence(NamedTuple):
-    """What happened at `at` ns."""
+    """The description of a decision that was made at `at` ns."""
 
     at: int
     text: str
 
 
 def remaining_text(before: Sized, after: Sequence[Decision]) -> str:
-    """How much of a run is left after shrinking: `4 faults and 2 decisions of 312 remain`."""
+    """Summarises what remains after shrinking, such as `4 faults and 2 decisions of 312 remain`."""
     counts = {"fault": 0, "command": 0, "decision": 0}
     for decision in after:
         _, family, kind, _ = origin_of(decision.stream)
@@ -46,7 +46,7 @@ def remaining_text(before: Sized, after: Sequence[Decision]) -> str:
 
 
 def tell(decisions: Iterable[Decision], journals: Sequence[Iterable[Any]]) -> list[Sentence]:
-    """One sentence for each decision, in the order of time.
+    """Returns one sentence for each decision, in order of time.
 
     Args:
         journals: the events of each cluster of the run.
@@ -136,7 +136,7 @@ def _crash(detail: str) -> str:
 
 
 def _message(message: Sent, request: Sent | None) -> str:
-    """`message 37, server 3's vote request to server 1`."""
+    """Names a message, such as `message 37, server 3's vote request to server 1`."""
     source, target = host_title(message.source), host_title(message.target)
     if message.reply_to:
         return f"message {message.message}, {source}'s answer to {target}'s {_noun(request or message)}"

@@ -52,15 +52,15 @@ def page_html(
     cause: PageCause = NO_CAUSE,
     recording: Recording | None = None,
 ) -> str:
-    """The whole page as text, with its styles, scripts and data.
+    """Returns the whole page as HTML, with its styles, scripts and data.
 
     Args:
         title: names the run, for example by its test.
-        verdict: what a failed run ended with; None: the run passed. The page opens on the events that it names,
-            and on those of `cause`.
+        verdict: the verdict of a failed run, or None if the run passed. The page opens at the events that the verdict
+            and `cause` name.
         facts: more about the run, such as its seed and the command that replays it.
-        operations_verdict: the model, and what the checker found out about the clerks' operations. The page then shows
-            the order in which they took effect, or the operation that has no place in any order.
+        operations_verdict: the model, and the checker's result for the clerks' operations. The page then shows the
+            order in which they took effect, or the operation that has no place in any order.
         cause: the chain, findings, data races and clues.
         recording: the fields and lines of the code under test.
     """
@@ -84,7 +84,7 @@ def timeline_parts(
     facts: Mapping[str, str] = MappingProxyType({}),
     controls: str = "",
 ) -> tuple[Markup, Markup, Markup]:
-    """The body, the styles, and the script that defines `showRun(data)`. `controls` stand above the chart."""
+    """Returns the body, the styles, and the script that defines `showRun(data)`. `controls` go above the chart."""
     body = filled(
         source("tester.report.timeline", "page.html"),
         title=title,
@@ -92,7 +92,7 @@ def timeline_parts(
         history=history,
         clues=join(tag("p", clue) for clue in clues),
         facts=join(join([tag("dt", name), tag("dd", fact)]) for name, fact in facts.items()),
-        opened=Markup(" open" if "note" in facts else ""),  # it says that events are left out
+        opened=Markup(" open" if "note" in facts else ""),  # a note, such as that events are left out, must be seen
         controls=controls,
     )
     run = Markup(f"function showRun(data) {{\n{source('tester.report.timeline', *_SCRIPTS)}\n}}\n")

@@ -43,10 +43,10 @@ NO_CAUSE = PageCause()
 
 
 def cause_of(cause: PageCause, verdict: Verdict | None, recording: Recording | None) -> dict[str, Any]:
-    """Ready for JSON.
+    """Returns the page's data about the cause, ready for JSON.
 
-    A link, an origin of a finding and an access of a race are each a "stop": a host, a time if it is known, and
-    statements. `sources` has the files of these statements.
+    Each link, origin of a finding, and access of a race becomes a "stop": a place that the reader can jump to, with a
+    host, a time if it is known, and statements. The key `sources` holds the files of these statements.
     """
     stops = _Stops(recording or Recording())
     findings = [

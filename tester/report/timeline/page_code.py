@@ -13,10 +13,11 @@ __all__ = ["code_of"]
 
 
 def code_of(recording: Recording | None, hosts: Sequence[str]) -> dict[str, Any] | None:
-    """Ready for JSON. Fields and values are numbers in `texts`, and a value of -1 means that the field is gone.
+    """Returns the page's data about the code, ready for JSON, or None without a recording.
 
-    A place is a number in `places`, whose rows are [thread, site, the sites of its callers…]. A site is a number in
-    `sites`, whose rows are [file, line, function].
+    Field names and values are indices into `texts`. A value of -1 means that the field is gone. A place is an index
+    into `places`, whose rows are [thread, site, the sites of its callers…]. A site is an index into `sites`, whose rows
+    are [file, line, function].
     """
     if recording is None:
         return None

@@ -40,10 +40,10 @@ def data_of(
     named: Collection[int] = (),
     operations_verdict: tuple[Model | NondeterministicModel, LinearizationInfo] | None = None,
 ) -> dict[str, Any]:
-    """The page's data, ready for JSON.
+    """Returns the page's data, ready for JSON.
 
     Args:
-        verdict_at: the page opens just before this time, in ns; None: the run passed.
+        verdict_at: the time of the failure in ns, or None if the run passed. The page opens just before it.
         named: the events that the verdict names, as numbers in the journal.
         operations_verdict: as in `page_html`.
     """
@@ -134,7 +134,7 @@ class _Columns:
             "to": [self._host(message.target) for message in rows],
             "method": [self._text(message.method) for message in rows],
             "kind": [KINDS.index(kind) for kind in kinds],
-            "request": [  # for a reply: how many rows above its request is; 0: it is no reply
+            "request": [  # for a reply, how many rows earlier its request is; 0 for a request
                 place - places[message.reply_to] if message.reply_to in places else 0
                 for place, message in enumerate(rows)
             ],
@@ -181,7 +181,7 @@ class _Columns:
             "end_order": [hold.end_order - hold.order for hold in rows],
             "host": [self._host(hold.clerk) for hold in rows],
             "lock": [self._text(words(hold.lock)) for hold in rows],
-            "shared": [hold.shared for hold in rows],  # from when to when another clerk held it too; null: never
+            "shared": [hold.shared for hold in rows],  # (start, end) of the overlap with another hold, or null
         }
 
     def calls(self, rows: Sequence[Call]) -> dict[str, Any]:
@@ -218,7 +218,7 @@ class _Columns:
         }
 
     def logs(self) -> list[Any]:
-        """[time, host, first index, the terms from there to the log's end, the snapshot's last index] of each edit."""
+        """Returns a row for each log edit: [time, host, first index, the terms from there on, snapshot index]."""
         edits = self._reading.log_edits
         return [[each.at, self._host(each.lane), each.first, each.terms, each.snapshot_index] for each in edits]
 
@@ -238,7 +238,7 @@ class _Columns:
 
 
 def _hosts(reading: Reading) -> tuple[list[str], list[str]]:
-    """All servers and clerks, including those whose start is not among the events."""
+    """Returns all servers and all clerks, including those whose start is not among the events."""
     servers, clerks = list(reading.servers), list(reading.clerks)
     known = {*servers, *clerks, ""}
     named = {host for message in reading.messages.values() for host in (message.source, message.target)}

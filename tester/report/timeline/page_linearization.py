@@ -26,7 +26,7 @@ _MOST_CHARACTERS = 240
 def order_of(
     model: Model | NondeterministicModel, info: LinearizationInfo, calls: Sequence[Call], end: int
 ) -> dict[str, Any]:
-    """Columns of the page's data, with one row for each operation that the checker saw.
+    """Returns the page's columns about the linearization, with one row for each operation that the checker saw.
 
     Args:
         calls: the run's calls. An operation is found among them by its client and the time of its call.

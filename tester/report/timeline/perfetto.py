@@ -54,22 +54,17 @@ _ROWS: Final = (
 )  # fmt: skip
 """The threads of a process, from top to bottom."""
 
-_ROLES: Final = {"F": "follower", "C": "candidate", "L": "leader", "-": "down"}  # "": there are none
+_ROLES: Final = {"F": "follower", "C": "candidate", "L": "leader", "-": "down"}  # a run without Raft has no roles
 
 _NOTE_ROWS: Final = {
     "boot": "life", "crash": "life", "shutdown": "life", "save": "disk", "saved": "disk", "apply": "applied",
     "snapshot": "applied",
 }  # fmt: skip
-"""Kind of note -> its row. Other kinds are on the row `notes`."""
+"""The row for each kind of note. Other kinds go on the row `notes`."""
 
 
 def trace_lines(reading: Reading, *, title: str = "", verdict: Verdict | None = None) -> Iterator[bytes]:
-    """The lines of the file in UTF-8, one for each event.
-
-    Args:
-        title: names the run.
-        verdict: as for `trace_events`.
-    """
+    """Yields the lines of the trace file in UTF-8, one for each event. `verdict` is None if the run passed."""
     other = {"title": title, "verdict": verdict and verdict.text, "events": reading.events}
     yield f'{{"displayTimeUnit":"ns","otherData":{_json(other)},"traceEvents":['.encode()
     comma = "\n"
@@ -80,11 +75,7 @@ def trace_lines(reading: Reading, *, title: str = "", verdict: Verdict | None = 
 
 
 def trace_events(reading: Reading, *, verdict: Verdict | None = None) -> list[dict[str, Any]]:
-    """The trace's events: first those that name processes and threads, then the others in the order of time.
-
-    Args:
-        verdict: what a failed run ended with; None: the run passed.
-    """
+    """Returns the trace's events: first those that name processes and threads, then the others in order of time."""
     return _Trace(reading, verdict).events()
 
 
@@ -100,11 +91,11 @@ class _Slice:
     category: str
     args: dict[str, Any] = field(default_factory=dict)
     inside: _Slice | None = None
-    """The slice that it is a part of, if any."""
+    """The slice that contains this one, if any."""
     arrows: list[dict[str, Any]] = field(default_factory=list)
-    """The arrows that leave or reach it at its start."""
+    """The arrows that leave or reach this slice at its start."""
     lane: int = 0
-    """The number of its thread, if the row needs several because slices overlap."""
+    """Which of the row's threads shows this slice. A row needs several threads if its slices overlap."""
 
     @property
     def track(self) -> tuple[str, str, int]:
@@ -151,7 +142,6 @@ class _Trace:
         return self._slices[-1]
 
     def _hosts(self) -> list[str]:
-        """All hosts, in the order in which they are shown."""
         hosts = {each.host for each in self._slices} | {each.lane for each in self._reading.progress}
         special = (_RUN, _NETWORK)
         named = sorted(hosts - set(special), key=host_order)
@@ -280,7 +270,7 @@ class _Trace:
         return max(request.sent, *lost) if lost else self._next_stop(request.source, request.sent)
 
     def _next_stop(self, host: str, at: int) -> int:
-        """When `host` next stops after `at`, or else when the run ends."""
+        """Returns the time at which `host` next stops after `at`, or else the end of the run."""
         stops = self._stops[host]
         place = bisect.bisect_left(stops, at)
         return stops[place] if place < len(stops) else self._reading.end
@@ -330,7 +320,7 @@ def _drawn(each: _Slice, pid: int, tid: int) -> Iterator[dict[str, Any]]:
 
 
 def _named(what: str, pid: int, tid: int, name: str) -> list[dict[str, Any]]:
-    """The events that give a process or a thread its name, and its place among the others."""
+    """Returns the metadata events that set the name and the sort order of a process or a thread."""
     said = {f"{what}_name": {"name": name}, f"{what}_sort_index": {"sort_index": tid}}
     return [{"name": kind, "ph": "M", "ts": 0, "pid": pid, "tid": tid, "args": args} for kind, args in said.items()]
 
@@ -346,7 +336,7 @@ def _said(message: Message) -> dict[str, Any]:
 
 
 def _microseconds(ns: int) -> float:
-    """The number that Perfetto reads as `ns`: it multiplies by 1,000 and cuts off the fraction."""
+    """Converts `ns` to microseconds, rounded so that Perfetto gets `ns` back when it multiplies and truncates."""
     us = ns / 1000
     return us if int(us * 1000) >= ns else math.nextafter(us, math.inf)
 

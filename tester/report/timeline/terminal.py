@@ -50,7 +50,7 @@ _MARKS = {
     "…": "1… a client waits",
     "report": "! found by the lab",
 }
-"""Mark -> its explanation, which stands below every timeline that has the mark."""
+"""The explanation of each mark. It is printed below every timeline that has the mark."""
 
 _MOST_LINES = 58
 _LEAST_ROWS = 2
@@ -66,7 +66,6 @@ _BRACKETS = 3
 
 
 def legend(reading: Reading) -> str:
-    """What the lanes of this run show."""
     return LEGEND if reading.has_raft else "a lane for each server (· up, - down)"
 
 
@@ -83,16 +82,16 @@ def lines(
     focus: int | None = None,
     most_lines: int = _MOST_LINES,
 ) -> Iterator[Text]:
-    """The timeline, line by line.
+    """Yields the lines of the timeline.
 
-    Without `full`, `start` and `end`, it shows what matters near the failure, in at most `most_lines`.
+    Without `full`, `start` and `end`, it shows the rows that matter near the failure, in at most `most_lines`.
 
     Args:
-        width: of the terminal, in characters.
+        width: the terminal's width, in characters.
         full: also show heartbeats, replies, saves, lost messages, and the test's calls that only read state.
         start, end: ns; show everything between them.
         hosts: show only what these hosts did, what was sent to them, and faults.
-        verdict: of the run. Rows about the hosts, term, index and events that it names are marked with *.
+        verdict: rows about the hosts, term, index and events that it names are marked with *.
         marked: more events to mark, by their numbers in the journal.
         focus: the time of the failure in ns. By default it is the return of the operation that `verdict` blames, or
             the end of the run if it blames none.
@@ -116,7 +115,7 @@ def lines(
         yield from drawing.draw(rows)
         return
     most = most_lines - 4
-    loops = bool(reading.services - {RAFT, STORE})  # nobody knows which messages of other services are routine
+    loops = bool(reading.services - {RAFT, STORE})  # we cannot know which messages of other services are routine
     while True:
         drawn = list(drawing.draw(near(rows, most=most, focus=focus, verdict=verdict, loops=loops)))
         if len(drawn) <= most_lines or most <= 4:
@@ -128,9 +127,10 @@ def lines(
 def lines_of_events(
     reading: Reading, events: Sequence[int], others: Sequence[int] = (), *, width: int, most: int
 ) -> list[Text]:
-    """A timeline of only these events, of which the first matter most. It is empty if none of them has a row.
+    """Returns a timeline of only `events` and `others`, in at most `most` lines. It is empty if they have no rows.
 
-    It has at most `most` lines, unless two rows take more. If there are `others` to show, `events` are marked with *.
+    If not all rows fit, those of the events listed last are dropped, but two rows always stay. If there are `others`,
+    the rows of `events` are marked with *.
     """
     rows = rows_of_events(rows_of(reading), [*events, *others])[: max(most, _LEAST_ROWS)]
     for row in rows if others else ():
@@ -161,11 +161,11 @@ class _Drawing:
         self._beside = beside if self._has_lanes else self._brackets + 11
         self._room = max(12, width - self._beside)
         self._lanes: dict[tuple[object, ...], Text] = {}
-        """The lanes as they were drawn since a state last changed, by the row's arrow."""
+        """A cache of drawn lanes, keyed by the row's arrow. It is cleared whenever a lane's state changes."""
         self._lane_marks: set[str] = set()
 
     def draw(self, rows: Iterable[Row | Gap]) -> Iterator[Text]:
-        """A heading, then each row as one or more lines, then the explanation of the marks."""
+        """Yields a heading, then one or more lines for each row, then the explanation of the marks."""
         self._states.restart()
         if self._has_lanes:
             lanes = "".join(f"{name:<{self._lane[name]}}" for name in self._servers)
@@ -188,7 +188,7 @@ class _Drawing:
             yield from _wrapped(Text(explained, style="dim", end=""), self._width)
 
     def _marks(self, row: Row) -> Iterator[str]:
-        """The marks that need an explanation in the line of `row`, which has just been drawn."""
+        """Yields the marks in the line of `row` that need an explanation. `row` must be the row drawn last."""
         if row.cited:
             yield "*"
         if row.lost and self._has_lanes:
@@ -267,7 +267,7 @@ class _Drawing:
 
 
 def _wrapped(text: Text, room: int) -> Iterator[Text]:
-    """Pieces of at most `room` characters, broken at spaces where there are any."""
+    """Wraps `text` into pieces of at most `room` characters, at spaces where possible."""
     plain, begin = text.plain, 0
     while len(plain) - begin > room:
         place = plain.rfind(" ", begin + room // 2, begin + room + 1)
@@ -278,7 +278,7 @@ def _wrapped(text: Text, room: int) -> Iterator[Text]:
 
 
 def _piece(text: Text, begin: int, end: int) -> Text:
-    """`text[begin:end]`, several times as fast."""
+    """Returns `text[begin:end]`, several times faster than rich's own slicing."""
     inside = (span for span in text.spans if span.start < end and span.end > begin)
     spans = [Span(max(start - begin, 0), min(stop, end) - begin, style) for start, stop, style in inside]
     return Text(text.plain[begin:end], text.style, spans=spans)
@@ -296,7 +296,6 @@ class _States:
         self.restart()
 
     def restart(self) -> None:
-        """Back to the start of the run."""
         self._next = 0
         self._roles: dict[str, str] = {}
         self._cut_off: set[str] = set()
@@ -305,7 +304,7 @@ class _States:
         self._waiting = 0
 
     def advance(self, order: int) -> bool:
-        """Moves on to the state just after event `order`. Returns whether it may differ from that of the last call."""
+        """Moves on to the state just after event `order`. Returns whether the state may have changed."""
         changes, before = self._changes, self._next
         while self._next < len(changes) and changes[self._next][0] <= order:
             _, what, host, value = changes[self._next]
@@ -326,7 +325,7 @@ class _States:
         return self._next != before or not before
 
     def of(self, server: str) -> str:
-        """A server's role, term and mark, such as L7x."""
+        """Returns a server's role, term and mark, such as L7x."""
         role = self._roles.get(server, "")
         if role == "-":
             return role
@@ -335,11 +334,11 @@ class _States:
 
     @property
     def waiting(self) -> str:
-        """How many operations have not returned yet, such as `3…`; "" if none."""
+        """The number of operations that have not returned yet, such as `3…`, or "" if there are none."""
         return f"{self._waiting}…" if self._waiting else ""
 
     def brackets(self, count: int, order: int) -> str:
-        """The brackets of the faults of the whole network at event `order`."""
+        """Returns the left margin at event `order`: `count` columns of brackets for faults of the whole network."""
         slots = [" "] * count
         busy: list[int] = [0] * count
         for band in self.network_bands:
@@ -355,12 +354,12 @@ class _States:
 
 
 def _role_text(span: RoleSpan) -> str:
-    """Role and term, as L7; "-" if it is down, "·" where there are no roles."""
+    """Returns the role and term, such as L7. Returns "-" for a server that is down, and "·" in a run without roles."""
     return (span.role or "·") if span.role in ("-", "") else f"{span.role}{span.shown_term}"
 
 
 def _changes(reading: Reading) -> Iterator[tuple[int, str, str, str]]:
-    """(order, what, host, new value)"""
+    """Yields each change of a lane's state, as (event number, kind of change, host, new value)."""
     for span in reading.roles:
         yield span.order, "role", span.lane, _role_text(span)
     crashes = {note.host: note.order for note in reading.notes if note.kind == "crash"}

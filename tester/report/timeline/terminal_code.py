@@ -1,4 +1,4 @@
-"""Shows recorded code in the terminal: the lines behind a failure, and the changes of a field."""
+"""Lists the recorded changes of fields in the terminal, for `tester timeline --watch`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ __all__ = ["watch_lines"]
 def watch_lines(
     recording: Recording, names: Sequence[str], *, width: int, hosts: Collection[str], start: int, end: int | None
 ) -> Iterator[Text]:
-    """A line for each change of the fields `names`, which may lack their class, from `start` to `end` ns.
+    """Yields a line for each change of the fields `names` from `start` to `end` ns. A name may omit its class.
 
     Raises:
         UsageError: there is no such field.

@@ -34,7 +34,7 @@ def is_about_logs(verdict: Verdict) -> bool:
 
 
 def log_lines(reading: Reading, verdict: Verdict, *, width: int) -> Iterator[Text]:
-    """The logs at the end of the run, of the group that `verdict` is about. Long ones are shown around its index."""
+    """Draws the final logs of the group that `verdict` is about. Long logs are shown around the verdict's index."""
     group = group_of(verdict.hosts[0]) if verdict.hosts else ""
     known = reading.logs_at(reading.end)
     logs = {name: known.get(name, ([0], 0)) for name in reading.servers if group_of(name) == group}

@@ -46,7 +46,7 @@ _COLOURS = ("red", "green", "yellow", "cyan", "magenta")
 
 
 def svg(lines: Iterable[Text], *, width: int, title: str) -> str:
-    """The picture.
+    """Returns the SVG picture of `lines`.
 
     Args:
         lines: each has at most `width` characters, in the colours of `_COLOURS`.

@@ -18,7 +18,7 @@ __all__ = ["compare"]
 def compare(reading: Reading, verdict: Verdict, recorder: Recorder | None) -> list[Finding]:
     """Returns at most one finding about state, from the lowest layer that shows a mistake, and one about progress.
 
-    Without a recorder, only the last step of stuck work is known.
+    Without a recorder, the only possible finding is the last step that stuck work has reached.
     """
     if recorder is None:
         stuck = stuck_work(reading, verdict, dict.fromkeys(reading.servers, ()), SourceFacts({}))

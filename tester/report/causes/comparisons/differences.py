@@ -22,7 +22,7 @@ class Difference(NamedTuple):
 
 
 def difference(path: str, one: Any, other: Any) -> Difference:
-    """Where the unequal copies `one` and `other` of `path` first differ."""
+    """Returns the first place where `one` and `other` differ. They are unequal copies of the field named `path`."""
     if type(one) is type(other) and (type(one) is not Instance or one.name == other.name):
         if type(one) is frozenset:
             member = min(one ^ other, key=short_repr)

@@ -1,4 +1,4 @@
-"""What the source under test says about its fields and threads. Attributes and functions are matched by name."""
+"""Static analysis of the fields and threads of the code under test. Attributes and functions are matched by name."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ _MOST_CALLS = 5
 
 
 def attribute_of(field: str) -> str:
-    """`voted_for` of `Raft.voted_for`."""
+    """Returns a field's name without its class: `voted_for` for `Raft.voted_for`."""
     return field.rpartition(".")[2]
 
 
 class SourceFacts:
-    """The files of `sources`, short path -> text. Calls are followed within a package."""
+    """Answers questions about `sources`, which maps short paths to texts. Calls are followed within a package."""
 
     def __init__(self, sources: Mapping[str, str]) -> None:
         self._sources, self._lines = sources, SourceLines(sources)
@@ -30,15 +30,14 @@ class SourceFacts:
         self._definitions: dict[tuple[str, str], list[_Function]] = {}
 
     def function(self, site: str) -> str:
-        """The name of the function around `site`, without its class."""
+        """Returns the name of the function around `site`, without its class."""
         return attribute_of(self._lines[site].function)
 
     def place(self, site: str) -> str:
-        """Such as `raft/raft.py:96 in restore`."""
+        """Returns `site` with its function, such as `raft/raft.py:96 in restore`."""
         return " in ".join(filter(None, (site, self.function(site))))
 
     def calls(self, site: str, method: str) -> bool:
-        """Whether the statement at `site` uses `method`."""
         return method in self._lines[site].reads
 
     def comes_after(self, site: str, name: str) -> bool:
@@ -47,12 +46,12 @@ class SourceFacts:
         return any(_name(it) == name and getattr(it, "lineno", 0) < int(site.rpartition(":")[2]) for it in nodes)
 
     def is_used(self, attribute: str) -> bool:
-        """Whether any code reads it, other than to change it or to print it. Statistics are not used."""
+        """Whether any code reads `attribute`, other than to update or print it. A counter for statistics is unused."""
         texts = (text for text in self._sources.values() if f".{attribute}" in text)
         return any(attribute in _used(parsed(text)) for text in texts)
 
     def encoded(self, site: str) -> set[str]:
-        """The attributes that the function at `site` passes to an encoder, directly or through its variables."""
+        """Returns the attributes that the function at `site` passes to an encoder, directly or through variables."""
         found: set[str] = set()
         for function in self._functions(site, self.function(site)):
             nodes = list(ast.walk(function))
@@ -69,8 +68,8 @@ class SourceFacts:
         return found
 
     def distance(self, site: str, names: Collection[str]) -> int | None:
-        """Through how many calls the function at `site` comes to use one of `names`; None if it does not."""
-        level, seen = {self.function(site)}, {"__init__", "start"}  # `start` is mostly that of a thread
+        """Returns how many calls deep the function at `site` uses one of `names`, or None if not within the limit."""
+        level, seen = {self.function(site)}, {"__init__", "start"}  # `start` is usually `Thread.start`
         for calls in range(_MOST_CALLS):
             seen |= level
             level = {it for name in level for each in self._functions(site, name) for it in self._names_in(each)}

@@ -25,7 +25,7 @@ from tester.report.causes.comparisons.source_facts import SourceFacts, attribute
 __all__ = ["diverged_replicas", "lost_in_a_snapshot"]
 
 _INDIRECT = "snapshot", "restore", "vars", "__dict__", "asdict", "dumps"
-"""With these, a method may handle a field without naming it."""
+"""A method that uses one of these names may handle a field without naming it."""
 
 
 class _Loss(NamedTuple):
@@ -37,9 +37,10 @@ class _Loss(NamedTuple):
 def lost_in_a_snapshot(
     reading: Reading, verdict: Verdict, states: MachineStates, source: SourceFacts
 ) -> Finding | None:
-    """A restore that has not brought a field back.
+    """Finds a restore from a snapshot that did not bring a field back.
 
-    It takes one that has led to a wrong refusal, or else the latest on a server of the verdict, or else the latest.
+    Prefers a restore that made a server wrongly refuse a put, then the latest restore on a server that the verdict
+    names, then the latest on any server.
     """
     end, differing = time_of_failure(verdict) or reading.end, _field_finder(states, source)
     losses = [_Loss(field, *pair) for pair in states.restores[::-1] if (field := differing(*pair))]
@@ -52,7 +53,7 @@ def lost_in_a_snapshot(
 
 
 def _repeated_and_refused(reading: Reading) -> Iterator[tuple[Message, Message]]:
-    """The first attempt and the refusal of each repeated put whose value a get has read."""
+    """Yields (first attempt, refusal) for each put that was retried and refused, though a get read its value."""
     requests = list(ClerkRun(reading).all())
     read = {(it.key, it.value, it.version - 1) for it in requests if not it.is_put}
     firsts: dict[object, Message] = {}
@@ -64,7 +65,7 @@ def _repeated_and_refused(reading: Reading) -> Iterator[tuple[Message, Message]]
 
 
 def _lost_keys(loss: _Loss, request: Message, reply: Message) -> list[int | str]:
-    """The values in `request` whose items the answering server has lost between `request` and `reply`."""
+    """Returns the values in `request` that are keys of items which the server lost before it sent `reply`."""
     field, before, after = loss
     had, has = before.fields[field], after.fields[field]
     is_between = request.sent < before.origin.at and after.origin.at < reply.sent
@@ -99,7 +100,7 @@ def _describe(
 def diverged_replicas(
     reading: Reading, verdict: Verdict, states: MachineStates, changes: Sequence[Change], source: SourceFacts
 ) -> Finding | None:
-    """The first recorded index after which two replicas differ."""
+    """Finds the first recorded log index after which two replicas differ."""
     differing = _field_finder(states, source)
     for _, (one, *others) in sorted(states.replicas.items()):
         for other in others:

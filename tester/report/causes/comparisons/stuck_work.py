@@ -2,7 +2,7 @@
 
     a call --> a leader --> its log --> the followers' logs --> committed --> apply_ch --> do_op --> the answer
 
-The journal shows the step. A thread is known by what its code can do, such as making an `ApplyMsg`, not by its name.
+The journal shows the step. A thread is recognised by what its code does, such as making an `ApplyMsg`, not by its name.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ __all__ = ["stuck_work"]
 _LONG_NS = 500_000_000
 _READS, _APPLIES, _REPLICATES = ("do_op",), ("ApplyMsg", "apply_ch"), ("AppendEntriesArgs",)
 _ELECTS = "RequestVoteArgs", "election_deadline", "uniform"
-"""The names by which the thread for each step is known."""
+"""The thread that is responsible for a step is the one whose code uses these names."""
 
 _OF_RAFT = APPLIED_IN_TIME, CONVERGES, LEADER_IN_TIME, SAME_TERM, graded_rules.SENDS_AGAIN, graded_rules.SUBMIT_SUCCEEDS
 _OF_CALLS = (
@@ -49,7 +49,7 @@ _OF_CALLS = (
 def stuck_work(
     reading: Reading, verdict: Verdict, waits: Mapping[str, Sequence[Wait]], source: SourceFacts
 ) -> Finding | None:
-    """None if the verdict is not about progress, or if nothing is seen to be stuck."""
+    """Finds where work is stuck. Returns None if the verdict is not about progress, or if nothing looks stuck."""
     is_progress = verdict.rule in RULES and RULES[verdict.rule].kind == "progress"
     if not (is_progress or verdict.breaks(graded_rules.RIGHT_COUNT, ENDS_AFTER_KILL)):
         return None
@@ -76,12 +76,12 @@ class _EndOfRun:
         self._progress = {each.lane: each for each in reading.progress}
         down = {name for name, span in self._roles.items() if span.role == "-"}
         self._hosts = [it for it in dict.fromkeys((*verdict.hosts, *waits)) if it in waits and it not in down]
-        """The hosts that run, those of the verdict first."""
+        """The running hosts. Those that the verdict names come first."""
 
     # -------------------------------------------------------------- steps
 
     def not_applied(self) -> Iterator[Finding]:
-        """A server that has long known of a committed entry, which its Raft or its service does not take on."""
+        """Finds servers that have long known of a committed entry, but whose Raft or service has not applied it."""
         known = {each.lane: each for each in self._reading.progress if self._is_old(each.at)}
         for host in self._hosts:
             last = max(self._run.notes(host, "boot", "apply", "snapshot"), key=lambda it: it.order, default=None)
@@ -100,7 +100,7 @@ class _EndOfRun:
                 yield self._finding(text, self._thread(host, _APPLIES), events)
 
     def not_replicated(self) -> Iterator[Finding]:
-        """The newest leader, whose last entry a follower lacks, or which has not committed it."""
+        """Finds out whether the newest leader's last entry is missing on a follower, or is not yet committed."""
         leaders = [it for it in self._servers() if self._roles[it].role == "L" and it in self._progress]
         if not leaders or self._verdict.breaks(LEADER_IN_TIME, SAME_TERM):
             return
@@ -141,7 +141,7 @@ class _EndOfRun:
             )
 
     def not_elected(self) -> Iterator[Finding]:
-        """The latest election among the verdict's servers, if none of them leads."""
+        """Describes the latest election among the verdict's servers, if none of them is the leader."""
         servers = [each for each in self._servers() if each in self._verdict.hosts] or self._servers()
         rivals = servers if self._verdict.breaks(LEADER_IN_TIME) else self._servers()
         if not servers or any(self._roles[each].role == "L" for each in rivals):
@@ -162,7 +162,7 @@ class _EndOfRun:
         yield self._finding(text, self._thread(request.source, _ELECTS), (request.order,))
 
     def not_returned(self) -> Iterator[Finding]:
-        """A call from the test, with its latest request and the handler that has not answered that."""
+        """Describes a call from the test that has not returned: its latest request, and any handler that blocks it."""
         name = f"{CALL}{self._verdict.facts.get('call') or ''}"
         for host in self._hosts[:1] if self._verdict.breaks(CALLS_RETURN) else self._hosts:
             wait = next((each for each in self._waits[host] if each.origin.thread.startswith(name)), None)
@@ -191,7 +191,7 @@ class _EndOfRun:
             yield self._finding(f"{title} has sent no request", wait)
 
     def _answers_in_call(self, host: str, answers: Sequence[tuple[Message, Message]]) -> str:
-        """Counts the errors that `host` has got since its latest call began. Without any, describes its last reply."""
+        """Describes the errors that `host` has received in its latest call, or its last reply if there were none."""
         began = max((call.order for call in self._reading.calls if call.host == host), default=0)
         replies = (reply for request, reply in answers if request.order > began and isinstance(reply.body, Record))
         errors = Counter((err_of(reply.body), reply.source) for reply in replies if "err" in reply.body.fields)
@@ -203,7 +203,7 @@ class _EndOfRun:
         return f"last got {words(reply.body, 50)} from {host_title(reply.source)}"
 
     def longest_wait(self) -> Iterator[Finding]:
-        """The thread at the verdict's place, or else the one of its host that has not run for the longest time."""
+        """Describes the waiting threads of the verdict's host: those at its place first, then the longest idle."""
         waits = [it for host in self._verdict.hosts[:1] for it in self._waits.get(host, ()) if not it.has_ended]
         for wait in sorted(waits, key=lambda each: (each.origin.stack[0] != self._verdict.place, each.origin.at)):
             text = f"a thread of {host_title(wait.origin.host)} has been waiting since {seconds(wait.origin.at)}"
@@ -218,7 +218,7 @@ class _EndOfRun:
         return any(it.kind == "paused" and host in it.hosts and not self._is_old(it.end) for it in self._reading.bands)
 
     def _servers(self) -> list[str]:
-        """The running servers of the Raft that the verdict is about."""
+        """Returns the running servers of the Raft group that the verdict is about."""
         servers = [each for each in self._hosts if each in self._roles]
         return [each for each in servers if group_of(each) == group_of(servers[0])]
 
@@ -230,7 +230,10 @@ class _EndOfRun:
         return not self._source.calls(site, "get") and (is_work_due or self._source.comes_after(site, "do_op"))
 
     def _thread(self, host: str, names: Sequence[str], peer: str | None = None) -> Wait | None:
-        """The thread whose code is nearest to one of `names`. Of several, that for `peer`, or the longest idle."""
+        """Returns the thread of `host` whose code reaches one of `names` in the fewest calls.
+
+        Ties go to the thread for `peer`, and then to the one that has been idle longest.
+        """
         ranked = []
         for wait in self._waits[host]:
             is_service = names is not _READS and not wait.origin.stack[-1].startswith("raft/")

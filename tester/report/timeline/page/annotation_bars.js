@@ -1,9 +1,9 @@
-// Annotations that last: bars in their host's lane, in as few rows as ever hold together there.
+// Draws lasting annotations (intervals) as bars in their host's lane. Overlapping ones go into separate rows.
 
-const INTERVAL = 15; // px, a row of them
-const MOST_INTERVAL_ROWS = 4; // further ones lie over each other in the last
+const INTERVAL = 15; // px, the height of a row
+const MOST_INTERVAL_ROWS = 4; // further intervals overlap in the last row
 
-/** By host, by row: its intervals in order, and of each the latest end of those up to it. */
+/** Each host's layers. A layer has its intervals in order (`rows`), and the running maximum of their ends. */
 const intervalRows = byHost(intervals.host).map((all) => {
   const layers = [];
   for (const interval of all) {
@@ -22,7 +22,7 @@ const intervalsTop = (lane) => laneTop(lane) + (isServer(lane.host) ? 3 + ROLE +
 const intervalText = (interval) => `${texts[intervals.topic[interval]]}: ${texts[intervals.text[interval]]}`;
 const intervalLength = (interval) => lengthText(intervals.end[interval] - intervals.start[interval]);
 
-/** What ended it, if its code did not. */
+/** Names what ended an interval, if the code itself did not. */
 const ENDED_BY = { crash: "the crash", shutdown: "the shutdown", run: "the end of the run" };
 
 function drawIntervals(c, lane) {
@@ -46,7 +46,7 @@ function drawIntervals(c, lane) {
   });
 }
 
-/** Its text is in the bar, or goes on to where the next one begins. */
+/** Draws an interval's text in its bar. A long text runs on until the next bar begins. */
 function drawIntervalText(c, interval, [left, right, follows], top) {
   const room = Math.min(follows, right + 260) - left - 9;
   if (room < 16) return;
@@ -54,7 +54,7 @@ function drawIntervalText(c, interval, [left, right, follows], top) {
   labelBetween(c, intervalText(interval), left + 5, left + 5 + room, top + INTERVAL / 2 - 0.5);
 }
 
-/** The interval there, the latest if several are; -1 if there is none. */
+/** Returns the interval at a point (the latest, if there are several), or -1. */
 function intervalAt(lane, px, py) {
   if (lane.host < 0 || !shown.annotate) return -1;
   const layer = intervalRows[lane.host][Math.floor((py - intervalsTop(lane)) / INTERVAL)];

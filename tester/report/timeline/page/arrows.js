@@ -1,16 +1,16 @@
-// Messages as arrows from lane to lane. Those of one look are one path; of too many, one in 2, 4, 8 … is drawn.
+// Draws messages as arrows between lanes, with one canvas path for each style. If there are too many, it samples them.
 
 const MOST_ARROWS = 2200;
 const MOST_LABELLED = 200;
 const LOST_WIDTH = 12; // px, at least: most messages are lost at once
 const LOST_HEIGHT = 42; // px, at most
 const BEYOND_THE_END = 0.07; // of the view's width
-const LABEL_GAP = "\u2009"; // a thin space, so that neighbours do not read as one label
+const LABEL_GAP = "\u2009"; // a thin space, so that adjacent labels do not run together
 
-let drawn = []; // the messages of the last picture
+let drawn = []; // the messages in the last frame
 let inView = 0;
 
-/** Messages that pass the filters and are under way at some time in view, in order. */
+/** Returns the messages that pass the filters and are in flight at some time in view, in order. */
 function messagesInView() {
   const rows = [];
   for (let nth = lowerBound(latestEnd, view.from); nth < passing.length; nth++) {
@@ -21,7 +21,7 @@ function messagesInView() {
   return rows;
 }
 
-/** Requests with their replies: which are kept does not change while the view moves. */
+/** Samples the messages if there are too many. Replies stay with their requests, and panning keeps the sample. */
 function thinned(rows) {
   let every = 1;
   while (rows.length / every > MOST_ARROWS) every *= 2;
@@ -32,7 +32,7 @@ function thinned(rows) {
   });
 }
 
-/** A number that has nothing of the order of `number`: messages repeat themselves with some period. */
+/** Hashes `number`. Messages repeat periodically, so taking every n-th one would be a biased sample. */
 function scattered(number) {
   let mixed = Math.imul(number ^ (number >>> 16), 0x21f0aaad);
   mixed = Math.imul(mixed ^ (mixed >>> 15), 0x735a2d97);
@@ -42,7 +42,7 @@ function scattered(number) {
 /** A marked message that is still under way is drawn up to its target, beyond the end of the run. */
 const isOutlasting = (message) => messages.state[message] === UNDERWAY && markedMessages.has(message);
 
-/** The ends of a message's line in px; null if one of its lanes is not there. */
+/** Returns the ends of a message's line in px, or null if one of its lanes is hidden. */
 function lineOf(message) {
   const [from, to] = [messages.from[message], messages.to[message]];
   const y0 = edge(from, to);
@@ -52,7 +52,7 @@ function lineOf(message) {
   let x1 = x(messages.end[message]);
   if (messages.state[message] === ARRIVED) return [x0, y0, x1, y1];
   if (isOutlasting(message)) return [x0, y0, x1 + (width - gutter) * BEYOND_THE_END, y1];
-  const high = Math.sign(y1 - y0) * Math.min(Math.abs(y1 - y0) * 0.55, LOST_HEIGHT); // what was lost does not get there
+  const high = Math.sign(y1 - y0) * Math.min(Math.abs(y1 - y0) * 0.55, LOST_HEIGHT); // a lost message stops short
   if (messages.state[message] === LOST && x1 - x0 < LOST_WIDTH) x1 = x0 + LOST_WIDTH;
   return [x0, y0, x1, y0 + high];
 }
@@ -86,13 +86,13 @@ function drawMessages(c) {
   labelMessages(c, [...chosen].filter(isPlain), true);
 }
 
-/** Where there is no room for all labels, requests go first, and heartbeats and what was lost last. */
+/** Ranks labels for when not all fit: requests come first, heartbeats and lost messages last. */
 function labelRank(message) {
   const beat = KINDS[messages.kind[message]] === "heartbeat";
   return (messages.request[message] >= 0 ? 1 : 0) + (beat ? 2 : 0) + (messages.state[message] === LOST ? 4 : 0);
 }
 
-/** Heartbeats lie below the rest. */
+/** The drawing order of a style. Heartbeats are drawn first, so they lie below the rest. */
 const rank = (look) => (KINDS[look >> 1] === "heartbeat" ? 0 : 1 + (look % 2 ? 0 : 1));
 
 function drawLook(c, rows, colour, dashed, thick, withHeads) {
@@ -139,7 +139,7 @@ function drawLosses(c, lines, thick) {
 
 const labelOf = (message) => texts[messages.label[message]];
 
-/** What messages say, beside their lines. Only a strong label may cover a role or an operation. */
+/** Draws the messages' labels beside their lines. Only a strong label may cover a role or an operation. */
 function labelMessages(c, rows, isStrong = false) {
   for (const message of rows) {
     const line = lineOf(message);
@@ -163,7 +163,7 @@ function isOverBar(y, half, below = 0) {
   });
 }
 
-/** The message pointed at or kept, with the replies or the request that go with it. */
+/** Returns the hovered or selected message, together with its request or its replies. */
 function chosenMessages() {
   const chosen = new Set();
   for (const thing of [state.kept, state.hovered]) {
@@ -176,7 +176,7 @@ function chosenMessages() {
   return chosen;
 }
 
-/** The message nearest to a point, if it is near; among the chosen and the drawn ones. */
+/** Returns the message whose arrow is nearest to a point, or -1 if none is within a few px. */
 function messageAt(px, py) {
   let best = -1;
   let distance = 6; // px

@@ -1,14 +1,14 @@
 // Spaces the time axis by events, and chooses what a failure's page shows first.
 
-const AT_FIRST = [22, 70]; // places of an axis that is spaced by events: at least, at most
-const NEAR_A_MARK = 3; // places before and after it
+const AT_FIRST = [22, 70]; // the least and the most width of the first view, in axis units ("places")
+const NEAR_A_MARK = 3; // places on each side of a mark
 const FARTHEST_MARK = 1500; // places before the verdict; the first view leaves out earlier marks
 
 const markTimes = [...marks.map((mark) => mark.at), ...answered.map((request) => messages.sent[request])]
   .sort((a, b) => a - b);
-let openingTimes = []; // those of the marks in the first view, and the verdict's
+let openingTimes = []; // the times of the verdict and of the marks in the first view
 
-/** Spaces the axis as `state.byEvents` says: each instant at which a shown event happens gets about the same room. */
+/** Sets up the axis. With `state.byEvents`, each instant that has a shown event gets about the same room. */
 function spaceAxis() {
   view.knots = null;
   openingTimes = [...markTimes, data.verdict_at].sort((a, b) => a - b);

@@ -28,7 +28,7 @@ function goToStop(stop) {
   if (!cause.chain.includes(stop)) element("code-section").scrollIntoView({ block: "nearest" });
 }
 
-/** Goes to the next link (`by` 1) or the previous one (-1), and around at the ends. */
+/** Goes to the next link (`by` 1) or the previous one (-1), wrapping around at the ends. */
 function walkChain(by) {
   const nth = cause.chain.indexOf(chosenStop);
   goToStop(cause.chain.at(nth < 0 ? Math.min(by, 0) : (nth + by) % cause.chain.length));

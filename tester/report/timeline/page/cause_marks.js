@@ -9,7 +9,7 @@ const MARK_LOOKS = {
   hint: { line: "doubt", fill: "doubt-fill", text: "doubt" },
 };
 
-/** The event with a number in the journal, rather than what follows from it; -1 if the page has none. */
+/** Returns the page's event for a journal number, or -1. The event itself wins over a role change that it causes. */
 function eventNumbered(number) {
   if (!number) return -1;
   let found = -1;
@@ -21,7 +21,7 @@ function eventNumbered(number) {
   return call >= 0 ? events.order.indexOf(calls.order[call]) : found;
 }
 
-/** Each is { kind, event or -1, message or -1, host, at, links }. The most important come first. */
+/** The marks, the most important first. Each is { kind, event or -1, message or -1, host, at, links }. */
 const marks = (() => {
   const all = [];
   const markOf = (kind, event, host = events.host[event], at = events.at[event]) => {
@@ -56,7 +56,7 @@ function markText({ kind, event, message, links }) {
   return [...signs, `${way(message)}: ${labelOf(message)}${fateText}`].join(" ");
 }
 
-/** Where a mark is, in px; null if its lane is hidden. */
+/** Returns a mark's position in px, or null if its lane is hidden. */
 function markPoint({ event, message, host, at }) {
   const lane = laneOf[host] ?? (host < 0 ? lanes[0] : null);
   if (!lane) return null;
@@ -79,13 +79,13 @@ function drawCause(c) {
   marks.forEach((mark, nth) => points[nth] && drawMark(c, mark, points[nth], keepClear));
 }
 
-/** Points of a line, about 12 px apart unless it is very long. */
+/** Returns points along a line, about 12 px apart unless the line is very long. */
 function pointsAlong([x0, y0, x1, y1]) {
   const parts = clamp(Math.round(Math.hypot(x1 - x0, y1 - y0) / 12), 1, 40);
   return Array.from({ length: parts + 1 }, (_, i) => [x0 + ((x1 - x0) * i) / parts, y0 + ((y1 - y0) * i) / parts]);
 }
 
-/** While the verdict is in view, a mark that is not has its callout at the edge, with an arrow towards it. */
+/** Draws a mark's ring and callout. An off-screen mark gets a callout at the edge, while the verdict is in view. */
 function drawMark(c, mark, [px, py], keepClear) {
   const look = MARK_LOOKS[mark.kind];
   const isChosen = mark.links.includes(shownStop());
@@ -107,7 +107,7 @@ function drawMark(c, mark, [px, py], keepClear) {
   });
 }
 
-/** Centres for a callout, the best first: nearer to its own ring than to others, and over no ring, arrow or bar. */
+/** Returns possible centres for a callout, the best first: nearest its own ring, and over no ring, arrow or bar. */
 function calloutSpots(px, py, half, { rings, arrows, heads }) {
   const spots = [];
   for (const shift of [-half - 10, half + 10, 0, -half - 50, half + 50, -half - 110, -3 * half]) {

@@ -1,11 +1,11 @@
-// The fields of the code under test at the cursor, and the source of the line that made a value or an event.
+// Shows the fields of the code under test at the cursor, and the source line behind a value or an event.
 
 const code = data.code ?? { changes: [], origins: {}, texts: [], places: [], sources: {} };
 const sources = { ...code.sources, ...cause.sources };
 const [AT, HOST, FIELD, VALUE, ITEMS, PLACE] = [0, 1, 2, 3, 4, 5]; // the columns of a change
 const TURN = SECOND / 2000; // changes that are closer than this count as one turn of their host
 
-/** For each host: field -> its changes, in order. A host that stops changes all its fields to nothing. */
+/** For each host, a map from each field to its changes, in order. When a host stops, all its fields are cleared. */
 const histories = hosts.map(() => new Map());
 const changeTimes = hosts.map(() => []);
 for (const change of code.changes) {
@@ -15,10 +15,10 @@ for (const change of code.changes) {
   changeTimes[change[HOST]].push(change[AT]);
 }
 
-/** The position in a field's history of its last change up to the cursor; -1 if there is none. */
+/** Returns the index of the last change up to the cursor in a field's history, or -1. */
 const latestIn = (history) => firstWhere(history.length, (i) => history[i][AT] > state.cursor) - 1;
 
-/** When the last turn began in which `host` changed anything, up to the cursor. */
+/** Returns the start time of the last burst of changes on `host`, up to the cursor. */
 function lastTurn(host) {
   const times = changeTimes[host];
   let i = lastUpTo(times, state.cursor);
@@ -72,12 +72,12 @@ listen(element("fields"), "click", ({ target: { dataset } }) => {
 
 // -------------------------------------------------------------- source
 
-/** The number in the journal of the event that made a thing. */
+/** Returns the journal's number of the event that created a message or a note, or that ended a call. */
 const orderOf = ({ type, row }) => ({ message: messages.order, note: notes.order, call: calls.endOrder })[type]?.[row];
 
 const choice = (text, onclick, title = "") => Object.assign(node("button", text), { type: "button", onclick, title });
 
-/** What the reader has asked about: [its description, its place or null, buttons]. */
+/** Returns [description, place in the code or null, buttons] for the selected field or event. */
 function asked() {
   const history = state.field && histories[state.field.host]?.get(state.field.name);
   const nth = history ? latestIn(history) : -1;

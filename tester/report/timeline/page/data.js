@@ -14,7 +14,7 @@ function hostName(host) {
 }
 const shortName = (host) => (host < 0 ? "" : hosts[host]);
 
-/** The numbers that `differences` was made from. */
+/** Decodes a delta-encoded column into its running sums. */
 function summed(differences) {
   const all = new Float64Array(differences.length);
   let sum = 0;
@@ -22,7 +22,7 @@ function summed(differences) {
   return all;
 }
 
-/** For each row of a table, the numbers in the journal of the events at its start and its end. */
+/** Returns the journal's numbers of the events that start and end each row of a table. */
 function ordersOf(table) {
   const order = summed(table.order);
   return { order, endOrder: order.map((begun, i) => begun + table.end_order[i]) };
@@ -97,7 +97,7 @@ const UNENDED = data.is_live ? " …" : " … never returned";
 const callText = (call) =>
   `${texts[calls.text[call]]}${calls.end[call] === Infinity ? UNENDED : ` → ${texts[calls.result[call]]}`}`;
 
-/** For each host, the rows of a table that are about it, in order. */
+/** Groups a table's row numbers by its host column, in order. */
 function byHost(column) {
   const rows = hosts.map(() => []);
   for (let i = 0; i < column.length; i++) if (column[i] >= 0) rows[column[i]].push(i);
@@ -137,11 +137,11 @@ const progress = (() => {
 const { bands, order } = data;
 for (const band of bands) band.host = band.hosts.length ? band.hosts[0] : -1; // -1: it is about the whole network
 
-/** For each call its row in the order of operations; -1: it has none. */
+/** For each call, its row in the order of operations, or -1 if it has none. */
 const orderRow = new Int32Array(calls.count).fill(-1);
 if (order) order.call.forEach((call, row) => { orderRow[call] = row; });
 
-/** A server's role and term at a time; null before it starts. */
+/** Returns a server's role and term at a time, or null before it starts. */
 function roleAt(host, time) {
   const all = roles[host];
   const at = lastUpTo(all.start, time);
@@ -157,7 +157,7 @@ function progressAt(host, time) {
 
 const holds = (band, time) => band.start <= time && (time < band.end || (band.end >= data.end && time >= band.end));
 
-/** The servers that `host` cannot reach at a time, and those that cannot reach it, because of network faults. */
+/** Returns the servers that `host` cannot reach at a time, and those that cannot reach it, due to network faults. */
 function cutOff(host, time) {
   const active = bands.filter((band) => holds(band, time));
   const to = new Set();

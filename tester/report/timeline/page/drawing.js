@@ -54,7 +54,7 @@ function sayInView() {
   if (text !== said) element("in-view").textContent = said = text;
 }
 
-/** A line down all lanes. */
+/** Draws a vertical line across all lanes. */
 function drawTimeLine(c, time, colour, thick) {
   if (!isInView(time)) return;
   const px = Math.round(x(time)) + 0.5;

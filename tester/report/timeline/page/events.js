@@ -134,7 +134,7 @@ function showCulprit() {
   }
 }
 
-/** Moves the cursor to a time. No event is selected afterwards. */
+/** Moves the cursor to a time, and deselects the event. */
 function moveCursor(time) {
   state.cursor = clamp(time, 0, END);
   state.event = -1;

@@ -5,7 +5,7 @@ const ROLES = {
   C: { fill: "c", text: "c-text", word: "candidate" },
   F: { fill: "f", text: "f-text", word: "follower" },
   "-": { fill: "down", text: "down-text", word: "down" },
-  "": { word: "up" }, // in a run without messages of Raft
+  "": { word: "up" }, // in a run without Raft messages
 };
 
 function hatch(c, left, top, wide, high, colour, gap) {
@@ -66,7 +66,7 @@ function drawRoleTexts(c, lane) {
 
 // -------------------------------------------------------------- indices
 
-/** The lowest and the highest index in view. All lanes have the same scale, so that they can be compared. */
+/** Returns the lowest and the highest log index in view. All lanes share this scale, so they can be compared. */
 function scaleOfIndices() {
   let low = Infinity;
   let high = 0;
@@ -264,7 +264,7 @@ function drawSign(c, kind, px, y) {
   return labelAt(c, sign, spots, { rank: strong ? RANK.strong : RANK.sign });
 }
 
-/** The test's calls on a server: a tick where each begins. */
+/** Draws a tick where each of the test's calls on a server begins. */
 function drawServerCalls(c, lane) {
   if (!shown.call) return;
   const rows = callRows[lane.host];
@@ -279,7 +279,7 @@ function drawServerCalls(c, lane) {
   }
 }
 
-/** Where notes are in a host's lane. */
+/** The y coordinate of the notes in a host's lane. */
 const marksY = (lane) =>
   laneTop(lane) + (isServer(lane.host) ? Math.min(3 + ROLE + MARKS / 2, lane.height - 1) : CLERK - 2);
 

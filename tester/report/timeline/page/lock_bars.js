@@ -1,4 +1,4 @@
-// Who held a lock, and when: bars at the lower edge of the clerks' lanes, red while another clerk held the lock too.
+// Draws a bar at the lower edge of a clerk's lane while it holds a lock. It is red while another clerk holds it too.
 
 const HOLD = 15; // px, a bar and the gap below it
 
@@ -31,7 +31,7 @@ function drawLocks(c, lane) {
   }
 }
 
-/** A run often ends as soon as two clerks hold a lock: that moment must be seen, too. */
+/** Draws the overlap of two holds. It has a minimum width, because a run often ends as soon as the overlap begins. */
 function drawShared(c, [from, to], top) {
   const left = Math.max(from, gutter);
   const right = Math.max(to, left + 6);
@@ -40,7 +40,7 @@ function drawShared(c, [from, to], top) {
   labelBetween(c, "✗ shared", right + 4, right + 120, top + HOLD / 2 - 1, { rank: RANK.strong });
 }
 
-/** The hold at a point; -1 if there is none. */
+/** Returns the hold at a point, or -1. */
 function lockAt(lane, px, py) {
   if (lane.host < 0 || !lockRows[lane.host].length || py < locksTop(lane)) return -1;
   return lockRows[lane.host].findLast((hold) => x(locks.start[hold]) <= px + 3 && x(locks.end[hold]) >= px - 3) ?? -1;

@@ -2,7 +2,7 @@
 
 const MOST_ENTRIES = 12; // in a row
 
-/** For each host { terms, snapshot }: the term at each index, and the last index that its snapshot covers. */
+/** Returns each host's log as { terms, snapshot }: the term at each index, and the snapshot's last index. */
 function logsAt(time) {
   const logs = hosts.map(() => ({ terms: [0], snapshot: 0 }));
   for (const [at, host, first, terms, snapshot] of data.logs) {
@@ -15,7 +15,7 @@ function logsAt(time) {
   return logs;
 }
 
-/** The indices to show: all of short logs. Of long ones, those around each end, commit index and first difference. */
+/** Chooses the indices to show. Long logs show only those near each log's end, commit index and first difference. */
 function indicesOf(rows) {
   const longest = Math.max(1, ...rows.map(({ terms }) => terms.length - 1));
   const reference = rows.find(({ terms }) => terms.length - 1 === longest)?.terms ?? [];

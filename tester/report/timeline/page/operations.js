@@ -1,4 +1,4 @@
-// Clerks' operations as bars, and where they took effect, if their history was checked.
+// Draws clerks' operations as bars. If their history was checked, it also marks where each took effect.
 
 const named = new Set(data.named); // the calls that the verdict names
 
@@ -31,7 +31,7 @@ function lookOf(call) {
   return named.has(call) ? { ...look, edge: "bad", dash: [], isStrong: true } : look;
 }
 
-/** Its text is in the bar, or goes on to the next one's; the culprit's is left of it if it must. */
+/** Draws an operation's text in its bar, running on until the next bar. The culprit's may go left of its bar. */
 function drawOperationText(c, call, [left, right, follows], top, look) {
   const culprit = look === LOOKS.culprit;
   const room = clamp(follows - 4, right, right + 240) - left - 10;
@@ -45,7 +45,7 @@ function drawOperationText(c, call, [left, right, follows], top, look) {
 
 const dotY = (lane) => laneTop(lane) + (CLERK + BAR) / 2;
 
-/** Row of the order -> when its operation takes effect, if it does. */
+/** Maps each row of the order to the time at which its operation takes effect, if it does. */
 const effectAt = new Map();
 if (order) {
   const partitions = order.partitions.map(() => []);
@@ -60,7 +60,7 @@ if (order) {
 }
 const effects = [...effectAt].sort(([, a], [, b]) => a - b);
 
-/** Where operations took effect: a dot on the lower edge of each, with its place in the order. */
+/** Draws a dot on the lower edge of each operation, at the time when it took effect. */
 function drawOrder(c) {
   const room = new Map();
   for (const [row, time] of effects) {

@@ -1,4 +1,4 @@
-// Handles the pointer, keys, buttons and the address, and starts the page.
+// Handles the pointer, keys, buttons and the URL, and starts the page.
 
 // -------------------------------------------------------------- pointer
 
@@ -136,7 +136,7 @@ function writeLink() {
   }, 150);
 }
 
-/** Goes to the place that the address names; false if it names none. */
+/** Goes to the place that the URL's fragment names. Returns false if it names none. */
 function followLink() {
   const link = new URLSearchParams(location.hash.slice(1));
   const number = (name) => {

@@ -16,7 +16,7 @@ function standing(host) {
   if (isPaused(host, state.cursor)) parts.push("paused");
   if (both.size && both.size === SERVERS - 1) parts.push("cut off from all others");
   else {
-    const others = [...both].filter((other) => !isDisconnected(other, state.cursor)); // those say it in their own row
+    const others = [...both].filter((other) => !isDisconnected(other, state.cursor)); // those have their own note
     if (others.length) parts.push(`cut off from ${numbers(others)}`);
   }
   const oneWay = [...to].filter((other) => !both.has(other));
@@ -67,7 +67,7 @@ function eventItem(event) {
   return item;
 }
 
-/** The list of events around the cursor: those of the selected lane that pass the filters, and the selected event. */
+/** Builds the list of events around the cursor: the selected event, and the lane's events that pass the filters. */
 function eventItems() {
   const middle = state.event >= 0 ? state.event : lowerBound(events.at, state.cursor);
   const wanted = (event) => event === state.event || (eventShown(event) && concerns(event, state.lane));
@@ -144,7 +144,7 @@ function fillPanel() {
   lines.scrollTop = lines.scrollHeight;
 }
 
-/** Selects a host's lane; -1: none. */
+/** Selects a host's lane, or none for -1. */
 function choose(host) {
   state.lane = host;
   state.event = -1;

@@ -15,7 +15,7 @@ const FILTER_TITLES = {
   annotate: "annotations: instants and intervals", call: "the test's calls on servers",
 };
 
-/** Whether the run has anything that the filter applies to; else the filter has no button. */
+/** Whether the run has anything that the filter applies to. If not, the filter gets no button. */
 function isInRun(filter) {
   const kind = KINDS.indexOf(filter);
   if (kind >= 0) return messages.kind.includes(kind);
@@ -46,7 +46,7 @@ function buildFilters() {
   showOnce(element("filters"), buttons);
 }
 
-/** Fills `parent`, unless it has as many children: what the reader is about to click on must stay. */
+/** Fills `parent` unless it already has that many children, so that a button is not replaced during a click. */
 const showOnce = (parent, all) => parent.children.length === all.length || parent.replaceChildren(...all);
 
 function toggle(filter) {

@@ -5,7 +5,7 @@ const GROUP_BAND = data.holdings.length ? data.shards * SHARD_ROW + 6 : 22;
 
 const groupOf = (host) => (hosts[host].includes(".") ? hosts[host].split(".")[0] : "");
 
-/** The shards that a group has at a time, such as "0–3 5". */
+/** Returns the shards that a group has at a time, such as "0–3 5". */
 function shardsAt(group, time) {
   const held = new Set(data.holdings.filter((each) => each.group === group && each.start <= time
     && (time < each.end || each.end === lastHoldingEnd)).map((each) => each.shard));

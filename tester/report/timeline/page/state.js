@@ -1,4 +1,4 @@
-// What the reader has chosen. It outlasts `showRun`, which a page calls again whenever its run has grown.
+// The reader's selections and filters. They outlast `showRun`, which a live page calls again as its run grows.
 
 const state = {
   cursor: 0, // ns
@@ -10,7 +10,7 @@ const state = {
   byEvents: null, // whether the axis is spaced by events and not by time; null before the first run is shown
 };
 
-/** What the filters let through. */
+/** Which kinds of messages and notes the filters let through. */
 const shown = {
   vote: true, append: true, heartbeat: true, snapshot: true, client: true, other: true, reply: true, lost: true,
   save: false, apply: true, print: true, annotate: true, call: true,

@@ -1,6 +1,6 @@
 // Finds the thing under the pointer, and describes it in a tooltip.
 
-/** The thing at a point as { type, row, host }, or null. Callouts come first, then notes, intervals, and so on. */
+/** Returns the thing at a point as { type, row, host }, or null. Callouts win, then notes, intervals, and so on. */
 function thingAt(px, py) {
   if (px < gutter || py < AXIS) return null;
   const mark = labelledAt(px, py);
@@ -26,7 +26,7 @@ function thingAt(px, py) {
   return null;
 }
 
-/** Among ascending times, the position nearest to `px` that `wanted` accepts; -1 if none is near. */
+/** Returns the index of the time in `ats` (ascending) nearest to `px` that `wanted` accepts, or -1 if none is near. */
 function nearest(ats, px, wanted) {
   const middle = lowerBound(ats, timeAt(px));
   let best = -1;
@@ -66,7 +66,7 @@ function callAt(lane, px, py) {
   return -1;
 }
 
-/** The fault at a point. In a host's lane, a fault of that host comes before one of the network. */
+/** Returns the fault at a point, or -1. In a host's lane, a fault of that host wins over one of the network. */
 function bandAt(lane, px, py) {
   const slack = (view.to - view.from) * 0.002;
   const time = timeAt(px);

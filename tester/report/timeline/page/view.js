@@ -1,4 +1,4 @@
-// What is selected, where each lane is, and which messages the filters hide.
+// Applies the filters to messages and notes, and lays out the lanes.
 
 const ROLE = 20; // px, a server's role
 const MARKS = 16; // px, a server's notes below it
@@ -24,7 +24,7 @@ function messageShown(message) {
 
 /** The messages that pass the filters, in order. `filterMessages` updates them. */
 let passing = new Int32Array(0);
-let latestEnd = new Float64Array(0); // for each: when the last message up to it arrived, duplicates included
+let latestEnd = new Float64Array(0); // the running maximum of their last arrival times, duplicates included
 function filterMessages() {
   const rows = [];
   for (let i = 0; i < messages.count; i++) if (messageShown(i)) rows.push(i);
@@ -40,7 +40,7 @@ const runBands = bands.filter((band) => band.host < 0);
 const hostBands = hosts.map((_, host) => bands.filter((band) => band.host === host));
 const runNotes = Int32Array.from([...notes.host.keys()].filter((note) => notes.host[note] < 0));
 
-/** Fault of the whole network -> its row. There are as many rows as faults at the same time. */
+/** Maps each fault of the whole network to its row. Overlapping faults get separate rows. */
 const bandRow = new Map();
 const rowEnds = [];
 for (const band of runBands) {
@@ -88,7 +88,7 @@ function layOut() {
   for (const host of clerks) add(host, CLERK + intervalRoom(host) + lockRoom(host));
 }
 
-/** Where the arrow of a message between `host` and `other` meets `host`'s lane: at its upper or its lower edge. */
+/** Returns the y at which a message between `host` and `other` meets the bar of `host`, or null if that is hidden. */
 function edge(host, other) {
   const lane = laneOf[host];
   if (!lane) return null;
