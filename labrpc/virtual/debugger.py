@@ -81,7 +81,7 @@ def check_line(bundle: CodeBundle, file: str, line: int) -> None:
     lines = sorted(_lines(code)) if code is not None else []
     if line not in lines:
         later = next((number for number in lines if number > line), None)
-        advice = f"the next that has some is line {later}" if later else f"its last is line {max(lines, default=0)}"
+        advice = f"the next line with code is {later}" if later else f"the code ends at line {max(lines, default=0)}"
         raise UsageError(f"there is no code on line {line} of {file}; {advice}")
 
 

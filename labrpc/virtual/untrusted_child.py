@@ -232,7 +232,7 @@ class Claims:
 
     def _disk_change(self, effect: frames.DiskChange) -> None:
         if not self._has_disk:
-            raise BrokenClaim("changed a file that survives crashes, but has none")
+            raise BrokenClaim("changed a persistent file, although it has no persistent files")
 
     def _annotation(self, effect: frames.Annotation) -> None:
         self._annotations += 1

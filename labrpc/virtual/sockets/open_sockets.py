@@ -55,7 +55,7 @@ class OpenSocket(Waitable):
     def bind(self, address: Address) -> None:
         stack, (ip, port), is_udp = self.stack, address, self.type == real.SOCK_DGRAM
         if stack.host_at(ip) not in ("", stack.host.name):
-            raise failure(errno.EADDRNOTAVAIL, hint=f"{ip} is no address of host {stack.host.name}")
+            raise failure(errno.EADDRNOTAVAIL, hint=f"{ip} is not an address of host {stack.host.name}")
         if self._bound or isinstance(self.endpoint, Channel):
             raise failure(errno.EINVAL)
         port = port or stack.free_port(is_udp)
