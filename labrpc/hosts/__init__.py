@@ -1,1 +1,1 @@
-"""What virtual and real hosts share: the API for servers, the loading of their code, processes and the sandbox."""
+"""Code shared by virtual and real hosts: the API for servers, code loading, child processes and the sandbox."""

@@ -1,4 +1,4 @@
-"""The ends through which a host calls other servers. Type checkers read client_end.pyi instead."""
+"""`ClientEnd`, the handle through which a host calls another server. Type checkers read client_end.pyi instead."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ __all__ = ["AsyncClientEnd", "ClientEnd"]
 
 @runtime_checkable
 class ClientEnd(Protocol):
-    """One end of a connection to one server."""
+    """A handle for sending RPCs to one server."""
 
     def call(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
         """Calls handler `method` ("Service.method") on the other server with `args`, and waits for the reply.
@@ -24,7 +24,7 @@ class ClientEnd(Protocol):
 
 
 class AsyncClientEnd(ClientEnd, Protocol):
-    """A `ClientEnd` that coroutines can use too. All ends of a host are of this kind; a test's own need not be."""
+    """A `ClientEnd` that coroutines can use too. Hosts always get this kind, but a test's stub need not be one."""
 
     async def acall(self, method: str, args: Any, timeout: float | None = None) -> Any | None:
-        """As `call`, for a coroutine: other tasks go on while it waits."""
+        """Like `call`, but for coroutines: other tasks keep running while it waits for the reply."""

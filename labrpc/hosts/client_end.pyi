@@ -1,7 +1,7 @@
-"""The reply's type for each RPC that the skeletons have.
+"""Gives type checkers the reply type of each RPC in the skeletons.
 
-This is a stub because the simulator must not import the code under test. In a lab these names are the student's own
-classes, so a type checker also knows the fields that the student has added.
+This is a stub file because the simulator must not import the code under test. In a lab these names are the student's
+own classes, so a type checker also knows the fields that the student has added.
 """
 
 from typing import Any, Literal, Protocol, overload, runtime_checkable

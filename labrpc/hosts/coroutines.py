@@ -1,4 +1,4 @@
-"""Joins a host's RPCs, which are threads, with its `asyncio`.
+"""Connects a host's RPCs, which run on threads, to its `asyncio` event loop.
 
     request --> its thread --> the `async def` handler, as a task on the host's loop --> its thread --> reply
     await end.acall(…) --> a thread that waits for the reply --> the future's result
@@ -25,24 +25,24 @@ __all__ = [
 ]  # fmt: skip
 
 BLOCKED_LOOP = "blocked-loop"
-"""The kind of a warning."""
+"""The kind of the warning about a blocking call in an event loop."""
 
 _PATIENCE_S, _POLL_S = 1.0, 0.001
-"""How long a handler waits for the server's own loop to run, before it takes `host_loop()`."""
+"""How long a handler waits for the server to start its own loop before using `host_loop()`, and how often it checks."""
 
 _UNSEEN_S = 1.0
 """How long a task's exception may stay unretrieved before the run fails."""
 
 
 def host_loop() -> Any:
-    """This server's `asyncio` event loop. The first call starts it, on a thread that ends with the server.
+    """Returns this server's `asyncio` event loop. The first call starts it, on a thread that ends with the server.
 
     `async def` handlers run on it, and so do `async def` methods that a test calls.
 
     Start a task from a constructor, or from any other thread, with
-    `asyncio.run_coroutine_threadsafe(coroutine, host_loop())`. As for a thread, the run fails if a callback ends with
-    an exception, or a task whose exception nobody takes within a second. A task that still waits 11 s after `kill()`
-    counts as a thread that has not ended. Each job of `asyncio.to_thread` gets a new thread.
+    `asyncio.run_coroutine_threadsafe(coroutine, host_loop())`. The run fails if a callback raises an exception, or if
+    a task raises one that nobody retrieves within a second. A task that still waits 11 s after `kill()` counts as a
+    thread that has not ended. Each job of `asyncio.to_thread` gets a new thread.
     """
     host: Any = context.require("host_loop()")
     if "loop" not in host.stdlib:
@@ -56,7 +56,7 @@ def host_loop() -> Any:
 
 
 def _executor(host: Any) -> Any:
-    """Runs each job of `asyncio.to_thread` on a new thread. A pool's idle threads would outlast `kill()`."""
+    """Returns an executor that runs each job on a new thread. A pool's idle threads would outlast `kill()`."""
     futures, threading = map(host.loader.import_module, ("concurrent.futures", "threading"))
 
     def work(future: Any, function: Callable[[], Any]) -> None:
@@ -119,7 +119,7 @@ def _report_failures(host: Any, loop: Any, base: Any) -> None:
 
 
 def run_on_loop(host: Any, coroutine: Coroutine[Any, Any, Any]) -> Any:
-    """Runs `coroutine` on the loop that the server runs, and waits for its result. It raises what that raises."""
+    """Runs `coroutine` on the server's event loop and waits for it. Returns its result, or raises its exception."""
     asyncio, time = map(host.loader.import_module, ("asyncio", "time"))
     for _ in range(round(_PATIENCE_S / _POLL_S)):
         own = (each for each in list(host.stdlib.get("loops", ())) if each.is_running())
@@ -142,7 +142,7 @@ def run_on_loop(host: Any, coroutine: Coroutine[Any, Any, Any]) -> Any:
 
 
 async def call_on_thread(host: Any, name: str, function: Callable[[], Any]) -> Any:
-    """Awaits the result of `function`, which blocks a new thread with this `name`."""
+    """Calls the blocking `function` on a new thread called `name`, and awaits its result."""
     asyncio, threading = map(host.loader.import_module, ("asyncio", "threading"))
     loop = asyncio.get_running_loop()
     future = loop.create_future()
@@ -160,7 +160,7 @@ async def call_on_thread(host: Any, name: str, function: Callable[[], Any]) -> A
 
 
 def end_tasks(modules: dict[str, Any]) -> None:
-    """Ends the coroutines of a host that has ended, so that the garbage collector runs none of their code later."""
+    """Closes the coroutines of a host that has ended, so that the garbage collector runs none of their code later."""
     for name, module in modules.items():
         if name.startswith("asyncio."):
             for cls in vars(module).values():
@@ -172,7 +172,7 @@ def end_tasks(modules: dict[str, Any]) -> None:
 
 
 def waiting_tasks(host: Any) -> list[tuple[str, list[FrameType]]]:
-    """The name of each task that waits on a running loop, and its frames in the code under test, outermost first."""
+    """Returns the name of each waiting task of a running loop, with its frames under test, outermost first."""
     running = (task for task in _tasks(host.loader.modules) if task.get_loop().is_running())
     return [(_name_of(task), frames) for task in running if (frames := _suspended_frames(host, task))]
 
@@ -187,7 +187,7 @@ def _suspended_frames(host: Any, task: Any) -> list[FrameType]:
 
 
 def next_site(host: Any, handle: Any) -> str:
-    """The line under test at which a loop's `handle` resumes its task, or begins its callback; "" if there is none."""
+    """Returns the file:line in the code under test where `handle` will resume its task or start its callback, or ""."""
     callback = python_internals.callback_of(handle)
     if type(callback) is MethodType and hasattr(type(callback.__self__), "get_coro"):
         frames = _suspended_frames(host, callback.__self__)
@@ -201,12 +201,12 @@ def next_site(host: Any, handle: Any) -> str:
 
 
 class BlockedLoop(NamedTuple):
-    """A wait inside a task or a callback of an event loop.
+    """A blocking call inside a task or a callback of an event loop.
 
     Attributes:
-        culprit: such as "coroutine Raft.tick".
-        site: its line, as file:line.
-        inner: the line that waits, if that is in a function which the culprit calls; otherwise "".
+        culprit: the coroutine or callback that blocks, such as "coroutine Raft.tick".
+        site: the culprit's current line, as file:line.
+        inner: the line that blocks, if it is in a function that the culprit calls; otherwise "".
     """
 
     culprit: str
@@ -214,7 +214,7 @@ class BlockedLoop(NamedTuple):
     inner: str
 
     def text(self, wait: str) -> str:
-        """The warning, which its site will follow. `wait` is a phrase such as "sleeps"."""
+        """Returns the text of the warning, without the site. `wait` is a phrase such as "sleeps"."""
         return (
             f"{self.culprit} blocks the event loop while it {wait}{self.inner and f' ({self.inner})'}; "
             "await asyncio.sleep, acall or asyncio.to_thread instead of the blocking call"
@@ -222,7 +222,7 @@ class BlockedLoop(NamedTuple):
 
 
 def blocked_loop(host: Any, frame: FrameType | None) -> BlockedLoop | None:
-    """Describes a wait in `frame`; None unless an event loop has called the code under test that waits there."""
+    """Finds the coroutine or callback under test that blocks an event loop in `frame`. Returns None if none does."""
     stack = []
     while frame is not None and not python_internals.runs_callback(frame):
         if host.is_server_file(frame.f_code.co_filename):
@@ -250,9 +250,9 @@ def _name_of(task: Any) -> str:
 
 @functools.cache
 def watch_for_missing_awaits() -> None:
-    """From now on, a coroutine that a live host drops without awaiting it is a warning of the run.
+    """Installs a hook that reports a warning when a running host drops a coroutine without awaiting it.
 
-    Python would also warn of each coroutine that had not begun when its host crashed.
+    Python's own warning would also appear for each coroutine that had not started when its host crashed.
     """
 
     def warn(coroutine: Any) -> bool:

@@ -6,11 +6,10 @@
 It never imports or receives the code under test. The code, settings and random keys of a host are in a file that only
 that host's child reads, so no child can find another's in memory. The fork server runs in a session of its own, so
 Ctrl-C does not reach it. When the supervisor's end of the control socket closes, for whatever reason, the fork server
-kills all children, removes the folders that it was told to remove, and exits. `ForkServer` is the supervisor's handle
-on it.
+kills all children, removes the folders passed to `remove_at_end`, and exits. `ForkServer` is the supervisor's handle.
 
-In a sandbox (see `labrpc.hosts.sandbox`) the fork server sees only the files it needs, and has process numbers of its
-own. Its children give up all further rights before they read their file.
+In a sandbox (see `labrpc.hosts.sandbox`) the fork server sees only the files it needs, and has its own pid namespace.
+Its children give up all further rights before they read their file.
 """
 
 from __future__ import annotations
@@ -56,7 +55,7 @@ _START_SANDBOXED = (
 )
 
 READY = b"ready"
-"""The first message of a child in a sandbox: it is confined, and has not run any code under test yet."""
+"""A sandboxed child sends this first, when it is confined and has not yet run any code under test."""
 
 _SIGNAL_NAMES = {each.value: each.name for each in signal.Signals}
 
@@ -65,10 +64,10 @@ _encode = msgspec.msgpack.Encoder().encode
 
 
 class ForkServer:
-    """The process that children are forked from. Any thread may use it.
+    """A handle on the process that children are forked from. It is thread-safe.
 
     Args:
-        sandboxed: whether to confine it and its children, as far as this machine allows; see `missing`.
+        sandboxed: whether to confine that process and its children, as far as this machine allows; see `missing`.
     """
 
     def __init__(self, *, sandboxed: bool = False) -> None:
@@ -106,7 +105,7 @@ class ForkServer:
         self._connection = ours
 
     def _start_sandboxed(self) -> None:
-        """Starts it with bubblewrap if this machine has it, else without."""
+        """Starts the fork server under bubblewrap, or without it if bubblewrap is missing or does not work."""
         reason = bubblewrap.unavailable()
         if not reason:
 
@@ -149,7 +148,7 @@ class ForkServer:
     ) -> tuple[int, socket.socket]:
         """Forks a child that runs a host of `role`. Returns its pid, and a socket to it.
 
-        The child's standard error goes to `errors`. In a sandbox only the fork server knows the child by this pid.
+        The child's standard error goes to `errors`. In a sandbox, the pid is valid only in the fork server's namespace.
         """
         ours, theirs = socket.socketpair()
         with contextlib.ExitStack() as on_failure, theirs:
@@ -166,16 +165,16 @@ class ForkServer:
         return int(pid), ours
 
     def end(self, pid: int, *, patience_s: float = 0.0, answer: bool = False) -> int | None:
-        """Ends child `pid`. With `answer` it returns the exit status; a negative one is the signal that killed it.
+        """Kills child `pid`. With `answer`, returns its exit status, which is negative if a signal killed it.
 
         Args:
-            patience_s: how long the child may take to end by itself. If it takes longer, None is returned.
+            patience_s: how long to wait for the child to exit by itself. If it takes longer, None is returned.
         """
         try:
             status: int | None = self._ask("end", pid, patience_s, answer=answer)
             return status
         except OSError:
-            if not self.sandboxed:  # in a sandbox the child ends with the fork server, and its pid is another's here
+            if not self.sandboxed:  # a sandboxed child dies with the fork server, and its pid is not valid here
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
             return None
@@ -187,12 +186,12 @@ class ForkServer:
         self.end(pid, answer=True)
 
     def signal(self, pid: int, number: int) -> None:
-        """Sends signal `number` to child `pid`, if it is still there."""
+        """Sends signal `number` to child `pid`, if it is still running."""
         with contextlib.suppress(OSError):
             self._ask("signal", pid, number, answer=False)
 
     def stop(self, pid: int) -> None:
-        """Stops child `pid` by SIGSTOP, and returns once it stands still. SIGCONT lets it go on."""
+        """Suspends child `pid` with SIGSTOP, and waits until it has stopped. SIGCONT resumes it."""
         with contextlib.suppress(OSError):
             self._ask("stop", pid, answer=True)
 
@@ -201,7 +200,7 @@ class ForkServer:
         self._demand("remove_at_end", folder)
 
     def cpu_seconds(self) -> float:
-        """The CPU time of the fork server and of the children that it has ended; 0 if it is gone."""
+        """Returns the CPU time used by the fork server and its finished children, or 0 if the fork server is gone."""
         try:
             return float(self._ask("cpu_seconds", answer=True))
         except OSError:
@@ -213,14 +212,14 @@ class ForkServer:
         return self._connection.fileno() < 0 or self._process.poll() is not None
 
     def _demand(self, method: str, *arguments: Any, files: list[int] | None = None) -> Any:
-        """As `_ask`, for an answer that the run cannot do without. Raises: HarnessError."""
+        """Sends a request like `_ask` and returns the answer. Raises `HarnessError` if the fork server is gone."""
         try:
             return self._ask(method, *arguments, answer=True, files=files)
         except OSError as error:
             raise HarnessError(f"the process that forks the servers is gone: {error}") from None
 
     def _ask(self, method: str, *arguments: Any, answer: bool, files: list[int] | None = None) -> Any:
-        """Asks the fork server to "fork", or to call a method of its `_Children`. With `answer`, returns the result.
+        """Sends the fork server a request: "fork", or a method of its `_Children`. With `answer`, returns the result.
 
         Raises:
             OSError: the fork server is gone; its standard error says why.
@@ -237,7 +236,7 @@ class ForkServer:
         return msgspec.msgpack.decode(received) if answer else None
 
     def pin(self, cpu: int) -> None:
-        """Restricts this process and future children to `cpu`, until `unpin` is called as many times as this."""
+        """Restricts this process and future children to `cpu`, until each call has had its matching `unpin`."""
         self._pinned += 1
         if self._pinned == 1:
             self._affinity = os.sched_getaffinity(0)
@@ -268,7 +267,7 @@ _shared: dict[bool, ForkServer] = {}
 
 
 def shared_fork_server(*, sandboxed: bool = False) -> ForkServer:
-    """The fork server that all runs of this process use. It is made when there is none, or when it has died."""
+    """Returns the fork server that all runs of this process share. Starts one if there is none, or it has died."""
     fork_server = _shared.get(sandboxed)
     if fork_server is None or fork_server.is_gone:
         fork_server = _shared[sandboxed] = ForkServer(sandboxed=sandboxed)
@@ -276,12 +275,11 @@ def shared_fork_server(*, sandboxed: bool = False) -> ForkServer:
 
 
 def shared_cpu_seconds() -> float:
-    """The sum of `ForkServer.cpu_seconds` over the shared fork servers that have been started."""
     return sum(fork_server.cpu_seconds() for fork_server in _shared.values())
 
 
 def memory_file() -> IO[bytes]:
-    """An empty file without a name."""
+    """Opens an empty anonymous file, in memory where the platform supports that."""
     if hasattr(os, "memfd_create"):
         return os.fdopen(os.memfd_create("raftlab"), "w+b")
     return tempfile.TemporaryFile()
@@ -295,7 +293,7 @@ def describe_status(status: int) -> str:
 
 
 def innermost_site(written: str, files: dict[str, str]) -> str:
-    """Finds the innermost line of `files` in the output of faulthandler or in a traceback.
+    """Finds the innermost line that belongs to one of `files` in `written`, a traceback or faulthandler's output.
 
     `files` maps full paths to short ones. Returns the short path and the line as file:line, or "" if there is none.
     """

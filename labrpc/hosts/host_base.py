@@ -1,4 +1,4 @@
-"""What virtual and real hosts have in common: they run handlers and calls from the test, and report output.
+"""The base class of virtual and real hosts. It runs RPC handlers and calls from the test, and reports output.
 
     inbox item --Host, RealHost--> thread --HostBase--> handler or call from the test --> effect
 
@@ -38,14 +38,14 @@ class HostBase:
     """One incarnation of one server or clerk.
 
     Args:
-        settings: the host's name, and how it is disturbed.
+        settings: the host's name, its random streams, and how it is stalled and slowed down.
         files: the short path to show for each file of the code under test.
         ledger: records the host's random faults.
     """
 
     bundle: Any
     loader: Any
-    """Makes the host's own copies of the modules under test."""
+    """Loads the host's own copies of the modules under test."""
 
     def __init__(self, settings: frames.HostSettings, files: dict[str, str], ledger: Ledger | None = None) -> None:
         self.settings = settings
@@ -54,9 +54,9 @@ class HostBase:
         self.streams = Streams(settings.key, overrides, path=settings.path, calm=settings.calm, ledger=ledger)
         self.registry: context.MessageTypes = Registry(lambda module, name: self.loader.find(module, name))
         self.used_folder: Folder | None = None
-        """Its `folder`, once code has used a file."""
+        """The host's `folder`, or None until its code first uses a file."""
         self.has_mappings = False
-        """Whether code may store into files through `mmap`; then `emit` must call `store_mappings` first."""
+        """Whether code may write to files through `mmap`. If so, `emit` must call `store_mappings` first."""
         self._stored_files = b""
         self.ends: list[HostEnd] = []
         self.config: Any = None
@@ -79,15 +79,15 @@ class HostBase:
         raise NotImplementedError
 
     def instant(self) -> int:
-        """The instant of an effect that happens now, in ns."""
+        """Returns the timestamp for an effect that happens now, in ns."""
         raise NotImplementedError
 
     def running_name(self) -> str:
-        """The name of the running thread, or "" outside the host's threads."""
+        """Returns the name of the running thread, or "" outside the host's threads."""
         raise NotImplementedError
 
     def running_site(self) -> str:
-        """The line of the code under test that the running thread is in, as file:line, or ""."""
+        """Returns the running thread's current line in the code under test, as file:line, or ""."""
         raise NotImplementedError
 
     def call(self, target: str, method: str, args: Any, timeout: float | None) -> Any | None:
@@ -95,7 +95,7 @@ class HostBase:
         raise NotImplementedError
 
     def charge_for_file(self, size: int) -> None:
-        """Charges the running thread for writing `size` bytes to a file."""
+        """Charges the running thread the time that it takes to write `size` bytes to a file."""
 
     def wait_for_sync(self) -> None:
         """Blocks the running thread for as long as an `fsync` takes."""
@@ -115,19 +115,20 @@ class HostBase:
         return encode(value)
 
     def synchronize(self, channel: object) -> None:
-        """Orders the threads that call this with one `channel`, as if each took and released a lock.
+        """Tells the race detector that the calling threads are ordered, as if each took and released the lock
+        `channel`.
 
-        Threads for requests and calls begin after those that have synchronized on the host itself.
+        Threads for requests and calls count as starting after every earlier call with the host itself as `channel`.
         """
 
     def copy_of(self, message: Any) -> Any:
-        """A copy of `message`, to be sent in its place."""
+        """Returns a deep copy of `message`, made by encoding and decoding it."""
         return decode(encode(message))
 
     # -------------------------------------------------------------- the program and its handlers
 
     def start_program(self, item: frames.Boot) -> bool:
-        """Boots the program on the running thread. Returns whether it has started. A failure is reported."""
+        """Starts the program on the running thread. Returns whether it has started, and reports the error if not."""
         self._stored_files = item.files
         try:
             controls = self.import_program(item.program).boot(self)
@@ -140,9 +141,9 @@ class HostBase:
         return True
 
     def respond(self, item: frames.Request) -> tuple[bytes | None, str]:
-        """Runs the handler that `item` asks for, on the running thread.
+        """Runs the handler for the request `item` on the running thread.
 
-        Returns the encoded reply, or None if there is none, and what the caller did wrong, or "".
+        Returns (encoded reply, error). The reply is None on any failure. The error is "" unless the caller is at fault.
         """
         try:
             function, argument = self._resolve(item)
@@ -195,7 +196,7 @@ class HostBase:
         self.emit(frames.ControlResult(self.instant(), item.control, payload))
 
     def run_control(self, item: frames.Control) -> bytes:
-        """Calls the method that `item` names, on the running thread. Returns its encoded result."""
+        """Calls the program's method that the test asks for in `item`, on this thread. Returns its encoded result."""
         function = getattr(self._controls, item.name, None)
         if function is None:
             raise HarnessError(f"the program of {self.name} has no method {item.name}")
@@ -211,7 +212,6 @@ class HostBase:
     # -------------------------------------------------------------- the program's side (`ProgramHost`)
 
     def serve(self, *services: object) -> None:
-        """Opens the handlers of `services` to the network. Requests that arrived earlier are handled now."""
         handlers: dict[str, Handler] = {}
         for service in services:
             handlers.update(handlers_of(service))
@@ -219,7 +219,6 @@ class HostBase:
         self.synchronize(self)
 
     def apply(self, message: Any) -> None:
-        """Tells the judge that the server handed `message` to its service."""
         self.emit(frames.Apply(self.instant(), self.encode_result(message)))
 
     # -------------------------------------------------------------- files
@@ -240,7 +239,7 @@ class HostBase:
         return {posixpath.dirname(path) for path in self._files}
 
     def may_read(self, name: str) -> bool:
-        """Whether `name` on the real machine is code, or lies in a package."""
+        """Whether the host may read the real file `name`. Only projects may, and only code and package data."""
         return self.loader.libraries is not None and bool(self.loader.libraries.is_in_package(name))
 
     # -------------------------------------------------------------- output
@@ -259,17 +258,20 @@ class HostBase:
             self.emit(frames.AnnotationEnd(self.instant(), number))
 
     def output(self, text: str) -> None:
-        """Takes a line that server code printed or logged."""
+        """Emits a line that server code has printed or logged, unless the output limit is reached."""
         if self.has_room_for(len(text) + 1):
             self.emit(frames.Output(self.instant(), _sendable(self.running_name()), _sendable(text)))
 
     def copy_change(self, path: str, offset: int, data: bytes) -> None:
-        """Sends a `frames.FileChange`, as output."""
+        """Emits a `frames.FileChange` for a file that does not survive crashes. It counts towards the output limit."""
         if (data or offset < 0) and self.has_room_for(len(data)):
             self.emit(frames.FileChange(self.instant(), _sendable(path)[-frames.LONGEST_PATH :], offset, data))
 
     def has_room_for(self, size: int) -> bool:
-        """Whether `size` more bytes of output are within the limit. A last line says where the output is cut."""
+        """Counts `size` more bytes of output, and returns whether they are within the limit.
+
+        The first call that exceeds the limit emits a line saying that the output is cut.
+        """
         limit = self.settings.output_limit
         if self._output_bytes > limit:
             return False
@@ -284,7 +286,7 @@ class HostBase:
     """Whether this process has a terminal, which a debugger needs."""
 
     def stop_for_debugger(self, frame: FrameType) -> bool:
-        """See `CodeHost.stop_for_debugger`. Without a terminal, asking for a debugger is reported."""
+        """See `CodeHost.stop_for_debugger`. Reports a misuse if there is no terminal for the debugger."""
         if not self.has_terminal:
             self.misuse("it asks for a debugger, but has no terminal: run with --servers threads -n 0")
         return not self.has_terminal
@@ -292,12 +294,12 @@ class HostBase:
     # -------------------------------------------------------------- reports
 
     def report(self, kind: str, text: str, site: str = "", detail: str = "", *, thread: str = "", **facts: Any) -> None:
-        """Sends a diagnosis; the arguments are the fields of `frames.Diagnosis`."""
+        """Emits a diagnosis. The arguments are the fields of `frames.Diagnosis`."""
         texts = map(_sendable, (text, site, detail, thread))
         self.emit(frames.Diagnosis(self.instant(), kind, *texts, **facts))  # type: ignore[arg-type]
 
     def warn(self, kind: str, text: Callable[[], str], site: str = "") -> None:
-        """Reports `text()` once for each line of the code under test: `site`, or that of the running thread."""
+        """Reports the warning `text()`, once for each kind and site. `site` defaults to the running thread's line."""
         site = site or self.running_site()
         if site and (kind, site) not in self._warned:
             self._warned.add((kind, site))
@@ -308,7 +310,6 @@ class HostBase:
         self.report("misuse", text, self.running_site())
 
     def report_death(self, thread: str, error: BaseException) -> None:
-        """Reports that thread `thread` died of `error`."""
         if not self._report_missing(error):
             thread = thread or "main"
             title = thread if thread.startswith(("task ", "callback ")) else f"thread {thread}"
@@ -316,7 +317,7 @@ class HostBase:
             self._report_error("error" if self.threads_may_die else "died", text, error, thread=thread)
 
     def exit(self, status: object, error: BaseException | None) -> NoReturn:
-        """Crashes this host, whose code wants to end its process. `error` is the exception behind that, if any."""
+        """Crashes this host because its code tries to exit the process. `error` is the exception that led to it."""
         text = f"it exits with status {status or 0}{f' after {_describe(error)}' if error else ''}"
         site = (error and self._site_of(error)) or self.running_site()
         self.report("exit", text, site, self._traceback(error) if error else "")
@@ -327,7 +328,10 @@ class HostBase:
         self.report(kind, text, self._site_of(error), self._traceback(error), error_type=type(error).__name__, **facts)
 
     def report_threads(self, item: frames.Dump, threads: Sequence[ThreadState], objects: str = "") -> None:
-        """Answers `item`. Threads named `lab …` belong to the lab. `objects` is shown above the threads."""
+        """Answers the dump request `item` with the state of `threads`. The text `objects` is shown above them.
+
+        The diagnosis says where the test's overdue call is stuck. If there is none, it names all threads but the lab's.
+        """
         detail = "\n".join(filter(None, (objects, described(threads))))
         called = next((each for each in threads if each.name.removeprefix("test calls ") == item.overdue), None)
         main = next((each for each in threads if each.name in ("main", "MainThread") and each.stack), None)
@@ -347,7 +351,7 @@ class HostBase:
         self.report("threads", text, site, detail, in_constructor=in_constructor)
 
     def _report_missing(self, error: BaseException) -> bool:
-        """If `error` says that a function under test is not implemented yet, reports that and returns True."""
+        """Reports `error` if it is a `NotImplementedError` from the code under test. Returns whether it was."""
         frames_below = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
         if not isinstance(error, NotImplementedError) or not frames_below:
             return False
@@ -363,14 +367,14 @@ class HostBase:
         return filename in self._files
 
     def add_server_file(self, filename: str) -> None:
-        """Adds a file of the project that no import statement names."""
+        """Treats `filename` as code under test. This is for project files that no import statement names."""
         self._files = {filename: "/".join(Path(filename).parts[-2:]), **self._files}
 
     def short_path(self, filename: str) -> str:
         return self._files.get(filename, filename)
 
     def _site_of(self, error: BaseException) -> str:
-        """The innermost line of the code under test in `error`'s traceback, as file:line, or ""."""
+        """Returns the innermost line of the code under test in `error`'s traceback, as file:line, or ""."""
         if isinstance(error, SyntaxError) and error.filename:
             return f"{self.short_path(error.filename)}:{error.lineno}"
         site = ""
@@ -392,7 +396,7 @@ class HostBase:
 
 
 class HostEnd:
-    """The `ClientEnd` of a host to `target`."""
+    """A host's `ClientEnd` for calling the host `target`."""
 
     __slots__ = ("_host", "target")
 

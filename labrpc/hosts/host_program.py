@@ -1,4 +1,4 @@
-"""What a program is: the harness's code on a host, which starts the code under test.
+"""The interface for programs. A program is harness code that runs on a host and starts the code under test.
 
 A program is a module with `boot(host) -> controls`. `boot` builds the server, opens its handlers with `host.serve`, and
 returns an object whose public methods the test may call by name. One of them is `kill`, for a shutdown. In every mode
@@ -39,4 +39,4 @@ class ProgramHost(Protocol):
         """Opens the `@rpc` handlers of `services` to the network. Requests that arrived earlier are handled now."""
 
     def apply(self, message: Any) -> None:
-        """Tells the judge that the server handed `message` to its service."""
+        """Reports to the judge that the server has handed `message` to its service."""

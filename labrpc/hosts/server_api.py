@@ -1,4 +1,4 @@
-"""What server code uses: ends to call other servers, `@rpc` handlers for their calls, and notes on the timeline.
+"""The API for server code: `ClientEnd` to send RPCs, `@rpc` to handle them, and `annotate` to mark the timeline.
 
     reply = peers[2].call("Raft.request_vote", args)      # None: lost, refused, dead or late
 
@@ -48,10 +48,10 @@ class Handler(NamedTuple):
 
 
 def rpc(function: F) -> F:
-    """Method decorator: lets other servers call the method as "Service.method". It takes one argument.
+    """Decorator that lets other servers call a method as "Service.method". The method must take one argument.
 
-    A service has the name of its class, unless the class has a `service_name`. Where the argument and the result are
-    annotated with classes, each call is checked against them. Other decorators may stand above or below this one.
+    A service has the name of its class, unless the class has a `service_name`. If the argument and the result are
+    annotated with classes, each call is checked against them. Other decorators may be applied above or below this one.
     An `async def` runs as a task on the server's event loop; see `host_loop`.
     """
     function.__rpc__ = True  # type: ignore[attr-defined]
@@ -59,10 +59,10 @@ def rpc(function: F) -> F:
 
 
 def handlers_of(service: object) -> dict[str, Handler]:
-    """The handlers of `service` by their full names.
+    """Returns the `@rpc` handlers of `service`, keyed by "Service.method".
 
     Raises:
-        UsageError: there are none, or one takes no single argument. The text names the file and line.
+        UsageError: the service has no handlers, or a handler does not take exactly one argument.
     """
     cls, prefix = type(service), service_name(service)
     found: dict[str, Handler] = {}
@@ -77,7 +77,7 @@ def handlers_of(service: object) -> dict[str, Handler]:
 
 
 def _possible_handlers(cls: type) -> set[str]:
-    """The names in `cls`, without those of plain methods."""
+    """Returns the attribute names of `cls` that may be handlers. Undecorated methods are left out."""
     return {
         name
         for base in cls.__mro__[:-1]
@@ -87,13 +87,13 @@ def _possible_handlers(cls: type) -> set[str]:
 
 
 def service_name(service: object) -> str:
-    """Returns the prefix of its handlers' names, such as "Raft" in "Raft.request_vote"."""
+    """Returns the prefix of the service's handler names, such as "Raft" in "Raft.request_vote"."""
     name: str = getattr(type(service), "service_name", type(service).__name__)
     return name
 
 
 def undecorated(function: Any) -> Any:
-    """The function that the programmer wrote, beneath its decorators, whether or not they use `functools.wraps`."""
+    """Returns the original function beneath any decorators, whether or not they use `functools.wraps`."""
     *_, innermost = _layers(getattr(function, "__func__", function))
     return innermost
 
@@ -112,7 +112,7 @@ def _layers(function: Any) -> Iterator[Any]:
 
 
 def _is_hidden_handler(function: Any) -> bool:
-    """Whether `@rpc` stands beneath a decorator that does not pass its mark on."""
+    """Whether `function` wraps an `@rpc` method. A decorator without `functools.wraps` hides the `@rpc` mark."""
     is_wrapper = type(function) is FunctionType and function.__closure__ is not None
     return is_wrapper and any(getattr(each, "__rpc__", False) for each in _layers(function))
 
@@ -145,7 +145,7 @@ class Annotation:
 
 
 def annotate(tag: str, text: str) -> Annotation:
-    """Puts a note on this server's lane of the timeline; `tag` names its topic. It never changes the run.
+    """Puts a note on this server's lane of the timeline, without affecting the run. `tag` is the note's topic.
 
         annotate("vote", f"for {candidate}")                # an instant
 

@@ -13,7 +13,7 @@ from labrpc.hosts.code.host_interface import CodeHost
 __all__ = ["StackLine", "ThreadState", "described", "site_of"]
 
 _NUMBERED = re.compile(r"\bThread-\d+")
-"""Python's own name for a thread that was given none."""
+"""Matches the default name that Python gives to an unnamed thread."""
 
 
 class StackLine(NamedTuple):
@@ -33,10 +33,10 @@ class StackLine(NamedTuple):
 
 
 class ThreadState(NamedTuple):
-    """One thread.
+    """A snapshot of one thread.
 
     Attributes:
-        state: what it does or waits for, as in "sleeps".
+        state: what the thread is doing or waiting for, such as "sleeps".
         stack: its lines in the code under test, outermost first.
     """
 
@@ -46,12 +46,12 @@ class ThreadState(NamedTuple):
 
 
 def site_of(host: CodeHost, frame: FrameType) -> str:
-    """The line that `frame` is at, as file:line."""
+    """Returns the current line of `frame`, as file:line."""
     return f"{host.short_path(frame.f_code.co_filename)}:{frame.f_lineno}"
 
 
 def described(threads: Iterable[ThreadState]) -> str:
-    """A block of lines for each thread. Threads that differ only in their numbers share one."""
+    """Formats each thread's state and stack. Threads that differ only in the N of `Thread-N` are shown once."""
     groups: dict[str, list[str]] = {}
     for thread in threads:
         block = "\n".join([f"  {thread.name} {thread.state}", *(f"    {line}" for line in thread.stack)])

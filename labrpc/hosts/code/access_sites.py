@@ -1,4 +1,4 @@
-"""What the source says about each access: its place, whether it sets a flag, and whether its race is deliberate."""
+"""Static facts about each variable access: its location, whether it sets a flag, and whether its race is deliberate."""
 
 from __future__ import annotations
 
@@ -22,13 +22,17 @@ _FUNCTIONS = ast.FunctionDef, ast.AsyncFunctionDef
 
 
 class Site(NamedTuple):
-    """An access in the source. Compiled code holds it as a plain tuple.
+    """A place in the source that accesses a variable. Compiled code holds it as a plain tuple.
 
     Attributes:
-        traits: a sum of `MARKED`: a comment says that its races are deliberate; `SETS`, `CLEARS`: it stores a constant
-            in a flag; `CLAIMS`: its function has tested that flag; `INITIALIZES`: a constructor stores into its own
-            object; `IN_PLACE`: it is the target of an operator such as `+=`; `OF_THE_LAB`: see `Access.by_lab`.
-        text: the expression for the object, such as `self.log`.
+        traits: a bit mask of these constants:
+            `MARKED`: a `# race: ok` comment covers the access.
+            `SETS`, `CLEARS`: it stores a true or a false constant in a flag.
+            `CLAIMS`: its function also tests that flag.
+            `INITIALIZES`: a constructor stores into its own object.
+            `IN_PLACE`: it is the target of an operator such as `+=`.
+            `OF_THE_LAB`: see `Access.by_lab`.
+        text: the source text of the accessed object, such as `self.log`.
     """
 
     traits: int
@@ -39,9 +43,9 @@ class Site(NamedTuple):
 
 
 def marked_lines(source: bytes) -> set[int]:
-    """The lines that a comment `# race: ok` covers: its statement, or its function if it follows a `def`.
+    """Returns the lines covered by `# race: ok` comments. A comment covers its statement, or after `def` the function.
 
-    A comment on a line of its own belongs to the next statement. Of a compound statement it covers only the header.
+    A comment on a line of its own belongs to the next statement. On other compound statements, it covers the header.
     """
     if not _MARK.search(source.decode("latin-1")):
         return set()
@@ -60,7 +64,10 @@ def marked_lines(source: bytes) -> set[int]:
 
 
 def flag_stores(nodes: list[ast.AST]) -> dict[ast.AST, int]:
-    """Returns the traits of each store into a flag: a name to which functions assign only True, False, 0 or 1."""
+    """Returns the `Site.traits` of each store into a flag.
+
+    A flag is a variable to which functions other than constructors assign only True, False, 0 or 1.
+    """
     found: dict[ast.AST, int] = {}
     no_flags: set[str] = set()
     for function in (each for each in nodes if isinstance(each, _FUNCTIONS)):
@@ -85,7 +92,7 @@ def _constants(target: ast.expr, value: ast.expr | None) -> Iterator[tuple[ast.e
 
 
 def _tested(statements: list[ast.stmt]) -> Iterator[str]:
-    """The names in the conditions of `if` statements outside loops. In a loop, a test polls."""
+    """Yields the names that `if` conditions test. Loops are skipped, because a test in a loop only polls the flag."""
     for each in statements:
         if isinstance(each, ast.If):
             yield from map(_name, ast.walk(each.test))
@@ -100,7 +107,7 @@ def _name(node: ast.AST) -> str:
 
 
 def text_of(node: ast.expr) -> str:
-    """Returns a short form of an expression that names a variable; "" for any other."""
+    """Returns short source text for an expression that names a variable, such as `self.log[…]`, and otherwise ""."""
     node = _unwrapped(node)
     if isinstance(node, ast.Attribute):
         return f"{text_of(node.value) or '…'}.{node.attr}"
@@ -112,7 +119,7 @@ def text_of(node: ast.expr) -> str:
 
 
 def _unwrapped(node: ast.expr) -> ast.expr:
-    """`node` without the calls that other passes have put around it."""
+    """Returns `node` without the calls that other AST passes have wrapped around it."""
     while isinstance(node, ast.Call) and getattr(node.func, "id", "").endswith("__") and node.args:
         node = node.args[-1 if isinstance(node.args[0], ast.Constant) else 0]
     return node

@@ -64,7 +64,7 @@ OVERLAYS = frozenset(
     uuid weakref
     """.split()  # noqa: SIM905 - a table of words
 )
-"""Replaced modules: `labrpc.hosts.code.stdlib`, or the `stdlib` of the host's clock, makes one for each host."""
+"""Modules that are replaced on each host, by `labrpc.hosts.code.stdlib` or by the virtual or real `stdlib` package."""
 
 SIMULATED = frozenset(
     """
@@ -77,7 +77,7 @@ SIMULATED = frozenset(
 FOR_PROJECTS = frozenset(
     {"codeop", "dbm", "dbm.dumb", "fcntl", "glob", "importlib.metadata", "mmap", "shelve", "subprocess"}
 )
-"""Further modules, mostly replaced, that only a project may import: for durable files, and for its libraries."""
+"""Further modules that only a project may import, for durable files and for its libraries. Most are replaced."""
 
 _THREADS = "use threading, queue and concurrent.futures.ThreadPoolExecutor"
 _POOL = "a server is one process; use ThreadPoolExecutor"

@@ -1,4 +1,4 @@
-"""Predicts the code that `dataclass` and the codec generate for the classes under test, so that no child compiles it.
+"""Precompiles the code that `dataclass` and the codec generate for the classes under test, to save children the time.
 
     a file's syntax tree --shapes_in--> field names and options --code_for: an empty class like it--> compiled methods
 
@@ -23,14 +23,14 @@ from labrpc.wire.codec import reader_code
 __all__ = ["Shape", "code_for", "shapes_in"]
 
 _MOST_CLASSES, _MOST_FIELDS, _LONGEST_NAME = 256, 32, 64
-"""These bound the work that a submission can cause in the supervisor."""
+"""Limits on the work that a submission can cause in the supervisor."""
 
 
 class Shape(NamedTuple):
-    """What decides the generated methods of a class.
+    """The properties of a class that determine its generated methods.
 
     Attributes:
-        fields: each field's name, and "default", "default_factory" or "" for what it has.
+        fields: each field's name and its kind of default: "default", "default_factory", or "" for none.
         options: the flags that are passed to `dataclass`.
     """
 
@@ -39,7 +39,7 @@ class Shape(NamedTuple):
 
 
 def shapes_in(tree: ast.Module) -> Iterator[Shape]:
-    """The shapes of the decorated classes at the top level of a module."""
+    """Yields the shape of each decorated class at the top level of a module."""
     for node in tree.body:
         if isinstance(node, ast.ClassDef) and node.decorator_list:
             fields = tuple(
@@ -58,7 +58,7 @@ def shapes_in(tree: ast.Module) -> Iterator[Shape]:
 
 
 def code_for(shapes: Iterable[Shape]) -> dict[generated_code.Source, bytes]:
-    """The code that classes of these shapes need, for `generated_code.provide`."""
+    """Compiles the generated methods of classes with these shapes. Pass the result to `generated_code.provide`."""
     return {source: code for shape in islice(shapes, _MOST_CLASSES) for source, code in _code_of(shape).items()}
 
 
@@ -84,5 +84,5 @@ def _kind_of_default(value: ast.expr | None) -> str:
 
 
 def _is_ordinary(name: str) -> bool:
-    """Python normalizes identifiers, so a name in other letters can become a keyword."""
+    """Whether `name` is safe as a field name in generated code. Python may normalize a non-ASCII name to a keyword."""
     return len(name) <= _LONGEST_NAME and name.isascii() and not name.startswith("__") and not keyword.iskeyword(name)

@@ -19,7 +19,7 @@ from typing import NamedTuple
 __all__ = ["Coverage", "Lines", "Probes", "add_probes"]
 
 Probes = tuple[int, list[tuple[int, int, str, int]]]
-"""How many probes a file has, and (first line, last line, function, probe) of each of its statements, in order."""
+"""The number of probes in a file, and (first line, last line, function, probe) for each statement, in order."""
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _LOOPS = (ast.For, ast.AsyncFor, ast.While)
@@ -47,7 +47,7 @@ class Coverage:
         return len(self.hits)
 
     def add(self, file: str, probes: Probes) -> None:
-        """Takes the `probes` of one more file, which `add_probes` has numbered from `len(self)`."""
+        """Registers the `probes` of another file. `add_probes` must have numbered them starting at `len(self)`."""
         count, statements = probes
         self._files[file] = range(len(self), len(self) + count), statements
         self.hits.extend(bytes(count))
@@ -58,17 +58,16 @@ class Coverage:
         return list(self._files)
 
     def probes_in(self, file: str) -> range:
-        """The probes in one of `files`."""
         return self._files[file][0]
 
     def take(self) -> frozenset[int]:
-        """The probes that were hit since the last call."""
+        """Returns the probes that were hit since the last call, and resets them."""
         hit = frozenset(itertools.compress(itertools.count(), self.hits))
         self.hits[:] = bytes(len(self))
         return hit
 
     def never_ran(self, hit: Container[int]) -> list[Lines]:
-        """The statements that no probe in `hit` leads to, by file and line. Neighbours in one function are merged."""
+        """Returns the lines whose probes are not in `hit`, in order. Adjacent statements of a function are merged."""
         found = []
         for file, (_, statements) in sorted(self._files.items()):
             for (function, has_run), group in itertools.groupby(statements, lambda each: (each[2], each[3] in hit)):
@@ -79,7 +78,7 @@ class Coverage:
 
 
 def add_probes(tree: ast.Module, first: int) -> Probes:
-    """Adds probes, numbered from `first`, to `tree`, in place. It must have its preemption points already."""
+    """Adds probes to `tree` in place, numbered from `first`. The tree must already have its preemption points."""
     prober = _Prober(first)
     prober.find_functions(tree, "")
     ast.fix_missing_locations(tree)
@@ -92,7 +91,7 @@ class _Prober:
         self.statements: list[tuple[int, int, str, int]] = []
 
     def find_functions(self, node: ast.AST, prefix: str) -> None:
-        """Adds probes to the functions in `node`, or to `node` if it is one. `prefix` begins their names."""
+        """Adds probes to the functions in `node`, or to `node` if it is one. `prefix` qualifies their names."""
         if isinstance(node, _FUNCTIONS):
             skipped = len(list(itertools.takewhile(_is_constant, node.body)))  # a docstring, or the `...` of a protocol
             if node.name != "__del__" and node.body[skipped:]:
@@ -102,7 +101,7 @@ class _Prober:
                 self.find_functions(child, f"{prefix}{node.name}." if isinstance(node, ast.ClassDef) else prefix)
 
     def _block(self, statements: list[ast.stmt], function: str, owner: ast.AST, probe: int = -1) -> list[ast.stmt]:
-        """`statements` with probes. If `probe` is given, they are reached whenever it is hit, and begin with none."""
+        """Returns `statements` with probes inserted. If `probe` is given, it already covers the start of the block."""
         if not statements:
             return [self._probe(owner)]
         result: list[ast.stmt] = []
@@ -155,7 +154,7 @@ def _is_constant(statement: ast.stmt) -> bool:
 
 
 def _may_not_go_on(nodes: Iterable[ast.AST]) -> bool:
-    """Whether the statement after `nodes` may never be reached, other than by an exception from a call."""
+    """Whether `nodes` may keep the next statement from running, by a jump or a `while` loop. Calls are ignored."""
     return any(
         isinstance(node, _MAY_NOT_GO_ON)
         or (not isinstance(node, (*_FUNCTIONS, ast.expr)) and _may_not_go_on(ast.iter_child_nodes(node)))

@@ -197,7 +197,7 @@ OrderedSet.__name__, OrderedFrozenSet.__name__ = "set", "frozenset"
 
 
 def is_instance(value: Any, classes: Any, /) -> bool:
-    """Like `isinstance`, but a set that native or shared code has made counts as an ordered one."""
+    """Like `isinstance`, but a builtin set, as native or shared code makes them, also counts as an ordered set."""
     if isinstance(value, classes):
         return True
     kind = type(value)
@@ -205,9 +205,9 @@ def is_instance(value: Any, classes: Any, /) -> bool:
 
 
 def _like(model: Any, items: Iterable[Any]) -> Any:
-    """`items` as an ordered set or frozenset, whichever `model` is.
+    """Returns `items` as an `OrderedSet` if `model` is a set, and otherwise as an `OrderedFrozenSet`.
 
-    For a model of a subclass the result has the base class, as with the builtin operators.
+    As with the builtin operators, the result has the base class even if `model` is an instance of a subclass.
     """
     return OrderedSet(items) if isinstance(model, set) else OrderedFrozenSet(items)
 
@@ -217,7 +217,7 @@ def _is_set(value: object) -> bool:
 
 
 def _hashable(item: Any) -> Any:
-    """`item`, or the equal frozenset if it is a set: `remove` and `discard` accept unhashable sets."""
+    """Returns `item`, as a frozenset if it is a set. `remove` and `discard` must accept unhashable sets."""
     return frozenset(item) if isinstance(item, set) and type(item).__hash__ is None else item
 
 
@@ -256,7 +256,7 @@ _NUMBERS = frozenset({int, float, bool})
 
 
 def _kept(operand: Any) -> Any:
-    """`operand`, or a list of its items if it is an iterator and so can be read only once.
+    """Returns `operand`, or a list of its items if it is an iterator and so can be read only once.
 
     The operators of dict views accept any iterable as the other operand.
     """
@@ -273,11 +273,11 @@ _NAMES = ("and_", "or_", "xor", "sub", "iand", "ior", "ixor", "isub")
 ordering_operators = {
     alias: _operator(getattr(operator, name)) for name in _NAMES for alias in (name, f"__{name.rstrip('_')}__")
 }
-"""The functions of a host's `operator` that can make a set of dict views."""
+"""Replacements for the functions of `operator` that return a plain set when they are applied to dict views."""
 
 
 def _ordering(method: Any) -> Any:
-    """Returns `method`, such as `keys.__and__`. If it is that of a dict view, its results are ordered."""
+    """Wraps an operator method of a dict view, such as `keys.__and__`, to return ordered sets. Leaves other methods."""
     if isinstance(getattr(method, "__self__", None), _VIEWS):
         return functools.partial(_operator(lambda _, other: method(other)), method.__self__)
     is_unbound = issubclass(getattr(method, "__objclass__", object), _VIEWS)
@@ -285,7 +285,7 @@ def _ordering(method: Any) -> Any:
 
 
 class _Target:
-    """Stands for `owner` in `owner.name -= other` and `owner[key] -= other`, so that their sets are ordered."""
+    """A proxy for `owner` in `owner.name -= other` and `owner[key] -= other`. It makes the result an ordered set."""
 
     def __init__(self, owner: Any) -> None:
         object.__setattr__(self, "owner", owner)
@@ -331,9 +331,9 @@ set_operators: dict[str, Callable[..., Any]] = {
 
 
 def stable_hash(value: Any, key: bytes = b"") -> int:
-    """Like `hash(value)`, but with the same result in every process for equal `key`s, of at most 64 bytes.
+    """Like `hash(value)`, but gives the same result in every process. `key` is a salt of at most 64 bytes.
 
-    This holds for strings, bytes, None, enums, and tuples and frozensets of these.
+    The result is stable for strings, bytes, None, enums, and tuples and frozensets of these.
     """
     if value is None:
         return 0x5EED
@@ -367,7 +367,7 @@ def _digest(data: bytes, key: bytes) -> int:
 
 
 def stable_sum(iterable: Iterable[Any], /, start: Any = 0) -> Any:
-    """`sum` from left to right. The builtin one adds floats more exactly since Python 3.12, so results differ."""
+    """Adds strictly from left to right. The builtin `sum` rounds floats differently before and after Python 3.12."""
     if isinstance(start, (str, bytes, bytearray)):
         return sum((), start)  # raises the usual TypeError with advice
     return functools.reduce(operator.add, iterable, start)

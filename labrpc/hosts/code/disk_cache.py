@@ -2,8 +2,8 @@
 
     $XDG_CACHE_HOME/raftlab, %LOCALAPPDATA%/raftlab, or ~/.cache/raftlab      it may be removed at any time
 
-A result is found by a hash of all that it depends on, so it is never out of date. When there are too many files, the
-oldest are removed. A cache that is damaged or cannot be written only costs time.
+A result's key is a hash of all its inputs, so it is never out of date. When there are too many files, the oldest are
+removed. A cache that is damaged or cannot be written only costs time.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ __all__ = ["cache_folder", "cached"]
 
 _FILES = 4096
 _LARGEST = 1 << 18
-"""Bytes of the largest result that is kept."""
+"""The size in bytes of the largest result that is cached."""
 _CHECKSUM_BYTES = 32
 _WRITES_A_CLEANING = 64
 """The average number of writes between two removals of old files."""
@@ -59,7 +59,7 @@ def _checksum(key: bytes, result: bytes) -> bytes:
 
 
 def cache_folder() -> Path | None:
-    """Returns the cache's folder. None unless only this user can access it, since it holds executable code."""
+    """Returns the cache's folder, or None if it is unusable. It holds code, so no other user may have access to it."""
     try:
         home = os.environ.get("XDG_CACHE_HOME") or os.environ.get("LOCALAPPDATA") or Path.home() / ".cache"
         folder = Path(home, "raftlab")

@@ -1,4 +1,4 @@
-"""What the standard library asks of a host, whichever clock the host has."""
+"""The interface that the replaced standard modules need from a host, whether it is virtual or real."""
 
 from __future__ import annotations
 
@@ -12,43 +12,43 @@ __all__ = ["CodeHost", "current_host"]
 
 
 class CodeHost(Protocol):
-    """A host as the modules in `labrpc.hosts.code.stdlib` see it: a virtual or a real one."""
+    """A virtual or real host, as the modules in `labrpc.hosts.code.stdlib` see it."""
 
     name: str
     settings: HostSettings
     stdlib: dict[str, Any]
     """State that modules of the standard library keep for this host, by name."""
     bundle: Any
-    """Its `labrpc.hosts.code.bundle.CodeBundle`."""
+    """The host's `labrpc.hosts.code.bundle.CodeBundle`."""
     loader: Any
-    """Its `labrpc.hosts.code.loader.Loader`."""
+    """The host's `labrpc.hosts.code.loader.Loader`."""
     registry: context.MessageTypes
     ended: bool
     """Whether the host has crashed or was stopped."""
     current: Any
-    """The running green thread. None between threads, and always on a real host."""
+    """The running green thread. It is None while no thread runs, and always None on a real host."""
 
     def is_server_file(self, filename: str) -> bool:
         """Whether the file belongs to the code under test."""
 
     def add_server_file(self, filename: str) -> None:
-        """From now on the file belongs to the code under test."""
+        """Treats the file as code under test from now on."""
 
     def short_path(self, filename: str) -> str:
-        """The path to show for a file of the code under test: `raft/raft.py`."""
+        """Returns the path to show for a file of the code under test, such as `raft/raft.py`."""
 
     def output(self, text: str) -> None:
         """Writes `text`, one line that server code printed or logged, to the journal."""
 
     def stop_for_debugger(self, frame: FrameType) -> bool:
-        """Called where server code asks for a debugger, in `frame`. Returns False if Python's own is to open there."""
+        """Handles a `breakpoint()` in `frame`. Returns False if the caller should open Python's own debugger."""
 
     def on_death(self, thread: Any, error: BaseException) -> None:
         """Reports that `thread` died of `error`."""
 
 
 def current_host() -> CodeHost:
-    """The host whose code is running.
+    """Returns the host whose code is running.
 
     Raises:
         RuntimeError: the caller runs on no host.

@@ -3,8 +3,8 @@
 `enum.global_enum` and `typing.get_type_hints`, for example, look a class's module up there. A host's modules are not in
 the real `sys.modules`, so such code would find nothing, or the test's module of that name.
 
-`adapt` gives a shared module another `sys`. On a host, its `modules` has that host's modules first. Anywhere else it
-is the real one.
+`adapt` gives a shared module a proxy for `sys`. On a host, the proxy's `modules` finds that host's modules first.
+Anywhere else it is the real `sys.modules`.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from labrpc.base import context
 __all__ = ["STANDARD", "adapt", "adapt_package", "adapt_standard_modules"]
 
 STANDARD = ("dataclasses", "enum", "inspect", "pkgutil", "typing", *["annotationlib"] * (sys.version_info >= (3, 14)))
-"""The shared standard modules that look other modules up. A test searches Python's source for further ones."""
+"""The shared standard modules that use `sys.modules`. A test searches Python's source for any that are missing here."""
 
 _searched: set[str] = set()
 
 
 class _Modules(ChainMap[str, Any]):
     def __setitem__(self, name: str, module: Any) -> None:
-        """Replaces a module where it is. Packages wrap the caller's module to warn of deprecated names, for example."""
+        """Replaces a module in the map that holds it. Some packages do this to warn of deprecated names."""
         next((each for each in self.maps if name in each), self.maps[-1])[name] = module
 
     def __delitem__(self, name: str) -> None:
@@ -39,7 +39,7 @@ class _Modules(ChainMap[str, Any]):
 
 
 class _Sys(ModuleType):
-    """Passes everything on to the real `sys`, except `modules`."""
+    """A proxy for the real `sys` whose `modules` also contains the running host's modules."""
 
     def __init__(self, fixed: Mapping[str, ModuleType]) -> None:
         super().__init__("sys")
@@ -62,7 +62,7 @@ class _Sys(ModuleType):
 
 
 def adapt(module: ModuleType, **fixed: ModuleType) -> None:
-    """Replaces the `sys` of `module`, if it has the real one. `fixed` are modules that it finds before any others."""
+    """Replaces the real `sys` in `module` by a proxy. Lookups in its `modules` find those in `fixed` first."""
     if getattr(module, "__dict__", {}).get("sys") is sys:
         vars(module)["sys"] = _Sys(fixed)
 
@@ -74,7 +74,7 @@ def adapt_standard_modules() -> None:
 
 
 def adapt_package(top: str) -> None:
-    """Adapts those imported modules of the shared package `top` whose source mentions `sys.modules`."""
+    """Calls `adapt` on each imported module of the shared package `top` whose source mentions `sys.modules`."""
     for name in [each for each in sys.modules if each.partition(".")[0] == top and each not in _searched]:
         _searched.add(name)
         module = sys.modules[name]

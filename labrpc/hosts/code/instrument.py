@@ -4,11 +4,11 @@ An AST pass inserts a call to `__step__()` before each statement that touches an
 each loop body, and into each comprehension. Statements that load and store get `__stepped__(value)` in between, so that
 `self.x += 1` can lose an update as it can on real threads. Line numbers stay, so tracebacks show the real source.
 
-Where only a shared closure or global variable calls for a preemption point (see `shared_variables.py`), it is
-`__at_variable__(is_guarded, value)`. That takes no time and is counted apart, so stored runs keep their step numbers.
+A statement that touches only a shared closure or global variable (see `shared_variables.py`) gets the preemption point
+`__at_variable__(is_guarded, value)`. It takes no time and is counted apart, so stored runs keep their step numbers.
 
-Output-only statements (see `output_only.py`) get none, and run in a `with __untimed__:`, where the
-preemption points of what they call take no time. So adding one to look at a failing run does not change the run.
+Output-only statements (see `output_only.py`) get no preemption point. They run in a `with __untimed__:`, in which the
+functions that they call take no time either. So adding a `print` to debug a failing run does not change the run.
 
 `__del__` gets no preemption points, since the garbage collector may call it anywhere.
 
@@ -44,7 +44,7 @@ _MAY_MAKE_A_SET = "may_make_a_set"
 
 
 def instrument(tree: ast.Module, vocabulary: Vocabulary | None = None) -> ast.Module:
-    """Adds preemption points and ordered sets to `tree`, in place. `vocabulary` is that of its whole program."""
+    """Adds preemption points and ordered sets to `tree`, in place. `vocabulary` should cover the whole program."""
     output_only = OutputOnly(tree, vocabulary or vocabulary_of(functions_in(tree)))
     tree = _Expressions(steps=True).visit(tree)
     tree.body = _Steps(output_only, shared_uses(tree)).definitions(tree.body)
@@ -57,9 +57,9 @@ def order_sets(tree: ast.Module) -> ast.Module:
 
 
 def order_targets(tree: ast.Module) -> ast.Module:
-    """Makes statements such as `self.keys -= other` give ordered sets, in place.
+    """Rewrites statements such as `self.keys -= other` in place, so that they produce ordered sets.
 
-    This must come after all passes that look for assignments to attributes, since it hides their objects.
+    This must run after all passes that look for assignments to attributes, since it wraps `self` in a call.
     """
     for node in ast.walk(tree):
         if getattr(node, _MAY_MAKE_A_SET, False):
@@ -69,7 +69,7 @@ def order_targets(tree: ast.Module) -> ast.Module:
 
 
 def _evaluated(*nodes: ast.AST) -> Iterator[ast.AST]:
-    """Yields `nodes` and all their parts. A lambda's body does not run yet."""
+    """Yields `nodes` and all their descendants, except those inside a lambda, which are not evaluated yet."""
     waiting = list(nodes)
     while waiting:
         yield (node := waiting.pop())
@@ -83,7 +83,7 @@ def _touch(*nodes: ast.AST) -> bool:
 
 
 def _header(statement: ast.stmt) -> list[ast.AST]:
-    """The expressions of `statement`, without its nested blocks."""
+    """Returns the expressions of `statement`, without its nested blocks."""
     found: list[ast.AST] = []
     for name, value in ast.iter_fields(statement):
         if name in _NOT_HEADER:
@@ -111,7 +111,7 @@ class _Steps:
         self._output_only = output_only
 
     def definitions(self, statements: list[ast.stmt]) -> list[ast.stmt]:
-        """The body of a module or a class. Its own statements run once, at import, and need no preemption points."""
+        """Instruments the body of a module or class. Its own statements run at import, and get no preemption points."""
         for statement in statements:
             self._descend(statement)
         return [_untimed(each) if each in self._output_only else each for each in statements]
@@ -136,7 +136,7 @@ class _Steps:
             part.body = self._block(part.body)
 
     def _block(self, statements: list[ast.stmt], owed: ast.stmt | None = None) -> list[ast.stmt]:
-        """`statements` with preemption points. The statement `owed` gets one in any case."""
+        """Returns `statements` with preemption points inserted. The statement `owed` always gets one."""
         result: list[ast.stmt] = []
         for statement in statements:
             header = self._timed_header(statement)
@@ -158,7 +158,7 @@ class _Steps:
         return result
 
     def _first_timed(self, statements: list[ast.stmt]) -> ast.stmt | None:
-        """The first statement that is not output-only, also inside blocks that only annotate."""
+        """Returns the first statement that is not output-only. It also looks inside `with annotate(...)` blocks."""
         timed = (each for each in statements if each not in self._output_only)
         return next(
             filter(None, (self._first_timed(each.body) if is_annotating(each) else each for each in timed)), None
@@ -170,7 +170,7 @@ class _Steps:
         return _header(statement)
 
     def _guarded(self, *nodes: ast.AST) -> list[bool]:
-        """For each use of a shared variable in `nodes`, whether the variable is guarded."""
+        """Returns, for each use of a shared variable in `nodes`, whether a `with` statement guards that variable."""
         return [self._shared[node] for node in _evaluated(*nodes) if node in self._shared] if self._shared else []
 
     def _split_load_and_store(self, statement: ast.stmt) -> None:
@@ -219,7 +219,7 @@ class _Expressions(ast.NodeTransformer):
         return call_node("__ordered_set__", node, ast.copy_location(ast.List(node.elts, ast.Load()), node))
 
     def visit_BinOp(self, node: ast.BinOp) -> ast.AST:
-        """Replaces set operators, since those between dict views make plain sets. Leaves arithmetic with numbers."""
+        """Replaces set operators, which return plain sets for dict views. Arithmetic on numbers is left alone."""
         self.generic_visit(node)
         helper = _SET_OPERATORS.get(type(node.op))
         if helper is None or _is_number(node.left) or _is_number(node.right):
@@ -243,7 +243,7 @@ class _Expressions(ast.NodeTransformer):
         return ast.copy_location(ast.Assign([node.target], value), node)
 
     def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
-        """Replaces an operator that is named as a method, such as `keys.__and__`."""
+        """Wraps an operator that is accessed as a method, such as `keys.__and__`, so that it returns ordered sets."""
         self.generic_visit(node)
         is_operator = node.attr in _SET_METHODS and isinstance(node.ctx, ast.Load)
         return call_node("__ordering__", node, node) if is_operator else node
@@ -270,20 +270,20 @@ class _Expressions(ast.NodeTransformer):
 
 class _OfLibrary(_Expressions):
     def visit_Compare(self, node: ast.Compare) -> ast.AST:
-        """Leaves the set in `x in {1, 2}`, which Python makes only once."""
+        """Leaves `x in {1, 2}` unchanged, because Python builds that set only once."""
         if isinstance(node.ops[-1], ast.In | ast.NotIn) and isinstance(node.comparators[-1], ast.Set):
             return node
         return self.generic_visit(node)
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
-        """In `set.add(self, x)`, the class of `self` may inherit from the builtin set, by way of `typing.Set`."""
+        """Makes `set.add(self, x)` use the builtin `set` if `self` inherits from it, as through `typing.Set`."""
         match node:
             case ast.Call(ast.Attribute(ast.Name("set" | "frozenset") as owner) as method, [ast.Name() as first, *_]):
                 method.value = call_node("__set_class__", node, owner, first)
         return self.generic_visit(node)
 
     def visit_ClassDef(self, node: ast.ClassDef) -> ast.AST:
-        """A class with a metaclass inherits from the real `date`, since a host's `date` has a metaclass of its own."""
+        """Gives a class with a metaclass the real `date` or `datetime` as its base. A host's has another metaclass."""
         for place, base in enumerate(node.bases if node.keywords else ()):
             if getattr(base, "id", getattr(base, "attr", "")) in ("date", "datetime"):
                 node.bases[place] = call_node("getattr", base, base, ast.Constant("_stands_for"), base)
@@ -291,7 +291,7 @@ class _OfLibrary(_Expressions):
 
 
 def _is_number(node: ast.expr) -> bool:
-    """Whether `node` is certainly nothing that a dict view could be combined with."""
+    """Whether `node` is certainly a number or a similar constant, so that an operator on it cannot produce a set."""
     if isinstance(node, ast.Constant):
         return not isinstance(node.value, str | bytes)
     if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):

@@ -1,4 +1,4 @@
-"""The AST pass that shows each access to shared memory to the host's observer; see `labrpc.virtual.observer`.
+"""The AST pass that reports each access to shared memory to the host's observer; see `labrpc.virtual.observer`.
 
     self.term              __reads__(self, "term", site).term
     self.term = 3          __writes__(self, "term", site).term = 3
@@ -45,7 +45,7 @@ UNOBSERVED: dict[str, Callable[..., Any]] = {
     "__item__": lambda container, key, site: container[key],
     "__has__": lambda key, container, site: key in container,
 }
-"""Versions of the called functions that report nothing."""
+"""Versions of the inserted hooks that only perform the access, and report nothing."""
 
 N = TypeVar("N", bound=ast.AST)
 
@@ -56,7 +56,7 @@ _FINALIZING = frozenset({"__del__", "weakref", "open", "fdopen", "tempfile", "so
 
 
 def observe_accesses(tree: ast.Module, source: bytes, file: str) -> ast.Module:
-    """Adds the calls to `tree`, in place. It must have its preemption points already. `file` is its short path."""
+    """Instruments the accesses in `tree`, in place. It must already have preemption points. `file` is its path."""
     nodes = list(ast.walk(tree))
     words = {getattr(node, field, None) for node in nodes for field in ("id", "attr", "name", "module")}
     texts = {node.value for node in nodes if isinstance(node, ast.Constant) and type(node.value) is str}
@@ -109,7 +109,7 @@ class _Accesses(ast.NodeTransformer):
         return node
 
     def _marked_definitions(self, body: Iterable[ast.AST]) -> set[str]:
-        """The variables that get their first value in a marked statement of `body`. All their races are deliberate."""
+        """Returns the variables that `body` defines on a `# race: ok` line. All races on them count as deliberate."""
         marked = (it for it in body if isinstance(it, ast.Assign | ast.AnnAssign) and it.lineno in self._marked)
         targets = (each for it in marked for each in (it.targets if isinstance(it, ast.Assign) else [it.target]))
         return {name.id for each in targets for name in _names_in(each) if name not in self._shared}
@@ -127,7 +127,7 @@ class _Accesses(ast.NodeTransformer):
         return ast.Constant(site)
 
     def _through(self, hook: str, node: ast.expr) -> ast.expr:
-        """`node` inside a call of `hook`, unless its value is sure to be new. It is visited with its parent."""
+        """Wraps `node` in a call of `hook`, unless its value cannot be a shared container. The caller visits `node`."""
         is_new = not isinstance(node, _MAY_BE_SHARED) or _is_scalar(node)
         return node if is_new else call_node(hook, node, node, self._site(node))
 
@@ -268,7 +268,7 @@ class _Accesses(ast.NodeTransformer):
         return self._inside(node)
 
     def _condition(self, node: ast.expr) -> ast.expr:
-        # A call around `a and b` would make Python ask twice for the truth of `a`.
+        # A call around `a and b` would make Python test the truth of `a` twice.
         if isinstance(node, ast.BoolOp):
             node.values[-1] = self._condition(node.values[-1])
         return node if isinstance(node, ast.BoolOp | ast.IfExp) else self._through("__size__", node)
@@ -297,7 +297,7 @@ class _Accesses(ast.NodeTransformer):
         return node
 
     def _with_arguments(self, call: ast.Call, function: ast.expr) -> ast.Call:
-        """Visits only the arguments of `call`, and gives it this `function`."""
+        """Visits only the arguments of `call`, then sets the called function to `function`."""
         call.func = ast.Constant(None)
         self._inside(call).func = function
         return call
@@ -309,7 +309,7 @@ class _Accesses(ast.NodeTransformer):
 
 
 def _is_scalar(node: ast.expr) -> bool:
-    """Whether the value of `node` is sure to be no container."""
+    """Whether the value of `node` is certainly not a container."""
     if isinstance(node, ast.BinOp):
         return not isinstance(node.op, ast.Mult | ast.Mod) and (_is_scalar(node.left) or _is_scalar(node.right))
     if isinstance(node, ast.Call):

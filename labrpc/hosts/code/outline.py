@@ -1,6 +1,6 @@
-"""Lists the imports, messages and functions of a file under test. Compiling any file needs these for all files.
+"""Lists the imports, messages and functions of a file under test. Compiling a file needs the outlines of all files.
 
-source --parse once--> Outline --> helper modules, refused imports, output-only statements, messages of one name
+source --parse once--> Outline --> helper modules, refused imports, output-only statements, duplicate message names
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ _NO_HELPERS = frozenset({"", "labrpc", "raftlab", "tester", "tests", *sys.stdlib
 
 
 class Import(NamedTuple):
-    """One name of an import statement. `from . import rpc` has the module "", the name "rpc" and level 1.
+    """One name in an import statement. `from . import rpc` has the module "", the name "rpc" and level 1.
 
-    It `is_nested` if it stands in a function or a block, such as a `try`.
+    `is_nested` is whether the statement is inside a function or a block, such as a `try`.
     """
 
     module: str
@@ -39,13 +39,13 @@ class Import(NamedTuple):
     is_nested: bool
 
     def full_name(self, importer: str, is_package: bool) -> str:
-        """What may be imported, seen from module `importer`. Its last part may be an attribute, not a module."""
+        """Returns the absolute name that module `importer` imports. Its last part may be an attribute, not a module."""
         start = importer.split(".")[: importer.count(".") + 1 + is_package - self.level] if self.level else []
         return ".".join(filter(None, (*start, self.module, self.name)))
 
 
 class Outline(NamedTuple):
-    """One file. `messages` are the classes marked `@message`, and `names` all variables and attributes."""
+    """A summary of one file. `messages` names its `@message` classes, and `names` its variables and attributes."""
 
     imports: tuple[Import, ...] = ()
     messages: tuple[str, ...] = ()
@@ -56,19 +56,19 @@ class Outline(NamedTuple):
 
 @functools.lru_cache(maxsize=256)
 def outline_of(source: bytes) -> Outline:
-    """The outline of a file with this text; an empty one if it is not valid Python."""
+    """Returns the outline of `source`, or an empty outline if it is not valid Python. The result is cached on disk."""
     return msgspec.msgpack.decode(
         cached(lambda: msgspec.msgpack.encode(_read(source)), source, _reader()), type=Outline
     )
 
 
 def may_be_a_helper(name: str) -> bool:
-    """Whether a module or package of this name counts as code under test, if it lies beside such code."""
+    """Whether a module called `name` may be a helper: a module beside the code under test that is loaded with it."""
     return name not in _NO_HELPERS
 
 
 def helpers_of(root: Path, files: Iterable[Path], known: Container[str]) -> dict[str, Path]:
-    """Name -> file or folder of the modules and packages in `root` that `files` import, directly or not."""
+    """Finds the modules and packages in `root` that `files` import, even indirectly. Returns their paths by name."""
     found: dict[str, Path] = {}
     waiting = [] if is_installed(root) else list(files)
     while waiting:
@@ -115,7 +115,7 @@ def _imports(nodes: list[ast.AST], top: set[ast.stmt], variables: set[str]) -> I
 
 @functools.cache
 def _reader() -> bytes:
-    """The source of the modules that make outlines, as a part of the cache key."""
+    """Returns the source of the modules that make outlines. It is part of the cache key."""
     return b"".join(
         Path(__file__).with_name(name).read_bytes() for name in ("outline.py", "output_only.py", "class_shapes.py")
     )

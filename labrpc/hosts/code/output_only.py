@@ -5,8 +5,8 @@
     if self.debug: …     for entry in log: …         a block of output-only statements
     last = self.log[-1]                              if `last` is read only for output
 
-So a line that is added to look at a failing run does not change that run. Functions are known by their names alone.
-An error here cannot make a correct program fail: it only removes preemption points.
+So adding a line to debug a failing run does not change that run. Functions are identified by their names alone.
+A mistake in this analysis cannot make a correct program fail: it only removes preemption points.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ _OUTPUT = frozenset(
     """.split()  # noqa: SIM905 - a table of words
 )
 _SINKS = frozenset({"annotate", "open", "logging"})
-"""The objects that these return are sinks: they are used only for output."""
+"""Calls of these names return sinks: objects that are used only for output, such as loggers and files."""
 _SINK_METHODS = _OUTPUT | {"log", "write", "writelines", "flush", "close", "end"}
 _ACTIONS = frozenset(
     """
     call wait wait_for acquire get_nowait pop popleft popitem setdefault submit result next heappop
     """.split()  # noqa: SIM905 - a table of words
 )
-"""Functions of the library that return a value and also change something."""
+"""Functions of the standard library and the lab that return a value and also have a side effect."""
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _BLOCKS = (ast.If, ast.For, ast.With, ast.Try)
@@ -43,7 +43,7 @@ class Function(NamedTuple):
 
     Attributes:
         acts: whether it changes anything but its local variables.
-        has_a_purpose: whether it returns a value, or stands for a method that is defined elsewhere.
+        has_a_purpose: whether it returns a value, or is a stub for a method that is defined elsewhere.
         uses: the functions whose results it uses.
         calls: the functions that it calls as statements.
     """
@@ -56,14 +56,14 @@ class Function(NamedTuple):
 
 
 class Vocabulary(NamedTuple):
-    """The names of the functions that change something, and of those that only make output."""
+    """The names of a program's functions that have side effects (`acting`), or only produce output (`showing`)."""
 
     acting: frozenset[str]
     showing: frozenset[str]
 
 
 def vocabulary_of(functions: Iterable[Function]) -> Vocabulary:
-    """The vocabulary of a program with these functions. A name acts if any function of that name does."""
+    """Classifies a program's function names. A name is `acting` if any function of that name has side effects."""
     rest = list(functions)
     showing = ({each.name for each in rest} - {each.name for each in rest if each.has_a_purpose}) | _OUTPUT
     showing -= {each.name for each in rest if each.name in each.calls} - _OUTPUT  # def put(self, x): self.queue.put(x)
@@ -78,7 +78,7 @@ def vocabulary_of(functions: Iterable[Function]) -> Vocabulary:
 
 
 def functions_in(tree: ast.Module) -> Iterator[Function]:
-    """The functions of a module, and its other names for output, as in `dprint = print if DEBUG else nothing`."""
+    """Yields each function of a module, and each alias for output, such as `dprint = print if DEBUG else nothing`."""
     reader = _Reader(tree)
     for node in ast.walk(tree):
         if isinstance(node, _FUNCTIONS):
@@ -96,7 +96,7 @@ def functions_in(tree: ast.Module) -> Iterator[Function]:
 
 
 class OutputOnly:
-    """The output-only statements of a module. Those inside another one are not listed."""
+    """The set of output-only statements in a module. If such statements are nested, only the outermost is included."""
 
     def __init__(self, tree: ast.Module, vocabulary: Vocabulary) -> None:
         self._reader, self._vocabulary = _Reader(tree), vocabulary
@@ -109,7 +109,10 @@ class OutputOnly:
         return statement in self._found
 
     def _of_function(self, function: ast.stmt) -> list[ast.stmt]:
-        """First assumes that all variables serve only for output, then removes those that other statements read."""
+        """Returns the output-only statements of `function`.
+
+        It first assumes that all variables are read only for output, then removes those that other statements read.
+        """
         nodes = list(ast.walk(function))
         spare = {node.id for node in nodes if isinstance(node, ast.Name)}
         spare -= {name for node in nodes if isinstance(node, ast.Global | ast.Nonlocal) for name in node.names}
@@ -136,14 +139,17 @@ class OutputOnly:
 
 
 def is_annotating(statement: ast.AST) -> TypeGuard[ast.With]:
-    """Whether `statement` is a `with annotate(...)`. Its block may still do more."""
+    """Whether `statement` is a `with annotate(...)`. Its body need not be output-only."""
     return isinstance(statement, ast.With) and all(
         _name(_callee(item.context_expr)) == "annotate" for item in statement.items
     )
 
 
 class _Effects:
-    """What statements do; see `Function`. `shows`: they certainly make output. `stores`: local variables."""
+    """The effects of some statements. `acts`, `uses` and `calls` are as in `Function`.
+
+    `shows` is whether they certainly produce output, and `stores` holds the local variables that they assign.
+    """
 
     def __init__(self) -> None:
         self.acts = self.jumps = self.returns = self.shows = False
@@ -153,11 +159,11 @@ class _Effects:
 
 
 class _Reader:
-    """Reads the statements of one module."""
+    """Works out the effects of the statements in one module."""
 
     def __init__(self, tree: ast.Module) -> None:
         self._sinks = {"stdout", "stderr", "logging"}
-        """The names of its loggers, files and annotations."""
+        """The names of the module's loggers, files and annotations."""
         for node in ast.walk(tree):
             if isinstance(node, ast.withitem) and _makes_a_sink(node.context_expr):
                 self._sinks.add(_name(node.optional_vars))
@@ -216,7 +222,7 @@ def _read_expression(node: ast.AST, effects: _Effects) -> None:
 
 
 def _inner(statement: ast.AST) -> Iterator[ast.stmt]:
-    """The statements in the blocks of `statement`."""
+    """Yields the statements directly inside the blocks of `statement`."""
     for child in ast.iter_child_nodes(statement):
         if isinstance(child, ast.stmt):
             yield child
@@ -241,7 +247,7 @@ def _callee(node: ast.AST | None) -> ast.expr | None:
 
 
 def _name(node: ast.AST | None) -> str:
-    """`waiting` for both `waiting` and `self.waiting`; "" for anything else."""
+    """Returns the last name in a variable or attribute, such as `log` for `self.log`, or "" for other nodes."""
     if isinstance(node, ast.Attribute):
         return node.attr
     return node.id if isinstance(node, ast.Name) else ""

@@ -18,8 +18,8 @@ class Project(NamedTuple):
         imports: further modules that they may import. These are the process's own, and are not simulated.
         search_path: where installed modules are found.
         folders: the project's root, and then the folders of its scripts.
-        views: for each of `folders`, the names in `sources` that a host sees which searches it first. If several
-            files have one module name, the later ones are called `name@1`, `name@2` and so on.
+        views: for each of `folders`, the names in `sources` that are visible to a host whose script is in that folder.
+            If several files have the same module name, the later ones are called `name@1`, `name@2` and so on.
     """
 
     sources: tuple[tuple[str, str], ...]
@@ -29,13 +29,13 @@ class Project(NamedTuple):
     views: tuple[tuple[str, ...], ...] = ()
 
     def modules(self) -> Iterator[tuple[str, Path]]:
-        """(full name, file) of each module under test."""
+        """Yields the full name and the file of each module under test."""
         for name, place in self.sources:
             yield from (each for each in modules_in(name, Path(place)) if not is_within(each[0], self.imports))
 
 
 def modules_in(name: str, place: Path) -> Iterator[tuple[str, Path]]:
-    """(full name, file) of module `name` if `place` is its file, or of each module of the package in folder `place`."""
+    """Yields the full name and the file of each module in `place`, which is the file or package folder of `name`."""
     if place.suffix == ".py" and place.is_file():
         yield name, place
     for path in sorted(place.rglob("*.py")) if place.is_dir() else ():
@@ -45,7 +45,7 @@ def modules_in(name: str, place: Path) -> Iterator[tuple[str, Path]]:
 
 
 def import_name(name: str) -> str:
-    """The name by which hosts import a module: `store.log` for `store@1.log`."""
+    """Returns the name by which hosts import a module, such as `store.log` for `store@1.log`."""
     return re.sub(r"@\d+", "", name)
 
 

@@ -1,11 +1,11 @@
-"""The AST pass that shows each statement, and each write, to `labrpc.analysis.recording`.
+"""The AST pass that reports each executed statement, and each write, to `labrpc.analysis.recording`.
 
     self.term = 3            -->   __ran__("raft/raft.py:88"); __owner__(self).term = 3; __wrote__(None, 1)
     self.log.append(entry)   -->   __ran__("raft/raft.py:89"); __wrote__(__owner__(self.log).append(entry), 1)
     return Reply(term)       -->   __ran__("raft/raft.py:90"); return __made__(Reply(term))
 
-`__owner__` notes an object that is about to change, and `__wrote__` examines the last n of them. All return their
-first argument, so everything is evaluated once and in Python's order. None of these calls is a preemption point.
+`__owner__` records an object that is about to change, and `__wrote__(value, n)` examines the last n such objects. All
+return their first argument, so everything is evaluated once and in Python's order. No call is a preemption point.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from labrpc.hosts.code.instrument import call_node
 __all__ = ["CHANGING_METHODS", "ENTER", "LEAVE", "record_lines"]
 
 ENTER, LEAVE = "(", ")"
-"""What `__ran__` gets when a function begins and ends. Generators report neither."""
+"""The arguments of `__ran__` at the start and the end of a function. Generators report neither."""
 
 CHANGING_METHODS = frozenset({
     "add", "append", "appendleft", "clear", "difference_update", "discard", "extend", "extendleft", "insert",
@@ -27,12 +27,12 @@ CHANGING_METHODS = frozenset({
 _CHANGING_FUNCTIONS = frozenset(
     {"delattr", "heapify", "heappop", "heappush", "heappushpop", "heapreplace", "insort", "setattr", "shuffle"}
 )
-"""These change their first argument."""
+"""Functions that mutate their first argument."""
 _COPYING = frozenset({"replace", "_replace"})
 
 
 def record_lines(tree: ast.Module, file: str) -> ast.Module:
-    """Adds the calls to `tree`, in place. It must have its preemption points already. `file` is its short path."""
+    """Instruments the statements of `tree`, in place. It must already have preemption points. `file` is its path."""
     _Lines(file).visit(tree)
     return ast.fix_missing_locations(tree)
 
@@ -80,7 +80,7 @@ class _Lines(ast.NodeTransformer):
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and _name(node.value) in _HOOKS:
             return [node]
         ran = ast.copy_location(ast.Expr(call_node("__ran__", node, ast.Constant(f"{self._file}:{node.lineno}"))), node)
-        if isinstance(node, ast.While) and not isinstance(node.test, ast.Constant):  # it decides anew in each round
+        if isinstance(node, ast.While) and not isinstance(node.test, ast.Constant):  # record the test in each iteration
             node.test = ast.copy_location(ast.BoolOp(ast.Or(), [ran.value, node.test]), node.test)
             return [node]
         owners = sum(map(_note_owners, _targets(node)))
@@ -100,7 +100,7 @@ def _targets(node: ast.stmt) -> list[ast.expr]:
 
 
 def _note_owners(target: ast.expr) -> int:
-    """Wraps each object that a store into `target` changes in `__owner__`. Returns their number."""
+    """Wraps in `__owner__` each object that a store into `target` changes. Returns the number of wrapped objects."""
     if isinstance(target, ast.Tuple | ast.List):
         return sum(map(_note_owners, target.elts))
     if not isinstance(target, ast.Attribute | ast.Subscript):

@@ -1,4 +1,4 @@
-"""The AST pass that shows values and decisions to `labrpc.analysis.recording`, so that a report can quote them.
+"""The AST pass that reports values and branch decisions to `labrpc.analysis.recording`, for quoting in reports.
 
     def take(self, args):       -->   __saw__(args, site, "args") at the start of the function
     if args.size < self.limit:  -->   if __saw__(args.size, site, "args.size") < __saw__(self.limit, site, "limit"):
@@ -6,7 +6,7 @@
     count = len(items)          -->   __saw__(count, site, "count") after the statement
     return reply                -->   return __saw__(reply, site, RESULT)
 
-A further argument marks operands and arguments: of an object there, only the class is recorded, which is cheap.
+A fourth argument is True for operands and arguments. If one is an object, only its class is recorded, which is cheap.
 `__saw__` returns its first argument and is no preemption point. This pass comes last, so that the others do not see its
 calls. It finds the original expressions by their positions in the source.
 """
@@ -22,7 +22,7 @@ from labrpc.hosts.code.recorded_lines import ENTER
 __all__ = ["DECISION", "OUTPUT", "RESULT", "label_of", "record_values"]
 
 DECISION, OUTPUT, RESULT = "<decision>", "<output>", "<result>"
-"""The labels of a branch or a loop's turn that begins, of a statement that only prints, and of a returned value."""
+"""The labels for a branch or loop iteration that begins, for an output-only statement, and for a returned value."""
 
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Place = tuple[int, int, int | None, int | None]
@@ -31,7 +31,7 @@ _OPERATORS = (*_CONDITIONS, ast.UnaryOp, ast.BinOp, ast.Tuple)
 
 
 def record_values(tree: ast.Module, original: ast.Module, file: str) -> ast.Module:
-    """Adds the calls to `tree`, in place. `original` is the same module as parsed, and `file` its short path."""
+    """Adds `__saw__` calls to `tree`, in place. `original` is the uninstrumented tree, and `file` its short path."""
     _Values(original, file).visit(tree)
     return ast.fix_missing_locations(tree)
 
@@ -48,7 +48,7 @@ class _Values(ast.NodeTransformer):
     def __init__(self, original: ast.Module, file: str) -> None:
         self._file = file
         self._labels: dict[_Place, tuple[int, str, bool]] = {}
-        """The position of an expression to record -> its statement's line, its label, and whether it is an operand."""
+        """(statement's line, label, whether it is an operand) for each expression to record, by source position."""
         self._statements: dict[tuple[_Place, type], ast.stmt] = {}
         for statement in _statements_in_functions(original, is_inside=False):
             self._statements[_place(statement), type(statement)] = statement
@@ -84,7 +84,7 @@ class _Values(ast.NodeTransformer):
         return hasattr(node, "lineno") and (_place(node), type(node)) in self._statements
 
     def _mark_arguments(self, function: _Function) -> None:
-        """Generators have no mark of their start (see `recorded_lines`), so their arguments are not recorded."""
+        """Records the arguments at the start of `function`. Skips generators, which have no `ENTER` mark to follow."""
         match function.body[-1]:
             case ast.Try([ast.Expr(ast.Call(ast.Name("__ran__"), [ast.Constant(mark)])), *_] as body) if mark == ENTER:
                 names = [node.arg for node in ast.iter_child_nodes(function.args) if isinstance(node, ast.arg)]
@@ -109,7 +109,7 @@ def _place(node: ast.expr | ast.stmt) -> _Place:
 
 
 def _statements_in_functions(node: ast.AST, *, is_inside: bool) -> Iterator[ast.stmt]:
-    """Yields the definitions of functions and their statements. The garbage collector may call `__del__` anywhere."""
+    """Yields function definitions and their statements. Skips `__del__`, which may run at any time."""
     for child in ast.iter_child_nodes(node):
         if isinstance(child, ast.expr) or getattr(child, "name", "") == "__del__":
             continue

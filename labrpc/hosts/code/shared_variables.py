@@ -1,4 +1,4 @@
-"""Finds the uses of closure and global variables that another thread may assign meanwhile.
+"""Finds the uses of closure and global variables that another thread may assign concurrently.
 
     def campaign(self):
         term, votes = self.term, 1       no other function can see them yet
@@ -7,7 +7,7 @@
             votes += granted(peer, term)     `votes` is shared; `term` never changes again
 
 A variable is shared if a function assigns it as `nonlocal` or `global`, or if its own function assigns it after it has
-defined a function that reads it. It is guarded if all its uses stand in a `with` of the same object.
+defined a function that reads it. It is guarded if all its uses are inside `with` statements on the same object.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def shared_uses(tree: ast.Module) -> dict[ast.AST, bool]:
 
 
 def possibly_shared_uses(tree: ast.Module) -> set[ast.AST]:
-    """As `shared_uses`, if a lambda may run on another thread, and other modules may assign lower-case globals."""
+    """Like `shared_uses`, but assumes that lambdas run on other threads and other modules assign lower-case globals."""
     found: set[ast.AST] = set()
     for (owner, name), uses in _variables(tree).items():
         exposed = _exposed(owner, uses, (*_FUNCTIONS, ast.Lambda))
@@ -54,7 +54,11 @@ def _variables(tree: ast.Module) -> dict[tuple[_Scope, str], list[_Use]]:
 
 @dataclass(eq=False)
 class _Scope:
-    """A module, class, function, lambda or comprehension. Code of its parent from line `since` on may run after it."""
+    """A module, class, function, lambda or comprehension.
+
+    `since` is the first line of the parent that may run after this scope is defined: the line of the definition, or of
+    the outermost loop around it.
+    """
 
     node: ast.AST
     parent: _Scope | None = None
@@ -77,7 +81,7 @@ class _Scope:
 
 
 class _Place(NamedTuple):
-    """What surrounds a node: its scope, the objects of `with` statements, and the line of the outermost loop or 0."""
+    """The context of a node: its scope, the enclosing `with` objects, and the line of the outermost loop (or 0)."""
 
     scope: _Scope
     withs: tuple[ast.expr, ...] = ()
@@ -128,7 +132,7 @@ def _children(node: ast.AST, place: _Place) -> Iterable[tuple[ast.AST, _Place]]:
 
 
 def _exposed(owner: _Scope, uses: list[_Use], functions: tuple[type, ...]) -> list[_Use]:
-    """Returns those `uses` of a variable of `owner` that may run while another function can reach it."""
+    """Returns the `uses` of a variable of `owner` that may run while another function can access the variable."""
     foreign: dict[ast.Name, int] = {}
     for use in uses:
         scopes = use.place.scope.outwards()
@@ -142,7 +146,7 @@ def _exposed(owner: _Scope, uses: list[_Use], functions: tuple[type, ...]) -> li
 
 
 def _guards(place: _Place, owner: _Scope) -> set[str]:
-    """Returns the objects of the `with` statements around `place` that all users of `owner`'s variables share."""
+    """Returns the objects of the `with` statements around `place`, except those local to a scope inside `owner`."""
     found = set()
     for guard in place.withs:
         root = guard

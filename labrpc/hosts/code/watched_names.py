@@ -1,8 +1,8 @@
-"""The names of Figure 2's variables, and the AST pass that shows assignments to them to `labrpc.virtual.watch`.
+"""The names of Figure 2's variables, and the AST pass that reports assignments to them to `labrpc.virtual.watch`.
 
     self.commit_index = newest   -->   __assigning__(self, "commit_index", 88).commit_index = newest; __assigned__(88)
 
-88 is the line. `__assigning__` returns its first argument, so everything is evaluated once and in Python's order.
+88 is the line number. `__assigning__` returns its first argument, so everything is evaluated once, in Python's order.
 An augmented assignment may be preempted between its load and its store, so its right side becomes
 `__storing__(value, 88)`. None of these calls is a preemption point.
 """
@@ -25,14 +25,14 @@ SPELLINGS = {
         ("last_applied", "lastApplied"),
     )
 }
-"""Variable -> the names of the attributes that stand for it."""
+"""The attribute names that are recognized for each watched variable."""
 
 VARIABLES = {name: variable for variable, names in SPELLINGS.items() for name in names}
-"""The name of an attribute -> the variable that it stands for."""
+"""Maps each recognized attribute name to its watched variable."""
 
 
 def watch_assignments(tree: ast.Module) -> ast.Module:
-    """Adds the calls to `tree`, in place. It must have its preemption points already."""
+    """Instruments assignments to watched variables, in place. `tree` must already have its preemption points."""
     watched: ast.Module = ast.fix_missing_locations(_Assignments().visit(tree))
     return watched
 

@@ -12,10 +12,10 @@
 
 Where the kernel refuses namespaces, a child may not open any file:
 
-    modules_in_memory.py  lets it import modules nevertheless
-    own_user.py           gives a child of root an ordinary user of its own, and an empty root folder
+    modules_in_memory.py  lets it import modules without opening files
+    own_user.py           if it runs as root, switches it to an unprivileged user and an empty root folder
     landlock.py           makes the kernel deny it all files, as a second layer
 
-The supervisor checks everything that a child sends; see `labrpc.virtual.untrusted_child`. docs/sandbox.md lists threats
-and answers.
+The supervisor checks everything that a child sends; see `labrpc.virtual.untrusted_child`. docs/sandbox.md lists the
+threats and the defences against them.
 """

@@ -3,7 +3,7 @@
     audit event --> a line that names the operation, and the stack, on standard error --> exit status 120
 
 The hook is not a security boundary. Code that makes system calls without Python's functions is stopped by the kernel,
-but the error is less exact.
+but gets a less helpful error message.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ FORBIDDEN = {
     "gc": "looked for the harness's objects in memory",
     "memory": "used more than 1 GiB of memory",
 }
-"""The forbidden operations that end a child, by the word that it writes on standard error."""
+"""Describes each forbidden operation. The key is the word that the child writes on standard error before it exits."""
 
 _EVENTS = {
     "process": "os.exec os.fork os.forkpty os.posix_spawn os.spawn os.startfile os.system pty.spawn subprocess.Popen",
@@ -44,7 +44,7 @@ _watching = False
 
 
 def watch() -> None:
-    """Installs the hook. It cannot be removed: from now on this process ends when it does one of `FORBIDDEN`."""
+    """Installs the hook, permanently. From now on this process exits when it tries an operation in `FORBIDDEN`."""
     operation_of, leave = _OPERATION_OF.get, end
 
     def hook(event: str, arguments: tuple[Any, ...]) -> None:
@@ -63,14 +63,14 @@ def is_watching() -> bool:
 
 
 def end(operation: str) -> None:
-    """Ends this process because of `operation`, one of `FORBIDDEN`."""
+    """Writes `operation`, a key of `FORBIDDEN`, and the stack to standard error, then exits this process."""
     os.write(2, _MARK + operation.encode() + b"\n")
     faulthandler.dump_traceback(2, all_threads=False)
     os._exit(EXIT_STATUS)
 
 
 def operation_in(written: str) -> str:
-    """Finds what `end` has written in the standard error of a process. Returns a text of `FORBIDDEN`, or ""."""
+    """Returns the description of the forbidden operation that a child's standard error, `written`, names, or ""."""
     for line in reversed(written.splitlines()):
         if line.startswith(_MARK.decode()):
             return FORBIDDEN.get(line[len(_MARK) :], "")

@@ -1,4 +1,4 @@
-"""The bubblewrap command that restricts which files the fork server sees: Python's, labrpc's and those of its packages.
+"""Builds the bubblewrap command that lets the fork server see only Python, labrpc and labrpc's dependencies.
 
     bwrap ... --ro-bind STDLIB STDLIB --tmpfs STDLIB/site-packages --ro-bind .../greenlet /lab/greenlet ... python -I
 
@@ -22,7 +22,7 @@ import labrpc
 __all__ = ["LAB", "command", "environment", "packages", "stdlib", "unavailable"]
 
 LAB = "/lab"
-"""The folder with labrpc and the packages that it needs, in the fork server's view."""
+"""The folder where labrpc and its dependencies are mounted inside the sandbox."""
 
 _NEEDED = ("greenlet", "msgspec")
 _ID = "1000"
@@ -30,7 +30,7 @@ _INSTALLED = ("site-packages", "dist-packages")
 
 
 def unavailable() -> str:
-    """Why this machine has no bubblewrap, or "" if it is installed. Only its use shows whether it works."""
+    """Returns why bubblewrap is unavailable, or "" if it is installed. An installed one may still fail to run."""
     if sys.platform != "linux":
         return f"bubblewrap needs Linux, and this is {sys.platform}"
     if shutil.which("bwrap") is None:
@@ -39,12 +39,11 @@ def unavailable() -> str:
 
 
 def environment() -> dict[str, str]:
-    """All environment variables of the fork server."""
     return {"LANG": "C.UTF-8", "PATH": "", "HOME": "/tmp", "TMPDIR": "/tmp"}
 
 
 def command(code: str) -> list[str]:
-    """The command that runs `code` with Python in this view, in namespaces of its own and without privileges.
+    """Returns the command that runs the Python source `code` under bubblewrap, in new namespaces and unprivileged.
 
     Run it with `environment()`. Inherited file descriptors stay open. labrpc is in `LAB`, not on Python's path.
     """
@@ -71,14 +70,13 @@ def command(code: str) -> list[str]:
 
 
 def stdlib() -> list[Path]:
-    """The folders of the standard library."""
-    real = {"installed_base": sys.base_prefix, "platbase": sys.base_exec_prefix}  # not an environment's
+    real = {"installed_base": sys.base_prefix, "platbase": sys.base_exec_prefix}  # not a virtual environment's
     paths = (sysconfig.get_path(name, vars=real) for name in ("stdlib", "platstdlib"))
     return list(dict.fromkeys(Path(os.path.realpath(path)) for path in paths))
 
 
 def _interpreter(python: Path) -> list[Path]:
-    """The folders that Python needs besides its executable: the standard library and its own shared libraries."""
+    """Returns the paths that Python needs besides its executable: the standard library and its shared libraries."""
     folders = stdlib()
     beside = {folder.parent for folder in folders} | {python.parent.parent / "lib"}
     libraries = [path for folder in sorted(beside) for path in sorted(folder.glob("*.so*")) if path.is_file()]
@@ -86,7 +84,7 @@ def _interpreter(python: Path) -> list[Path]:
 
 
 def _libraries() -> list[Path]:
-    """The system's folders of shared libraries, without the packages of a Python that is installed below them."""
+    """Returns the paths of the system's shared libraries. It avoids /usr/lib itself, which holds Python packages."""
     multiarch = sysconfig.get_config_var("MULTIARCH") or ""
     folders = [Path("/usr/lib") / multiarch] if multiarch and (Path("/usr/lib") / multiarch).is_dir() else []
     folders += [Path("/lib") / multiarch] if folders and not Path("/lib").is_symlink() else []
@@ -99,7 +97,7 @@ def _linked_folders() -> list[Path]:
 
 
 def packages() -> dict[str, Path]:
-    """Name -> folder, for labrpc, the packages that it needs and the libraries that came with them."""
+    """Returns the folders of labrpc, its dependencies and their bundled shared libraries, by name."""
     found = {"labrpc": Path(labrpc.__file__).parent}
     for name in _NEEDED:
         spec = importlib.util.find_spec(name)

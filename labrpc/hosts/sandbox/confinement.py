@@ -1,10 +1,10 @@
-"""The rights that a child gives up before the submission's code runs, and which of these steps this machine supports.
+"""Takes rights away from a child before the submission's code runs, in as many steps as this machine supports.
 
     fork into namespaces -> ids -> mounts -> descriptors -> limits -> capabilities -> no new privileges -> system calls
     fork without them --------> descriptors -> limits -> a user of its own -> Landlock -> ... -> fewer system calls
 
-Each step takes something away for good, so no step depends on a later one. Where the kernel refuses namespaces, the
-list of system calls stands in for them: a child cannot open any file, and imports modules from memory.
+Each step takes something away for good, so no step depends on a later one. Where the kernel refuses namespaces, a
+stricter system call filter replaces them: a child cannot open any file, and imports modules from memory.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ if sys.platform != "win32":
 __all__ = ["CPU_SECONDS", "MEMORY_BYTES", "PROTECTIONS", "Confinement"]
 
 MEMORY_BYTES = 1 << 30
-"""Address space of a child."""
+"""The limit on a child's address space."""
 
 CPU_SECONDS = 600
-"""CPU time of a child. This is a backstop: the wall time limits of its steps and its run end it long before."""
+"""The limit on a child's CPU time. It is a backstop: the wall time limits on steps and runs apply much earlier."""
 
 _FILE_BYTES = 4 << 20
-"""The size of each file that a child writes, including its standard error."""
+"""The limit on the size of each file that a child writes, including its standard error."""
 
 _OPEN_FILES = 64
 
@@ -42,7 +42,7 @@ PROTECTIONS = {
     "capabilities": "it has no privileges, and cannot gain any",
     "system calls": "it cannot make processes, threads or sockets, execute files, or signal or look into anybody",
 }
-"""The parts of a sandbox, and what each part ensures."""
+"""The parts of the sandbox, and what each guarantees about a child."""
 
 _PR_SET_DUMPABLE, _PR_CAPBSET_DROP, _PR_SET_NO_NEW_PRIVS = 4, 24, 38
 _CAPABILITIES_VERSION = 0x20080522
@@ -50,7 +50,7 @@ _FIRST_TO_GO = "1000"
 
 
 class Confinement:
-    """Confines the children of this process. The fork server makes it once, and tries what this machine supports.
+    """Confines the children of this process. The fork server creates one, which probes what this machine supports.
 
     Args:
         view: why this process sees more files than it should, or "" if it does not.
@@ -67,19 +67,19 @@ class Confinement:
         self._changes_user = not self.has_files and own_user.is_available()
         seccomp.prepare(has_files=self.has_files)
         self.missing = self._try_steps()
-        """Protection -> why this machine cannot enforce it, or "" if it can."""
+        """For each of `PROTECTIONS`, the reason why this machine cannot enforce it, or "" if it can."""
         substitute = self.missing["system calls"] and self.no_namespaces
         self.missing.update(view=substitute, namespaces=substitute)
 
     def fork(self) -> int:
-        """As `os.fork`. The child must call `enter`."""
+        """Forks like `os.fork`, into new namespaces if they are available. The child must call `enter`."""
         return os.fork() if self.no_namespaces else namespaces.fork()
 
     def enter(self, keep: int) -> None:
-        """Called in the child: gives up all rights, and all descriptors except 0 to 2 and `keep`.
+        """Called in the child: gives up all rights, and closes all descriptors except 0 to 2 and `keep`.
 
         Raises:
-            OSError: a step failed, although it had worked when it was tried.
+            OSError: a step failed, although it had worked during the probe.
         """
         os.setsid()  # a signal to its process group must not reach its siblings
         with contextlib.suppress(OSError):
@@ -103,7 +103,7 @@ class Confinement:
         }
 
     def _try_steps(self) -> dict[str, str]:
-        """Tries the steps in a child, one after the other. Returns why each cannot be enforced, or ""."""
+        """Tries each step in a throwaway child. Returns, for each step, why it failed, or "" if it worked."""
         failed = {"limits": "", "capabilities": "", "system calls": seccomp.unavailable()}
         reading, writing = os.pipe()
         pid = self.fork()
@@ -128,7 +128,7 @@ class Confinement:
         return failed
 
     def _drop_privileges(self) -> None:
-        """Drops all capabilities, also in the child's own namespaces. No file that it executes can give any back."""
+        """Drops all capabilities, also those in the child's own namespaces. Executing a file cannot restore them."""
         capability = 0
         with contextlib.suppress(OSError):  # raised after the last capability, or if there are none to drop
             while True:

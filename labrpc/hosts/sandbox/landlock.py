@@ -1,6 +1,6 @@
-"""Landlock, by which the kernel refuses a process all files, TCP connections, and signals to others.
+"""Uses Linux's Landlock to deny a process all file access, TCP connections, and signals to other processes.
 
-It needs no privileges, and Linux 5.13. Later versions refuse more.
+Landlock needs Linux 5.13, but no privileges. Denying TCP and signals needs later kernels.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ __all__ = ["refuse_everything"]
 _CREATE_RULES, _RESTRICT_SELF = 444, 446
 _ASK_VERSION = 1
 _FILE_RIGHTS = (0, 13, 14, 15, 15, 16)
-"""How many rights on files each version knows, from version 1 on; later versions use the last number."""
+"""The number of file access rights in each Landlock version, indexed by version. Later versions use the last entry."""
 _ALL_TCP, _ALL_SCOPES = 0b11, 0b11
 _TCP_SINCE, _SCOPES_SINCE = 4, 6
 

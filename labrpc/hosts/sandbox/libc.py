@@ -34,7 +34,7 @@ def call(name: str, *arguments: Any) -> int:
 
 
 def write_setting(path: str, value: str) -> None:
-    """Writes `value` into a file of /proc. A file object would make a new child copy many pages of memory."""
+    """Writes `value` to a file in /proc. Avoids `open()`, which would make a new child copy many pages of memory."""
     descriptor = os.open(path, os.O_WRONLY)
     try:
         os.write(descriptor, value.encode())
@@ -43,7 +43,7 @@ def write_setting(path: str, value: str) -> None:
 
 
 def clone(flags: int) -> int:
-    """As `os.fork`, but the child is in the new namespaces that `flags` name. For processes with one thread.
+    """Like `os.fork`, but puts the child in the new namespaces that `flags` name. The caller must be single-threaded.
 
     Raises:
         OSError: the kernel refuses, or the number of the system call is not known for this kind of machine.

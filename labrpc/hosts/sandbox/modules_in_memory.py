@@ -1,8 +1,8 @@
-"""Python's and the lab's modules in memory, so that a child that may not open files can still import them.
+"""Keeps the standard library and labrpc in memory, so that a child that may not open files can still import them.
 
     files of the standard library, labrpc and its packages --install()--> bytes in the fork server --fork--> import
 
-Compiled modules (C) cannot be loaded from memory, so those of the standard library are imported at once.
+C extensions cannot be loaded from memory, so those of the standard library are imported in advance.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _LEFT_OUT = {
 _COMPILED_LEFT_OUT = ("_curses", "_dbm", "_gdbm", "_test", "_tkinter", "_xx", "nis", "readline", "xx")
 
 _HEADER = struct.Struct("<4sIII")
-"""How a .pyc file begins: magic number, flags, and the source's time and size."""
+"""The header of a .pyc file: magic number, flags, and the source's modification time and size."""
 _UNCHECKED_HASH = 1
 
 
@@ -58,7 +58,7 @@ def install() -> None:
 
 
 def _modules_below(folder: Path, prefix: str) -> Iterator[tuple[str, _File]]:
-    """Each module below `folder`, by its full name."""
+    """Yields the full name and the file of each module below `folder`."""
     for place, folders, names in os.walk(folder):
         folders[:] = [name for name in folders if name not in _LEFT_OUT and name.isidentifier()]
         for name in names:
@@ -69,7 +69,7 @@ def _modules_below(folder: Path, prefix: str) -> Iterator[tuple[str, _File]]:
 
 
 def _read(path: Path) -> _File:
-    """The compiled file of a module if it is up to date, else its source."""
+    """Reads a module's .pyc file if it is up to date, and otherwise its source."""
     with contextlib.suppress(OSError, struct.error):
         compiled, source = Path(importlib.util.cache_from_source(path)).read_bytes(), path.stat()
         magic, flags, time, size = _HEADER.unpack_from(compiled)

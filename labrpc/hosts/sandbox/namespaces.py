@@ -25,7 +25,7 @@ _READ_ONLY, _NO_SETUID, _NO_DEVICES, _NO_EXEC, _RECURSIVE, _PRIVATE = 1, 2, 4, 8
 
 
 def fork() -> int:
-    """As `os.fork`; the child is in new namespaces of all kinds.
+    """Like `os.fork`, but puts the child in new namespaces of all kinds.
 
     Raises:
         OSError: the kernel refuses.

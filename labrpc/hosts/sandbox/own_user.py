@@ -1,7 +1,7 @@
-"""Gives a child of root an ordinary user of its own, and an empty folder in place of the file system.
+"""Switches a child that runs as root to an unprivileged user of its own, with an empty folder as its file system.
 
-Docker's default privileges suffice for this. Without them a child keeps its user, and only the list of system calls
-keeps it from files and processes.
+Docker's default privileges suffice for this. Without them a child keeps its user, and only the system call filter
+keeps it away from files and processes.
 """
 
 from __future__ import annotations
@@ -16,16 +16,16 @@ from labrpc.hosts.sandbox.libc import call
 __all__ = ["is_available", "take"]
 
 _FIRST, _COUNT = 61184, 4336
-"""User IDs that no account has: systemd gives them to services while they run. Containers map them too."""
+"""A range of user IDs that no account has, since systemd reserves it for dynamic users. Containers map it too."""
 
 _PR_SET_PDEATHSIG = 1
 
 
 def take() -> None:
-    """Called in a child: from now on it is another user, and sees no file by any name.
+    """Switches the calling child process to an unused user ID, and chroots it into an empty folder.
 
     Raises:
-        OSError: this process may not do that. It may have done some of it.
+        OSError: this process lacks the privileges. Some of the steps may already have taken effect.
     """
     folder = tempfile.mkdtemp()
     os.chdir(folder)
@@ -35,11 +35,11 @@ def take() -> None:
     os.setgroups([])
     os.setresgid(number, number, number)
     os.setresuid(number, number, number)
-    call("prctl", _PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)  # the kernel forgets it when the user changes
+    call("prctl", _PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)  # the kernel clears this setting when the user changes
 
 
 def is_available() -> bool:
-    """Tries `take` in a child, and whether this process may still end that child."""
+    """Whether `take` works in a child, and this process may still kill that child afterwards. Forks to find out."""
     if sys.platform != "linux":
         return False
     pid = os.fork()

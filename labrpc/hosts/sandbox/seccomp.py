@@ -1,6 +1,6 @@
-"""The system calls that a child may make: for reading, computing and its socket. All others fail with EPERM.
+"""A seccomp filter that lets a child read, compute and use its socket. All other system calls fail with EPERM.
 
-The list names what is allowed, so the system calls of future kernels are refused too. A child cannot make a process, a
+The filter is an allowlist, so the system calls of future kernels are refused too. A child cannot make a process, a
 thread, a socket or a namespace. It cannot execute a file, and it cannot signal or trace another process, read its
 memory or change its limits.
 """
@@ -42,13 +42,13 @@ _CHECKED = (
     ("fcntl 72 25", 1, (0, 1, 2, 3, 4, 1030)),  # F_DUPFD, F_GETFD, F_SETFD, F_GETFL, F_SETFL, F_DUPFD_CLOEXEC
     ("ioctl 16 29", 1, (0x5401, 0x5413, 0x5421, 0x5450, 0x5451)),  # TCGETS, TIOCGWINSZ, FIONBIO, FIONCLEX, FIOCLEX
 )
-"""Calls that are allowed for some values of one argument: its place, and the values.
+"""System calls that are allowed only for some values of one argument, as (call, argument's index, allowed values).
 
-With others, `prlimit64` changes another process's limits, and `fcntl` and `ioctl` have signals sent to it.
+Other values would let `prlimit64` change another process's limits, and `fcntl` and `ioctl` send it signals.
 """
 
 _MACHINES = {"x86_64": (0, 0xC000003E), "aarch64": (1, 0xC00000B7)}
-"""Machine -> its column above, and what the kernel calls it."""
+"""For each architecture: its column of numbers in the tables above, and its AUDIT_ARCH constant."""
 
 _LOAD, _EQUAL, _AT_LEAST, _RETURN = 0x20, 0x15, 0x35, 0x06
 _NUMBER_AT, _MACHINE_AT, _ARGUMENTS_AT = 0, 4, 16
@@ -63,7 +63,7 @@ class _Program(ctypes.Structure):
 
 
 def unavailable() -> str:
-    """Why there is no such list for this machine; "" if there is one."""
+    """Returns why this machine cannot use the filter, or "" if it can."""
     if sys.platform != "linux":
         return f"there is no seccomp on {sys.platform}"
     if platform.machine() not in _MACHINES:
@@ -81,7 +81,7 @@ def refuse_the_rest(*, has_files: bool) -> None:
     """Permanently restricts this process to the system calls listed above.
 
     Args:
-        has_files: whether it may open and change files. Only for a process that sees no files of others.
+        has_files: whether it may open and change files. Safe only if it cannot see other processes' files.
 
     Raises:
         OSError: the kernel refuses.

@@ -1,4 +1,4 @@
-"""Finds what a project imports. A host executes its own copy of each Python module, installed or standard."""
+"""Finds the modules that a project imports. A host executes its own copy of most pure Python modules."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ _ONLY_COMPUTE = (
 
 
 class Libraries:
-    """The libraries of one incarnation."""
+    """Finds and loads the standard and installed modules of one incarnation."""
 
     def __init__(self, host: Any, project: Project) -> None:
         self._host, self._project = host, project
@@ -47,11 +47,11 @@ class Libraries:
         self.importing: list[str] = []
         """The top-level packages whose import is in progress."""
         self._native: set[str] = set()
-        """Packages that have asked for native code."""
+        """Packages that have tried to import native code."""
         self._shared: set[str] = set()
-        """Those of them that cannot do without it."""
+        """Packages that cannot be imported without native code, so that the host uses the process's copy."""
         self._places = {place for _, place in project.sources}
-        """The project's code and the imported packages, which an editable installation may keep anywhere."""
+        """The paths of the project's code and of imported packages. An editable install may be anywhere."""
         self._places |= {os.path.join(it, name) for it in project.folders for name in ("static", "templates")}
         real_machine.watch()
         adapted.ignore_errors_of_garbage()
@@ -61,7 +61,7 @@ class Libraries:
         return top in _SHARED or full in _SHARED or top in (*_OF_THE_LAB, *self._shared) or self.is_real(full)
 
     def is_real(self, full: str) -> bool:
-        """Whether the project has asked for the module as it is."""
+        """Whether the project has asked for the real, unsimulated module, in `raftlab_imports`."""
         return is_within(full, self._project.imports)
 
     def is_in_package(self, file: str) -> bool:
@@ -79,7 +79,7 @@ class Libraries:
         return spec is not None and (spec.origin or ".py").endswith(".py")
 
     def attempt(self, full: str, importer: str, load: Callable[[], ModuleType]) -> ModuleType:
-        """Imports a package without its native code. If that fails, the host gets the process's copy."""
+        """Calls `load` to import `full` without native code. If that fails, retries with the process's own copy."""
         top, modules = full.partition(".")[0], self._host.loader.modules
         is_outermost = top not in (*self.importing, importer.partition(".")[0])
         self.importing.append(top)
@@ -101,7 +101,7 @@ class Libraries:
                 self._native.discard(top)
 
     def replacement(self, full: str) -> ModuleType | None:
-        """The module, if a project gets it in a special form."""
+        """Returns a stub or an adapted version of module `full`, or None if the module is loaded as usual."""
         top = full.partition(".")[0]
         if top in refused.ABSENT:
             raise ModuleNotFoundError(f"a host has no module {top}: its native code cannot be simulated", name=top)
@@ -159,7 +159,7 @@ class Libraries:
         return spec
 
     def spec_of(self, name: str, location: Any, **options: Any) -> Any:
-        """The host's `spec_from_file_location`."""
+        """Implements `importlib.util.spec_from_file_location` for the host."""
         source = _Source(name, str(location))
         source.execute = self._execute
         return importlib.util.spec_from_file_location(name, location, **{"loader": source, **options})
@@ -181,7 +181,7 @@ class _Source(SourceFileLoader):
 
 @functools.cache
 def _classified(file: str, folders: tuple[str, ...]) -> tuple[str, bool]:
-    """(the file's path, whether it belongs to the project)."""
+    """Returns the path by which to load `file`, and whether the file belongs to the project."""
     path = Path(file).resolve()
     is_own = any(map(path.is_relative_to, folders)) and not real_machine.is_library(file)
     return str(path) if is_own else file, is_own
@@ -194,7 +194,7 @@ def _is_compiled_too(source: str) -> bool:
 
 @functools.lru_cache(maxsize=8192)
 def _search(full: str, path: tuple[str, ...], project: Project) -> tuple[str | None, tuple[str, ...]] | None:
-    """(the module's file, the folders of its submodules)."""
+    """Searches `path` for module `full`. Returns its file and the folders of its submodules, or None."""
     if full in sys.builtin_module_names:
         return "built-in", ()
     name = full.rpartition(".")[2]

@@ -1,4 +1,4 @@
-"""An audit hook that fails the run when a project's host reaches the real machine. It is no security boundary."""
+"""An audit hook that fails the run if a project's host uses the real machine. It is not a security boundary."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _ACTIONS = {
     for event in events.split()
 }
 _TOOLS = ("labrpc.", "tester.", "_pytest", "_pydev", "bdb", "coverage", "pdb", "pydev")
-"""What these modules do, they do for the test and not for the host."""
+"""Modules that act on behalf of the test, not of the host, and so may use the real machine."""
 _READERS = (
     "_frozen_importlib",
     "_sitebuiltins",
@@ -42,7 +42,7 @@ _READERS = (
     "sysconfig",
     "zoneinfo",
 )
-"""Modules that read the installation."""
+"""Modules that may use real files, because they only read the Python installation."""
 _STANDARD = Path(os.__file__).parent
 
 

@@ -1,4 +1,4 @@
-"""The parts of the standard library that are the same on virtual and on real hosts, but differ from Python's own.
+"""Replacements for standard modules that virtual and real hosts have in common.
 
     import sys --Loader--> overlay("sys", host, modules): a new module for this host
 
@@ -39,16 +39,16 @@ Modules = MutableMapping[str, ModuleType]
 """A host's modules by full name: its `sys.modules`."""
 
 Fill = Callable[[Any, Modules, ModuleType], dict[str, Any]]
-"""Returns the contents of the module, which is its last argument."""
+"""A function that builds a replaced module: it takes (host, modules, new module) and returns the module's contents."""
 
 
 def _atexit(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """`atexit` never calls anything: a host ends as if its power failed."""
+    """Returns an `atexit` that never calls its callbacks, because a host ends as if its power failed."""
     return {"register": lambda function, *args, **kwargs: function, "unregister": lambda function: None}
 
 
 def _idle(name: str, *functions: str) -> Fill:
-    """Module `name` with its constants, and with `functions` that do nothing: they would affect the whole process."""
+    """Stubs module `name`. It keeps its constants, but `functions` do nothing: they would affect the whole process."""
 
     def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
         real = vars(importlib.import_module(name))
@@ -61,7 +61,7 @@ def _idle(name: str, *functions: str) -> Fill:
 
 
 def _only(name: str, advice: str, **contents: Any) -> Fill:
-    """Module `name` with nothing but `contents`."""
+    """Stubs module `name` with only `contents`. Any other attribute raises an error that includes `advice`."""
     return lambda host, modules, module: {**contents, "__getattr__": os_and_sys.advising(name, {}, advice)}
 
 
@@ -74,7 +74,7 @@ def _shelve(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, A
 
 
 def _ctypes(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """The types of `ctypes`, without anything that loads a library."""
+    """Returns the types of `ctypes`, without anything that loads a library."""
     real = vars(importlib.import_module("ctypes"))
     types = {
         name: real[name] for name in real if name.startswith("c_") or name.endswith(("Structure", "Union", "sizeof"))
@@ -92,7 +92,7 @@ def _importlib(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str
 
 
 def _metadata(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """`importlib.metadata` for a host. An entry point loads the host's own copy of its module."""
+    """Returns a host's `importlib.metadata`, in which an entry point loads the host's own copy of its module."""
     real = importlib.import_module("importlib.metadata")
 
     def own(point: Any) -> Any:
@@ -119,13 +119,13 @@ class WeakSet(weakref.WeakSet[Any]):
 
 
 def _typing_extensions(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
-    """The host's `typing`, with those names of newer versions that have no effect at run time."""
+    """Returns the contents of `typing`, plus stubs for the names of newer versions that have no effect at run time."""
     newer = {"override": lambda method: method, "deprecated": lambda *args, **kwargs: lambda thing: thing}
     return {"TypeIs": typing.TypeGuard, "ReadOnly": typing.Required, **vars(typing), **newer}
 
 
 def _no_pool(name: str) -> Fill:
-    """A submodule of `concurrent.futures` whose executor `name` refuses to be made.
+    """Stubs a submodule of `concurrent.futures`. Creating its executor class, `name`, raises `UsageError`.
 
     The package imports these submodules by itself, so the import must succeed.
     """
@@ -139,7 +139,7 @@ def _no_pool(name: str) -> Fill:
 
 
 def _missing(reason: str) -> Fill:
-    """A module that the standard library can do without."""
+    """Makes a module's import fail with `reason`. This is for modules that the standard library can do without."""
 
     def fill(host: CodeHost, modules: Modules, module: ModuleType) -> dict[str, Any]:
         raise ImportError(reason)
@@ -188,7 +188,10 @@ _FILLS: dict[str, Fill] = {
 
 
 def overlay(name: str, host: CodeHost, modules: Modules, fills: Mapping[str, Fill]) -> ModuleType | None:
-    """A new module `name` for `host`; None if Python's own will do. `fills` are those of the host's clock."""
+    """Builds the replacement of module `name` for `host`. Returns None if the module is not replaced.
+
+    `fills` builds the modules that depend on the host's clock, and takes precedence.
+    """
     fill = fills.get(name) or _FILLS.get(name)
     if fill is None:
         return None

@@ -14,7 +14,6 @@ __all__ = ["builtins_for", "pdb_namespace"]
 
 
 def builtins_for(host: CodeHost) -> dict[str, object]:
-    """The builtin `breakpoint` on `host`."""
 
     def host_breakpoint(*args: Any, **kwargs: Any) -> None:
         chosen = os.environ.get("PYTHONBREAKPOINT")  # Python's own setting: another debugger, or none
@@ -26,7 +25,6 @@ def builtins_for(host: CodeHost) -> dict[str, object]:
 
 
 def pdb_namespace(host: CodeHost) -> dict[str, Any]:
-    """The contents of a host's `pdb`."""
 
     def set_trace(*args: Any, **kwargs: Any) -> None:
         if not host.stop_for_debugger(_getframe(1)):

@@ -1,6 +1,7 @@
-"""CPython's buffered streams, with a lock that knows simulated threads.
+"""CPython's buffered streams, with an extra lock that works for simulated threads.
 
-Their own lock takes all threads of a virtual host for one, and fails if a second one comes while the first waits.
+To CPython's own lock, all threads of a virtual host are one thread. So it raises an error if a second thread enters a
+stream while the first is blocked in it.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ _WRITES = ("flush", "seek", "truncate", "write", "close")
 
 
 def _locked(method: Callable[..., Any], lock: str) -> Callable[..., Any]:
-    """`method` under a lock that takes no time. That is a list of threads, whose first one holds it."""
+    """Wraps `method` in a lock that takes no virtual time. The lock is a queue of threads, and the first holds it."""
 
     def call(self: Any, /, *args: Any) -> Any:
         host: Any = context.here()
@@ -31,7 +32,7 @@ def _locked(method: Callable[..., Any], lock: str) -> Callable[..., Any]:
             while queue[0] is not thread:
                 host.park(None, f"waits for a buffered file that thread {queue[0].name} uses")
             return method(self, *args)
-        except BlockingIOError as error:  # CPython takes its number from the last real system call
+        except BlockingIOError as error:  # CPython takes the errno from the last real system call
             error.errno, error.args = errno.EAGAIN, (errno.EAGAIN, *error.args[1:])
             raise
         finally:

@@ -31,7 +31,7 @@ def flock(fd: Any, operation: int, /) -> None:
 
 
 def lockf(fd: Any, cmd: int, len: int = 0, start: int = 0, whence: int = 0, /) -> None:
-    """Such a lock belongs to a process. A host has only one, so the lock is always granted."""
+    """Grants the lock at once. Such a lock only excludes other processes, and a host has just one."""
     file = _file(fd)
     if cmd & ~LOCK_NB not in _KINDS:
         raise ValueError("unrecognized lockf argument")
@@ -58,6 +58,5 @@ def fcntl(fd: Any, cmd: int, arg: Any = 0, /) -> Any:
 
 
 def namespace() -> dict[str, Any]:
-    """The contents of a host's `fcntl`."""
     constants = {name: value for name, value in globals().items() if name.startswith(("LOCK_", "F_", "FD_"))}
     return {**constants, "fcntl": fcntl, "flock": flock, "lockf": lockf}

@@ -38,7 +38,7 @@ __all__ = [
 
 _EXECUTED = ("bz2", "configparser", "dbm.dumb", "genericpath", "glob", "lzma", "os", "pathlib", "posixpath", "shutil")
 _MISSING = ("_winapi", "fcntl", "nt", "tarfile", "zipfile")
-"""Modules that are hidden from `_EXECUTED`, because they would reach the real system."""
+"""Modules that those in `_EXECUTED` cannot import, because they would reach the real system."""
 
 _PURE = ("error", "fspath", "stat_result", "statvfs_result", "strerror", "terminal_size", "uname_result")
 _SYSTEM = {
@@ -53,37 +53,35 @@ _SYSTEM = {
 
 _modules: dict[str, ModuleType] = {}
 _mu = threading.RLock()
-"""Real hosts import on threads of their own."""
+"""Guards `_modules`, because real hosts import on threads of their own."""
 
 
 def namespace(name: str) -> dict[str, Any]:
-    """The contents of a host's module `name`."""
     hidden = ("__builtins__", "__name__", "__path__")
     return {key: value for key, value in vars(_module(name)).items() if key not in hidden}
 
 
 @functools.cache
 def path_namespace() -> dict[str, Any]:
-    """The contents of a host's `os.path`. On Windows it can also take apart a real path, such as `__file__`."""
+    """Returns the contents of a host's `os.path`. On Windows it can also split a real path, such as `__file__`."""
     contents = {name: value for name, value in namespace("posixpath").items() if not isinstance(value, ModuleType)}
     return contents | {name: getattr(os.path, name) for name in ("basename", "dirname", "split") if os.name == "nt"}
 
 
 def io_namespace() -> dict[str, Any]:
-    """The contents of a host's `io`."""
     public = {name: value for name, value in vars(io).items() if not name.startswith("_")}
     own = {"FileIO": files.FileIO, "open": staticmethod(files.open), "open_code": lambda path: files.open(path, "rb")}
     return {**public, **own, **BUFFERS, "__all__": [name for name in io.__all__ if name in public]}
 
 
 def tempfile_namespace(module: ModuleType) -> dict[str, Any]:
-    """Executes `tempfile` in a host's `module`, since it has state. Its names are numbered, and so need no seed."""
+    """Executes `tempfile` anew in a host's `module`, since it has state. File names come from a counter, not a seed."""
     python_internals.isolate_tempfile(_execute("tempfile", module), map("{:08x}".format, itertools.count()), _finalize)
     return vars(module)
 
 
 def dbm_namespace() -> dict[str, Any]:
-    """The contents of a host's `dbm`, which has only the kind of database that is written in Python."""
+    """Returns the contents of a host's `dbm`, which supports only the pure Python backend `dbm.dumb`."""
     dumb = _module("dbm.dumb")
     return {
         "__path__": [],
@@ -109,7 +107,7 @@ def warm() -> None:
 
 def _finalize(*args: Any, **options: Any) -> Any:
     finalizer: Any = weakref.finalize(*args, **options)
-    finalizer.atexit = False  # no host runs then
+    finalizer.atexit = False  # no host is running when Python exits
     return finalizer
 
 
@@ -173,7 +171,7 @@ def _execute(name: str, module: ModuleType) -> ModuleType:
 
 @functools.cache
 def _code(name: str) -> tuple[Any, bool]:
-    """The code of a module, and whether it is a package or a part of one."""
+    """Returns the code of module `name`, and whether it is a package or a part of one."""
     spec: Any = importlib.util.find_spec(name)
     return spec.loader.get_code(name), bool(spec.parent)
 

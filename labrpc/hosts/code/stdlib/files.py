@@ -2,8 +2,8 @@
 
     open("log", "a") --> TextIOWrapper --> BufferedWriter --> FileIO --system calls--> Folder
 
-The buffers are Python's own, so a crash loses what is in them. In a folder that does not survive, as in the graded
-parts, nothing is buffered: a failure keeps a copy of those files, up to the last line.
+The buffers are Python's own, so a crash loses what is in them. If the folder does not survive crashes, as in the graded
+parts, nothing is buffered, so that the copies of its files that are kept after a failure are complete.
 """
 
 from __future__ import annotations
@@ -37,12 +37,12 @@ from labrpc.storage.file_system.open_files import FileDescription, failure
 __all__ = ["FileIO", "current_folder", "is_collecting", "is_running", "on_host", "open"]
 
 _BUFFER_SIZE = 8192
-"""The same on every version of Python."""
+"""A fixed size, because Python's default differs between versions."""
 _FLAGS = {"r": 0, "w": O_CREAT | O_TRUNC, "a": O_CREAT | O_APPEND, "x": O_CREAT | O_EXCL}
 
 
 class _Collector(threading.local):
-    """Knows whether this thread is collecting garbage. A finalizer then runs on no host, or on a foreign one."""
+    """Tracks whether this thread is collecting garbage. Finalizers then run outside any host, or on the wrong one."""
 
     is_at_work = False
     nowhere: Folder | None = None
@@ -60,7 +60,7 @@ def _watch_collector() -> None:
 
 
 class _Nowhere(Folder):
-    """The folder of finalizers that the garbage collector calls. What they do is not part of a run."""
+    """A throwaway folder for finalizers that the garbage collector calls, so that they cannot affect a run."""
 
     def __init__(self) -> None:
         super().__init__(self, b"")  # type: ignore[arg-type]
@@ -72,7 +72,7 @@ class _Nowhere(Folder):
 
 
 def current_folder(what: str) -> Folder:
-    """The folder of the host whose code calls the function `what`."""
+    """Returns the running host's folder. `what` names the calling function, for the error if no host is running."""
     if _collector.is_at_work:
         _collector.nowhere = _collector.nowhere or _Nowhere()
         return _collector.nowhere
@@ -85,7 +85,7 @@ def current_folder(what: str) -> Folder:
 
 
 def is_collecting() -> bool:
-    """Whether the garbage collector is the caller. Only collections after the first call of this are noticed."""
+    """Whether this thread is collecting garbage. Collections are tracked only from the first call on."""
     _watch_collector()
     return _collector.is_at_work
 
@@ -96,7 +96,7 @@ def is_running(folder: Folder) -> bool:
 
 
 def on_host(name: str) -> Callable[..., Any]:
-    """The system call `name` of the running host, as a function. Like a built-in one, it never becomes a method."""
+    """Returns a function that makes system call `name` on the running host. Like a builtin, it never binds `self`."""
 
     def call(*args: Any, **options: Any) -> Any:
         folder = current_folder(name)
@@ -111,8 +111,6 @@ _close, _ftruncate, _read = map(on_host, ("close", "ftruncate", "read"))
 
 
 class FileIO(io.RawIOBase):
-    """See the standard library's `io.FileIO`."""
-
     __module__ = "_io"
     _closefd, _fd = False, -1
     _blksize = 4096
@@ -246,7 +244,7 @@ def open(
     closefd: bool = True,
     opener: Any = None,
 ) -> Any:
-    """See the built-in `open`. Text is in UTF-8 and has the line ends of Linux, unless the caller names others."""
+    """See the built-in `open`. By default, text is UTF-8 with Linux line endings on every platform."""
     letters = set(mode)
     if len(letters) < len(mode) or not letters.issubset("rwaxbt+") or ("b" in mode and "t" in mode):
         raise ValueError(f"invalid mode: {mode!r}")

@@ -21,7 +21,7 @@ struct_group = namedtuple("struct_group", "gr_name gr_passwd gr_gid gr_mem")
 
 
 class _Variables(UserDict[bytes, bytes]):
-    """The variables of the running host. A solution of the lab gets the real ones, which may turn its logging on."""
+    """The running host's environment. A solution of the lab gets the real one, which may turn its logging on."""
 
     def __init__(self) -> None:
         pass
@@ -41,7 +41,7 @@ class _Variables(UserDict[bytes, bytes]):
 
 
 def _putenv(name: Any, value: Any = b"", /) -> None:
-    """Only checks its arguments: no child process can see the variable."""
+    """Only checks its arguments, since a host has no child process that could see the variable."""
     if not name or b"=" in os.fsencode(name) or b"\0" in os.fsencode(name) + os.fsencode(value):
         raise ValueError("illegal environment variable name or value")
 

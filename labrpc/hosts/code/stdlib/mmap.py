@@ -1,8 +1,8 @@
 """`mmap` on a host.
 
-A mapping is a `bytearray` with a copy of its part of the file, so `struct` and `memoryview` work on it. What its
-methods store is written to the file at once. What code stores through its buffer is found by comparing, before the
-host's next effect. So no other host can tell it from a store that reaches the kernel at once.
+A mapping is a `bytearray` with a copy of its part of the file, so `struct` and `memoryview` work on it. Writes through
+its methods reach the file at once. Writes through its buffer are found by comparing it with the file before the host's
+next effect. So to other hosts, every write appears to reach the kernel at once.
 """
 
 from __future__ import annotations
@@ -31,8 +31,6 @@ _numbers = itertools.count()
 
 
 class mmap(bytearray):
-    """See the standard library's `mmap.mmap`."""
-
     __module__ = "mmap"
     __eq__, __ne__, __repr__, __str__ = object.__eq__, object.__ne__, object.__repr__, object.__str__
     __hash__ = object.__hash__  # type: ignore[assignment]
@@ -140,7 +138,7 @@ class mmap(bytearray):
                 self._load(self._inode, self._offset + old, newsize - old)
 
     def flush(self, offset: int = 0, size: int | None = None, /) -> None:
-        """Syncs the whole file, whatever part is named."""
+        """Syncs the whole file, regardless of `offset` and `size`."""
         self._check()
         if offset < 0 or not 0 <= (size or 0) <= len(self) - offset:
             raise ValueError("flush values out of range")
@@ -206,14 +204,14 @@ class mmap(bytearray):
             raise TypeError("mmap can't modify a readonly memory map.")
 
     def _write_through(self, begin: int, end: int) -> None:
-        """Writes these bytes of the mapping to the file, as far as the file reaches."""
+        """Copies bytes `begin` to `end` of the mapping to the file, but not beyond the end of the file."""
         if self._fd >= 0 and not self._is_private and is_running(self._folder):
             end = min(end, len(self._inode.data) - self._offset)
             if begin < end:
                 self._folder.store(self._inode, self._offset + begin, self[begin:end])
 
     def _store(self) -> None:
-        """Writes all changes to the file at once. Their order is unknown, so no crash may come between them."""
+        """Copies all changes to the file in one write. Their order is unknown, so no crash may come between them."""
         if self._fd < 0 or self._is_private or not self._is_writable:
             return
         data, offset = self._inode.data, self._offset
@@ -230,6 +228,5 @@ class mmap(bytearray):
 
 
 def namespace() -> dict[str, Any]:
-    """The contents of a host's `mmap`."""
     constants = {name: value for name, value in globals().items() if name.isupper() and name != "SECTOR"}
     return {**constants, "mmap": mmap, "error": OSError}

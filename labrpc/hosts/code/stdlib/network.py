@@ -22,7 +22,7 @@ _PURE = """
 
 
 def socket_constants() -> dict[str, Any]:
-    """The constants, types and pure functions of `socket`."""
+    """Returns the constants, types and pure functions of `socket`."""
     import socket
 
     constants = {name: value for name, value in vars(socket).items() if name.isupper() and isinstance(value, int)}
@@ -41,7 +41,7 @@ def refusing(advice: str) -> type:
 
 
 def subprocess_namespace() -> dict[str, Any]:
-    """What `asyncio` gets for `subprocess`."""
+    """Returns a stub of `subprocess` with just enough for `asyncio` to be imported."""
     popen = refusing("a server is one process; use threading")
     return {"PIPE": -1, "STDOUT": -2, "DEVNULL": -3, "Popen": popen}
 
@@ -55,12 +55,12 @@ def _adapt_tasks(host: Any, module: ModuleType) -> None:
 
 
 def _note_loops(host: CodeHost, module: ModuleType) -> None:
-    """Keeps the loops that have run in `host.stdlib`, for `labrpc.hosts.coroutines`."""
+    """Records each event loop that starts in `host.stdlib["loops"]`, where `labrpc.hosts.coroutines` finds it."""
     python_internals.before_loop_start(module, lambda loop: host.stdlib.setdefault("loops", {}).setdefault(loop))
 
 
 def _adapt_loops(host: Any, module: ModuleType) -> None:
-    """Notifies the host of each iteration of a loop, and its observer of callbacks that come from other threads."""
+    """Hooks `asyncio` to report each loop iteration to the host, and callbacks from other threads to the observer."""
     python_internals.before_loop_turn(module, host.begin_loop_turn)
     if (observer := getattr(host, "observer", None)) is None:
         return
@@ -79,6 +79,6 @@ AFTER_IMPORT: dict[str, Callable[[Any, ModuleType], None]] = {
     "asyncio.base_events": _adapt_loops,
     "asyncio.events": _note_loops,
     "asyncio.tasks": _adapt_tasks,
-    "urllib.request": lambda host, module: vars(module).update(getproxies=dict),  # not those of this machine
+    "urllib.request": lambda host, module: vars(module).update(getproxies=dict),  # ignore the real machine's proxies
 }
-"""Module name -> the function that adapts a host's copy after its import."""
+"""The functions that adapt a host's copy of a module after its import, by module name."""

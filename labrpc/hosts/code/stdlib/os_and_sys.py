@@ -23,7 +23,7 @@ _USE_KILL = "a server ends when the test stops or crashes it"
 
 
 def advising(module: str, advice: Mapping[str, str], default: str) -> Callable[[str], NoReturn]:
-    """A `__getattr__` for `module`. For each name that the module lacks, its error says what to use instead."""
+    """Returns a `__getattr__` for `module` that raises `AttributeError` with advice on what to use instead."""
 
     def missing(name: str) -> NoReturn:
         if name.startswith("__"):
@@ -39,7 +39,7 @@ _OF_PROCESSES = (
     "execl", "execle", "execlp", "execlpe", "execv", "execve", "execvp", "execvpe", "killpg", "popen", "setsid",
     "spawnl", "spawnv", "system", "wait", "waitid", "waitpid",
 )  # fmt: skip
-"""A project may import these, and is refused when it calls one. `fork` is missing, since libraries look for it."""
+"""A project may import these, but calling one raises. `fork` is left out, since libraries test whether it exists."""
 _OS_ADVICE = {
     **dict.fromkeys((*_OF_PROCESSES, "fork", "forkpty", "posix_spawn", "register_at_fork"), _USE_THREADS),
     **dict.fromkeys(("_exit", "abort", "kill", "killpg"), _USE_KILL),
@@ -49,7 +49,7 @@ _SIGKILL = 9
 
 
 def _process_id(host: CodeHost) -> int:
-    """A process ID that differs between servers and between incarnations, but is the same in every run."""
+    """Returns a process ID that differs between servers and between incarnations, but is the same in every run."""
     return 2 + zlib.crc32(f"{host.name}/{host.settings.incarnation}".encode()) % 30_000
 
 
@@ -58,12 +58,12 @@ def _refuse(name: str, *args: object, **options: object) -> NoReturn:
 
 
 def _pidfd_open(pid: int, flags: int = 0) -> NoReturn:
-    """Fails as on an old kernel. Libraries that miss the function turn to ctypes."""
+    """Fails with ENOSYS, as on an old kernel. If the function were missing, libraries would fall back to ctypes."""
     raise failure(errno.ENOSYS, hint=_USE_THREADS)
 
 
 def _kill(host: Any, process: int, signal: int, /) -> None:
-    """A host has no other process, so the number in an old pid file is never alive."""
+    """Implements `os.kill`. A host has no other process, so a pid from an old pid file is never found."""
     if process > 1 and process != _process_id(host):
         raise failure(errno.ESRCH)
     if signal == _SIGKILL:
@@ -74,7 +74,7 @@ def _kill(host: Any, process: int, signal: int, /) -> None:
 
 @functools.cache
 def _shared_os() -> dict[str, Any]:
-    """CPython's `os` without the modules that it imports, and without what needs a further process."""
+    """Returns the contents of `os`, without the modules that it imports and the functions that hosts may not use."""
     whole = file_modules.namespace("os").items()
     return {name: value for name, value in whole if name not in _OS_ADVICE and not isinstance(value, ModuleType)}
 
@@ -86,7 +86,7 @@ def os_namespace(
     sched_yield: Callable[[], None],
     urandom: Callable[[int], bytes],
 ) -> dict[str, Any]:
-    """The contents of a host's `os`. Adds `os.path` to the host's `modules`."""
+    """Returns the contents of a host's `os`, and adds `os.path` to the host's `modules`."""
     modules["os.path"] = path = modules.setdefault("posixpath", ModuleType("posixpath"))
     vars(path).update(file_modules.path_namespace())
     process = _process_id(host)
@@ -128,7 +128,7 @@ _SYS_ADVICE = {
 
 
 def sys_namespace(host: CodeHost, modules: MutableMapping[str, ModuleType], module: ModuleType) -> dict[str, Any]:
-    """The contents of `module`, the host's own `sys`; `modules` are the host's modules by full name."""
+    """Returns the contents of `module`, which is the host's own `sys`. `modules` becomes its `sys.modules`."""
     host.stdlib["sys"] = module
     contents: dict[str, Any] = {name: getattr(real_sys, name) for name in _SYS_NAMES if hasattr(real_sys, name)}
 

@@ -1,6 +1,6 @@
 """`pickle` on a host: Python's own, except that it finds the classes of the code under test in the host's modules.
 
-Only hosts unpickle. To the tester these are bytes like any others.
+Only hosts unpickle. The tester treats a pickle as opaque bytes.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from labrpc.hosts.code.host_interface import CodeHost, current_host
 __all__ = ["namespace"]
 
 _PROTOCOL = 4
-"""The default in every version of Python, so that runs are the same."""
+"""The default protocol on hosts. It is fixed so that runs are the same on every version of Python."""
 
 
 def _own(module: str, name: str) -> Any:
@@ -25,13 +25,14 @@ def _own(module: str, name: str) -> Any:
 
 
 class Pickler(pickle.Pickler):
-    """See the standard library's `pickle.Pickler`."""
-
     def __init__(self, file: Any, protocol: int | None = None, **options: Any) -> None:
         super().__init__(file, _PROTOCOL if protocol is None else protocol, **options)
 
     def __init_subclass__(cls) -> None:
-        """A subclass such as cloudpickle's leaves to Python what it can import, but Python cannot see a host's code."""
+        """Makes the `reducer_override` of a subclass, such as cloudpickle's, fall back to this class's.
+
+        It would otherwise leave importable classes to Python, which cannot see a host's modules.
+        """
         if (first := vars(cls).get("reducer_override")) is not None:
 
             def reducer_override(self: Pickler, obj: Any) -> Any:
@@ -41,7 +42,7 @@ class Pickler(pickle.Pickler):
             setattr(cls, "reducer_override", reducer_override)
 
     def dump(self, obj: Any, /) -> None:
-        super().dump(obj)  # called from here, it imports as the lab does
+        super().dump(obj)  # from this frame, pickle's imports use the real `__import__`, not the host's
 
     def reducer_override(self, obj: Any) -> Any:
         if not isinstance(obj, type | FunctionType) or not current_host().loader.has_own(obj.__module__):
@@ -54,8 +55,6 @@ class Pickler(pickle.Pickler):
 
 
 class Unpickler(pickle.Unpickler):
-    """See the standard library's `pickle.Unpickler`."""
-
     def find_class(self, module: str, name: str, /) -> Any:
         return _own(module, name) if current_host().loader.has_own(module) else super().find_class(module, name)
 
@@ -83,11 +82,10 @@ def dumps(obj: Any, protocol: int | None = None, **options: Any) -> bytes:
 
 
 def namespace(host: CodeHost) -> dict[str, Any]:
-    """The contents of a host's `pickle`."""
     host.registry.intern_keys()
     public = {name: getattr(pickle, name) for name in pickle.__all__}
     own = {each.__name__: each for each in (Pickler, Unpickler, dump, dumps, load, loads)}
-    in_python = python_internals.python_unpickler()  # programs change its table to read old pickles
+    in_python = python_internals.python_unpickler()  # programs patch its dispatch table to read old pickles
     changeable = type("_Unpickler", (in_python,), {"dispatch": dict(in_python.dispatch), "find_class": _find_class})
     private = {
         "_Unpickler": changeable,

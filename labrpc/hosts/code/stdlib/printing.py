@@ -22,7 +22,7 @@ _read, _write = map(on_host, ("read", "write"))
 
 
 class _Standard(io.RawIOBase):
-    """The bytes of the standard stream `fd`. Unless that is redirected, each written line becomes a line of output."""
+    """The raw standard stream `fd` of a host. Unless it is redirected, each written line goes to the host's output."""
 
     def __init__(self, host: Any, fd: int) -> None:
         self._host, self._fd, self._line = host, fd, b""
@@ -45,7 +45,7 @@ class _Standard(io.RawIOBase):
 
     def readinto(self, buffer: Any, /) -> int | None:
         try:
-            data = _read(self._fd, 1)  # no further, so that `select` sees the next line
+            data = _read(self._fd, 1)  # do not read ahead, so that `select` sees the next line
         except BlockingIOError:
             return None
         buffer[: len(data)] = data
@@ -53,7 +53,7 @@ class _Standard(io.RawIOBase):
 
     def write(self, data: Any, /) -> int:
         host, folder = self._host, self._host.used_folder
-        if host.ended and host.current is not None:  # without a thread, it is a __del__ while the host is cleared away
+        if host.ended and host.current is not None:  # with no thread, the caller is a __del__ during the host's cleanup
             raise HostEnded
         if folder is not None and folder.is_redirected(self._fd) and is_running(folder):
             return int(_write(self._fd, data))
@@ -83,11 +83,11 @@ def _stream(fd: int, host: CodeHost) -> Any:
 
 
 stdin, stdout, stderr = (functools.partial(_stream, fd) for fd in range(3))
-"""Each returns that stream of a host."""
+"""Functions that take a host and return its standard stream."""
 
 
 def builtins_for(host: CodeHost) -> dict[str, object]:
-    """`print` and `input` on the standard streams of `host`."""
+    """Returns versions of `print` and `input` that use the standard streams of `host`."""
 
     def host_input(prompt: object = "", /) -> str:
         line: str = host.loader.import_module("sys").stdin.readline()
@@ -115,14 +115,14 @@ _FILE_POSITIONS = {"print_exc": 1, "print_exception": 4, "print_last": 1, "print
 
 
 def traceback_namespace() -> dict[str, Any]:
-    """The contents of a host's `traceback`. Its functions print to the host's standard error."""
+    """Returns the contents of a host's `traceback`, whose functions print to the host's standard error."""
     public = {name: value for name, value in vars(real_traceback).items() if not name.startswith("_")}
     printing = {name: _printing(getattr(real_traceback, name), position) for name, position in _FILE_POSITIONS.items()}
     return {**public, "__all__": list(real_traceback.__all__), **printing, "print_stack": _print_stack}
 
 
 def _printing(function: Callable[..., None], position: int) -> Callable[..., None]:
-    """`function` with the host's standard error as the default for `file`, its argument number `position`."""
+    """Wraps `function` so that its `file` argument, at index `position`, defaults to the host's standard error."""
 
     def printing(*args: Any, **kwargs: Any) -> None:
         before, after = args[:position], args[position + 1 :]

@@ -1,6 +1,6 @@
 """`sqlite3` on a host: its own instance of CPython's module, whose connections use the VFS of `sqlite_vfs`.
 
-SQLite and CPython take all simulated threads for one, so `_Guard` does their locking and checking.
+To SQLite and CPython, all simulated threads are one thread. So `_Guard` does the locking and the same-thread check.
 """
 
 # mypy: disable-error-code="misc, name-defined, valid-type"
@@ -27,11 +27,10 @@ __all__ = ["namespace"]
 _OPTIONS = "timeout", "detect_types", "isolation_level", "check_same_thread", "factory", "cached_statements", "uri"
 _SPECIAL = "__enter__", "__exit__", "__next__", "__len__", "__getitem__", "__setitem__"
 _POLL_INSTRUCTIONS = 1_000_000
-"""A query returns to Python this often, so that signal handlers run."""
+"""A query calls back into Python after this many SQLite instructions, so that signal handlers can run."""
 
 
 def namespace(host: Any) -> dict[str, Any]:
-    """The contents of a host's `sqlite3`, `sqlite3.dbapi2` and `_sqlite3`."""
     if "sqlite" not in host.stdlib:
         spec, code = _sources()
         native = importlib.util.module_from_spec(spec)  # with its own adapters and converters
@@ -100,7 +99,7 @@ def _in_memory(native: Any, reason: str) -> list[type]:
 
 
 class _Guard:
-    """Lets one thread at a time into a connection."""
+    """Lets only one thread at a time use a connection, and enforces `check_same_thread`."""
 
     def __init__(self, vfs: Any, native: Any, lock: Any, *, checks_thread: bool) -> None:
         self._vfs, self._native, self._lock = vfs, native, lock
@@ -134,7 +133,7 @@ class _Guard:
                     raise error or HostEnded
 
     def drop(self, garbage: object, close: Callable[[Any], None]) -> None:
-        """Freeing a cursor resets its statement, which must wait while a thread is inside the connection."""
+        """Closes a discarded cursor or blob. If a thread is using the connection, keeps it alive until that is done."""
         if self._depth or self._is_dropping:
             self._dropped.append(garbage)
             return
@@ -145,7 +144,7 @@ class _Guard:
 
 
 def _guarded(real: type, find: Callable[[Any], tuple[_Guard, Any]], *bases: type) -> Any:
-    """A class with the methods of `real`. `find` returns the guard and the real object of an instance."""
+    """Returns a class whose methods call those of `real` through a guard. `find(self)` returns (guard, real object)."""
 
     def guarded(method: Any) -> Any:
         def call(self: Any, /, *args: Any, **options: Any) -> Any:
@@ -164,7 +163,7 @@ def _refuse_vfs(host: Any) -> NoReturn:
 
 
 def _uri(host: Any, database: Any, is_uri: bool) -> str:
-    """The URI of `database`, ready for a further parameter."""
+    """Returns the URI of `database`, ending in `?` or `&` so that a parameter can be appended."""
     if not (is_uri and os.fsdecode(database).startswith("file:")):
         if b"\0" in (path := os.fsencode(database)):
             raise ValueError("embedded null byte")
@@ -216,7 +215,7 @@ def _on_disk(host: Any, native: Any, vfs: Any) -> list[type]:
         def __init__(self, database: Any, *args: Any, **options: Any) -> None:
             options = _named(args, options)
             uri = f"{_uri(host, database, options.pop('uri', False))}vfs={vfs.name}"
-            if database == ":memory:":  # stored runs number the places of stalls, and have none here
+            if database == ":memory:":  # stored runs count stall points, and have none at this lock
                 lock = getattr(new_lock, "_without_stalls", new_lock)()
             else:
                 lock = lock_of_shared_caches() if "cache=shared" in uri else new_lock()

@@ -1,6 +1,6 @@
-"""SQLite's interface to the operating system (sqlite.org/vfs.html), on a host's disk, clock and randomness.
+"""A SQLite VFS (sqlite.org/vfs.html) that uses a host's disk, clock and randomness.
 
-It syncs and locks as SQLite's own VFS for Unix does. No exception passes through C: a callback returns an I/O error.
+It syncs and locks like SQLite's own VFS for Unix. No exception passes through C: a callback returns an I/O error.
 """
 
 from __future__ import annotations
@@ -35,21 +35,21 @@ _POWERSAFE_OVERWRITE, _SECTOR, _LONGEST_PATH = 0x1000, 4096, 512
 _JULIAN_EPOCH_MS = 210_866_760_000_000
 
 _files: dict[int, _File] = {}
-"""By the address of their `sqlite3_file`. They do not refer to their host, so its connections can be collected."""
+"""The open files, by the address of their `sqlite3_file`. None refers to its host, so connections can be collected."""
 _forever: list[object] = [_files]
-"""What C may use while it closes a connection, which may be as late as Python's exit."""
+"""Objects that are never freed, because SQLite may use them to close a connection as late as Python's exit."""
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_forever))
 
 
 class Vfs:
-    """That of one incarnation. Each has its own, or SQLite would let hosts share caches."""
+    """The VFS of one incarnation. Each needs its own, or SQLite would let hosts share caches."""
 
     def __init__(self, host: Any) -> None:
         self.host, self.folder, self._time = host, host.folder, host.loader.import_module("time")
         self.random = host.streams.stream("sqlite")
         self.thread = host.loader.import_module("threading").get_ident
         self.errors: dict[int, BaseException] = {}
-        """Thread -> what it must raise when it returns from SQLite."""
+        """Exceptions from callbacks, by thread. The thread raises its exception when it returns from SQLite."""
         self._inodes: dict[int, _Inode] = {}
         self._temporary = itertools.count()
         _forever.append(struct := _Struct(2, ctypes.sizeof(c_void_p), _LONGEST_PATH, methods=_VFS_METHODS))
@@ -61,7 +61,7 @@ class Vfs:
         host.stdlib["sqlite_vfs"] = self
 
     def reseed(self) -> None:
-        """SQLite has one random generator for the process. Its next use takes a seed from the running host."""
+        """Resets SQLite's process-wide random generator, so that its next use takes a seed from the running host."""
         _library.sqlite3_randomness(0, None)
 
     def call(self, name: str, *args: Any) -> Any:
@@ -74,7 +74,7 @@ class Vfs:
             fd = self.call("open", path, O_RDWR | (O_CREAT if flags & _CREATE else 0), 0o644)
         except OSError:
             return sqlite3.SQLITE_CANTOPEN
-        # One descriptor for all connections: programs leave theirs to the garbage collector, which seldom runs here.
+        # All connections share one descriptor: programs leave connections to the garbage collector, which seldom runs.
         inode = self._inodes.setdefault(number := self.call("fstat", fd).st_ino, _Inode(number, fd))
         if inode.fd != fd:
             self.call("close", fd)
@@ -126,7 +126,7 @@ class Vfs:
 
 
 class _Inode:
-    """What the connections to one file share."""
+    """The state that all connections to one file share."""
 
     def __init__(self, number: int, fd: int) -> None:
         self.number, self.fd, self.users = number, fd, 0
@@ -135,11 +135,11 @@ class _Inode:
         """The index of the write-ahead log. After a crash SQLite builds it anew, so it needs no file."""
         self.mappers: set[_File] = set()
         self.slots: dict[int, dict[_File, int]] = defaultdict(dict)
-        """A lock of that index -> its holders, with their flags."""
+        """For each lock of that index, the files that hold it and their lock flags."""
 
 
 class _File:
-    """A file as one connection has opened it. `unsynced_name` is the path of a journal until its first sync."""
+    """One connection's handle on a file. `unsynced_name` is the path of a new journal, until its first sync."""
 
     def __init__(self, owner: int, inode: _Inode, unsynced_name: bytes) -> None:
         self._owner, self._inode, self._unsynced_name = owner, inode, unsynced_name
@@ -232,7 +232,10 @@ def _current() -> Vfs | None:
 
 
 def _running(address: int) -> Vfs:
-    """Raises `OSError` after a crash and in the garbage collector, which must not change a disk."""
+    """Returns the running host's VFS, which must be the one at `address`.
+
+    Raises `OSError` after a crash, and during garbage collection, which must not change a disk.
+    """
     vfs = _current()
     if vfs is None or vfs.address != address or vfs.host.ended or not is_running(vfs.folder):
         raise OSError
@@ -256,9 +259,9 @@ def _defer(error: BaseException) -> None:
 
 
 def _callback(find: Callable[[int], Any], method: Callable[..., int | None], *types: Any) -> int | None:
-    """The address of a C function that calls `method`. `find` turns its first argument into an object.
+    """Returns the address of a C function that calls `method`. `find` turns its first argument into an object.
 
-    `types` has no typed pointers: ctypes cannot make one while an exception is set.
+    `types` must not contain typed pointers, because ctypes cannot create one while an exception is set.
     """
     failed, is_exiting, raise_pending = sqlite3.SQLITE_IOERR, sys.is_finalizing, ctypes.pythonapi.PyErr_Occurred
 
@@ -282,7 +285,7 @@ def _callback(find: Callable[[int], Any], method: Callable[..., int | None], *ty
 
 
 class _Struct(ctypes.Structure):
-    """`sqlite3_vfs`, version 2."""
+    """SQLite's struct `sqlite3_vfs`, version 2."""
 
     _fields_ = (
         ("version", c_int), ("file_size", c_int), ("longest_path", c_int), ("next", c_void_p), ("name", c_char_p),
@@ -291,7 +294,7 @@ class _Struct(ctypes.Structure):
 
 
 class _FileMethods(ctypes.Structure):
-    """`sqlite3_io_methods`, version 2."""
+    """SQLite's struct `sqlite3_io_methods`, version 2."""
 
     _fields_ = ("version", c_int), ("methods", c_void_p * 16)
 
